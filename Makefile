@@ -18,8 +18,18 @@ BUF_VERSION := 1.75.0
 BUF := $(TOOLS)/buf-$(BUF_VERSION)/bin/buf
 AXE_VERSION := 4.14.1
 AXE := $(TOOLS)/axe-core-$(AXE_VERSION)/axe.min.js
-DEB := $(TOOLS)/bin/cargo-deb
-DEB_VERSION := 3.8.0
+# MDN's compatibility data, and the parsers with which scripts/check-browsers.mjs reads scripts and styles.
+COMPAT_VERSION := 8.1.9
+TYPESCRIPT_VERSION := 5.9.3
+CSS_TREE_VERSION := 3.2.1
+COMPAT := $(TOOLS)/compat-$(COMPAT_VERSION)-$(TYPESCRIPT_VERSION)-$(CSS_TREE_VERSION)
+FIREFOX_VERSIONS := 102 115
+GECKODRIVER_VERSION := 0.33
+FIREFOX_TESTS := test(/^browser::(day|kiosk|compatibility)::/)
+PORTABLE := $(CARGO_TARGET_DIR)/portable
+newest = $$(ls -t $(CARGO_TARGET_DIR)/$(1) | head -n 1)
+NODE_DEB = $(call newest,debian/okno_*.deb)
+OFFICE_DEB = $(call newest,debian/okno-office_*.deb)
 # A cargo-nextest in the PATH is used if there is one; .config/nextest.toml names the oldest version that works.
 NEXTEST_VERSION := 0.9.143
 NEXTEST := $(or $(shell command -v cargo-nextest),$(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest)
@@ -27,6 +37,9 @@ MACHETE_VERSION := 0.9.1
 MACHETE := $(TOOLS)/machete-$(MACHETE_VERSION)/bin/cargo-machete
 RUFF_VERSION := 0.17.8
 MYPY_VERSION := 2.5.0
+FUZZ_VERSION := 0.13.2
+FUZZ := $(TOOLS)/fuzz-$(FUZZ_VERSION)/bin/cargo-fuzz
+FUZZ_SECONDS ?= 600
 PYTHON_TOOLS := $(TOOLS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
 
 # The commit that `--version` reports. Only each program's main.rs reads it, so a new commit recompiles no library.
@@ -42,7 +55,7 @@ WORKSPACE := --locked --workspace $(FAULTS)
 # example makes a build of programs use the same dependencies as a build of tests.
 TEST_FEATURES := --example version
 # The programs that are packaged.
-SHIPPED := -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-smev -p okno-emulator -p okno-office
+SHIPPED := -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-smev -p okno-emulator -p okno-office -p okno-chaos
 # Drills that continuous integration runs: none needs root.
 DRILLS_CI := leader-lost kill-all leader-paused
 
@@ -58,10 +71,11 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e test-extended check-released real-services unused python
+	setup-test check e2e test-extended check-deploy check-bucket measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
+.PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
-	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
+	@grep -E '^[a-z0-9 -]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
 
 env: ## print shell exports: the PATH for the built programs, and the variables for running cargo directly
 	@echo 'export PATH="$(BIN):$$PATH"'
@@ -88,7 +102,7 @@ run: setup ## start three nodes on loopback, run a demo that kills the leader, a
 check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check ONLY=<part of a test's name>
 	$(NEXTEST) nextest run $(WORKSPACE) --lib --test integration -E 'not binary_id(=okno-sim::integration)' $(ONLY)
 
-e2e test: export OKNO_AXE := $(AXE)
+e2e test firefox: export OKNO_AXE := $(AXE)
 e2e test: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
 e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
 	$(NEXTEST) nextest run $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
@@ -100,10 +114,26 @@ test: setup-test $(NEXTEST) $(AXE) ## all tests, doctests, two minutes of new si
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
-test-extended: check-deb $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: check-deb, check-released, vectors, real-services
+test-extended: firefox check-bucket check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: firefox, check-bucket, check-packages, check-deploy, check-install, check-released, vectors, real-services
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
+
+firefox: setup-test build $(NEXTEST) $(AXE) $(FIREFOX_VERSIONS:%=$(TOOLS)/firefox-%/installed) ## the main browser tests in old versions of Firefox (needs micromamba)
+	@sh scripts/setup.sh firefox
+	set -e; for version in $(FIREFOX_VERSIONS); do \
+		OKNO_BROWSER=firefox PATH="$(TOOLS)/firefox-$$version/bin/FirefoxApp:$$PATH:$(TOOLS)/firefox-$$version/bin" \
+			$(NEXTEST) nextest run $(WORKSPACE) --test e2e -E '$(FIREFOX_TESTS)'; done
+
+$(TOOLS)/firefox-%/installed:
+	@command -v micromamba >/dev/null || { echo "firefox: micromamba is missing; see https://mamba.readthedocs.io" >&2; exit 1; }
+	rm -rf $(@D)
+	micromamba create --yes --quiet --prefix $(@D) --override-channels -c conda-forge firefox=$* geckodriver=$(GECKODRIVER_VERSION)
+	touch $@
+
+check-bucket: setup-test build $(NEXTEST) ## run the tests of buckets against SeaweedFS from conda-forge, on loopback
+	@sh scripts/setup.sh extended
+	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
 
 real-services: setup-test build ## import real catalogues on three nodes and run every form: make real-services DIR=<folder>
 	@test -d "$(DIR)" || { echo "make real-services DIR=<folder with kazan-forms.tar.gz and the lists of Kazan and Yugra>" >&2; exit 2; }
@@ -120,6 +150,15 @@ vectors: setup-test ## validate outgoing messages against the state's public sch
 	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
 	cargo build $(WORKSPACE) --example vectors
 	$(BIN)/examples/vectors "$(DIR)"
+
+fuzz: $(FUZZ) ## fuzz one parser for ten minutes: make fuzz ONLY=<name of a file in tests/fuzz/targets>
+	@test -f "tests/fuzz/targets/$(ONLY).rs" || { echo "make fuzz ONLY=<ber, mtom, sniff or typed>" >&2; exit 2; }
+	mkdir -p $(CACHE)/corpus/$(ONLY)
+	$(FUZZ) run --fuzz-dir tests/fuzz --dev --sanitizer none --features libfuzzer fuzz-$(ONLY) $(CACHE)/corpus/$(ONLY) -- \
+		-dict=tests/fuzz/dictionaries/$(ONLY).dict -max_total_time=$(FUZZ_SECONDS) -timeout=10
+
+$(FUZZ):
+	$(call cargo-install,$(TOOLS)/fuzz-$(FUZZ_VERSION),cargo-fuzz@$(FUZZ_VERSION))
 
 setup-drills: setup-test ## install the tools for the drills that need root
 	@sh scripts/setup.sh drills
@@ -147,6 +186,13 @@ dist-measure: setup-test ## build the shipped programs and the measurement tools
 measure-operations: dist-measure ## measure maintenance, backups and restores: 30 minutes on an idle host
 	sh scripts/measure-operations.sh $(DIST)
 
+measure-standby: dist-measure ## measure the loss of a site with 1,000,000 cases
+	$(DIST)/measure-standby
+
+measure-bucket: dist-measure ## measure opening scans and replacing a member with 2 GB in SeaweedFS
+	@sh scripts/setup.sh extended
+	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(DIST)/measure-bucket
+
 measure-queues: dist-measure ## measure queues, boards, channels and timers: 40 minutes on an idle host
 	sh scripts/measure-queues-channels.sh $(DIST)
 
@@ -154,7 +200,7 @@ measure-office: dist-measure ## measure an office on a slow or broken link: 15 m
 	$(DIST)/measure office
 
 # Clippy has its own target folder, so that it neither waits for a build nor makes one wait.
-lint: setup deny unused python contracts links ## formatting, clippy, licences, unused dependencies, Python files, wire contracts and links
+lint: setup deny unused python browsers contracts links packaging ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts, links and packaging
 	cargo fmt --all --check
 	cargo clippy $(WORKSPACE) --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
 
@@ -173,6 +219,18 @@ $(PYTHON_TOOLS)/installed:
 	python3 -m venv --clear $(PYTHON_TOOLS)
 	$(PYTHON_TOOLS)/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION)
 	touch $@
+
+browsers: $(COMPAT) ## check scripts and styles against the oldest supported browsers
+	@sh scripts/setup.sh node
+	node scripts/check-browsers.mjs $(COMPAT)
+
+$(COMPAT):
+	@sh scripts/setup.sh node
+	rm -rf $(TOOLS)/compat-part
+	set -e; for package in @mdn/browser-compat-data@$(COMPAT_VERSION) typescript@$(TYPESCRIPT_VERSION) css-tree@$(CSS_TREE_VERSION); do \
+		folder=$(TOOLS)/compat-part/$$(basename "$${package%@*}"); mkdir -p "$$folder"; \
+		(cd "$$folder" && tar -xzf "$$(npm pack --silent "$$package")" --strip-components=1 && rm ./*.tgz); done
+	mv $(TOOLS)/compat-part $@
 
 deny: $(DENY)
 	$(DENY) --all-features check bans licenses sources
@@ -197,6 +255,10 @@ links: ## find dead links and anchors in the manuals, in the checkout and as pac
 	python3 -B -m unittest discover -q -s scripts -p test_manuals.py
 	python3 scripts/manuals.py check
 
+packaging: setup ## test the packaging scripts and the description of the packages
+	@sh scripts/setup.sh python
+	python3 -B -m unittest discover -q -s scripts -p test_package.py
+
 # The tool is installed in a temporary folder and then renamed, so an interrupted installation never looks complete.
 $(BUF):
 	@sh scripts/setup.sh python
@@ -218,17 +280,53 @@ $(AXE): | setup-test
 record: build $(BUF) ## record a release's contract, data and responses, on its commit: make record NAME=<short hash>
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
-deb: dist $(DEB) ## build the Debian packages of the node and the office server, in <target>/debian
-	@sh scripts/setup.sh python
-	sh scripts/package.sh $(DIST) $(DEB)
+# These programs have their own compilers, and therefore their own target folder and RocksDB.
+portable: ## build the shipped programs against glibc 2.28, optimised (needs micromamba)
+	@sh scripts/setup.sh
+	@sh scripts/checkout.sh "$(PORTABLE)"
+	CARGO_TARGET_DIR="$(PORTABLE)" ROCKSDB_LIB_DIR="$(CACHE)/rocksdb-portable/$(ROCKSDB_VERSION)" \
+		sh scripts/build-portable.sh $(TOOLS)/portable $(PORTABLE)/programs dist $(SHIPPED) --bins
 
-check-deb: deb ## install the packages in clean Debian roots and check them (as root; needs debootstrap and a mirror)
-	@sh scripts/setup.sh extended
-	sh scripts/check-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno_*.deb | head -n 1)
-	sh scripts/check-office-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno-office_*.deb | head -n 1)
+packages: deb rpm ## build the packages of the node and the office server in both formats
 
-$(DEB):
-	$(call cargo-install,$(TOOLS),--no-default-features cargo-deb@$(DEB_VERSION))
+deb rpm: portable ## build the packages in one format, in <target>/debian or <target>/rpm
+	@sh scripts/setup.sh packages
+	python3 -B scripts/package.py --format $@ $(PORTABLE)/programs $(CARGO_TARGET_DIR)
+
+check-packages: check-deb check-rpm check-systemd check-glibc check-image ## run all checks of the packages (as root; needs a Debian mirror)
+
+check-deb: deb ## install, upgrade and remove the .deb packages in clean roots of Debian 11 and 12; EARLIER=<a released .deb>
+	@sh scripts/setup.sh roots
+	SUITE=bullseye sh scripts/packages/check-deb.sh $(NODE_DEB)
+	sh scripts/packages/check-deb.sh $(NODE_DEB) $(EARLIER)
+	sh scripts/packages/check-office-deb.sh $(OFFICE_DEB)
+
+check-rpm: rpm ## install, upgrade and remove the .rpm packages in a clean root, and run the demo there
+	@sh scripts/setup.sh roots
+	sh scripts/packages/check-rpm.sh $(call newest,rpm/okno-[0-9]*.rpm) $(call newest,rpm/okno-office-*.rpm)
+
+check-systemd: deb ## run the packaged units under systemd, with user namespaces disabled
+	@sh scripts/setup.sh roots
+	sh scripts/packages/check-systemd.sh $(NODE_DEB) $(OFFICE_DEB)
+
+check-glibc: deb ## run the packaged programs and the demo on glibc 2.28
+	@sh scripts/setup.sh roots
+	sh scripts/packages/check-glibc.sh $(TOOLS)/portable $(NODE_DEB) $(OFFICE_DEB)
+
+check-image: deb ## build the container image, and run the demo in it
+	@sh scripts/setup.sh roots
+	sh scripts/packages/check-image.sh $(NODE_DEB)
+
+check-deploy: setup-test build ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>
+	@sh scripts/setup.sh packages
+	@sh scripts/setup.sh roots
+	rm -rf $(CACHE)/deploy/old $(CACHE)/deploy/new
+	python3 -B scripts/package.py --fast --this-system $(or $(OLD),$(BIN)) $(CACHE)/deploy/old
+	python3 -B scripts/package.py --fast --this-system --release 2 $(BIN) $(CACHE)/deploy/new
+	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root $(CACHE)/deploy/old $(CACHE)/deploy/new
+
+check-install: setup ## install the last commit with `cargo install --git`, and run the demo without the sources
+	sh scripts/packages/check-install.sh
 
 fmt: ## format the sources
 	cargo fmt --all

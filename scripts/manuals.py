@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Stages the manuals for the Debian packages, and finds dead links and anchors.
+"""Stages the manuals for the packages, and finds dead links and anchors.
 
     manuals.py stage PACKAGE DIR    fill the new folder DIR with the package's /usr/share/doc tree
     manuals.py check                check the checkout and the staged tree of each package
@@ -35,6 +35,7 @@ SHIPPED = {
     "ops/former-catalogue/README.md": "project/former-catalogue.md",
     "ops/grafana": "grafana",
     "ops/prometheus/rules.yml": "prometheus/rules.yml",
+    "ops/proxies": "proxies",
     "proto/examples": "proto/examples",
     "proto/okno/v1": "proto/okno/v1",
 }

@@ -4,7 +4,7 @@
 #
 # The sources are those of the crate `librocksdb-sys` in Cargo.lock. Twelve files of a directory are joined into one unit, so
 # that their common headers are read once: 7 minutes on two cores instead of 31. Cargo compiles the same sources itself where
-# these variables are not set.
+# these variables are not set. CARGO_BUILD_JOBS limits the number of compilers, and ROCKSDB_OPT_LEVEL replaces level 2.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -16,7 +16,7 @@ registry=${CARGO_HOME:-$HOME/.cargo}/registry/src
 version=$(sed -n '/^name = "librocksdb-sys"$/{n;s/^version = "\(.*\)"$/\1/p;}' Cargo.lock)
 source=$(ls -d "$registry"/*/librocksdb-sys-"$version" | head -n 1)
 lz4=$(ls -d "$registry"/*/lz4-sys-*/liblz4/lib | head -n 1)
-jobs=$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
+jobs=${CARGO_BUILD_JOBS:-$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)}
 echo "setup: compiling RocksDB, once on this machine: some 7 minutes on two cores"
 
 # The library is built in a temporary folder and then renamed, so an interrupted build never looks complete.
@@ -38,7 +38,7 @@ grep -v 'util/build_version.cc' "$source/rocksdb_lib_sources.txt" | awk -v out="
 echo "#include \"$source/build_version.cc\"" >"$work/build_version.cc"
 
 # These flags match the crate's build script.
-flags="-std=c++20 -O2 -fPIC -w -include cstdint -DNDEBUG -DLZ4 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION -DOS_LINUX
+flags="-std=c++20 -O${ROCKSDB_OPT_LEVEL:-2} -fPIC -w -include cstdint -DNDEBUG -DLZ4 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION -DOS_LINUX
     -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT -DROCKSDB_AUXV_GETAUXVAL_PRESENT
     -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT -I$source -I$source/rocksdb/include -I$source/rocksdb
     -I$source/rocksdb/third-party/gtest-1.8.1/fused-src -I$lz4"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: setup.sh [run|test|python|drills|bench|extended]
+# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|extended]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo.
@@ -13,6 +13,7 @@ nut=/usr/local/lib/nut
 exim=/usr/local/lib/exim4
 rsyslog=/usr/local/lib/rsyslog
 clamav=/usr/local/lib/clamav
+proxies=/usr/local/lib/proxies
 have() { command -v "$1" >/dev/null 2>&1; }
 
 for_run() {
@@ -32,8 +33,12 @@ for_run() {
     have pkg-config || missing="$missing pkg-config"
     [ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
     openssl engine gost >/dev/null 2>&1 || missing="$missing libengine-gost-openssl"
-    # Nodes render the pages of scans with poppler.
+    # Nodes decode, repair and render scans with these programs.
     have pdftoppm || missing="$missing poppler-utils"
+    have qpdf || missing="$missing qpdf"
+    have vips || missing="$missing libvips-tools"
+    have tiff2rgba || missing="$missing libtiff-tools"
+    have bmptopnm || missing="$missing netpbm"
     # Nodes print on official blanks in this font.
     [ -e /usr/share/fonts/truetype/dejavu/DejaVuSans.ttf ] || missing="$missing fonts-dejavu-core"
     # Connectors trust the system's certificate authorities unless their settings name one.
@@ -46,17 +51,39 @@ for_python() {
     python3 -c 'import ensurepip, venv' >/dev/null 2>&1 || missing="$missing python3-venv"
 }
 
+# The checks of pages come from npm.
+for_node() {
+    have node || missing="$missing nodejs"
+    have npm || missing="$missing npm"
+}
+
+# The builds of Firefox on conda-forge use these libraries of the system.
+for_firefox() {
+    for library in libgtk-3.so.0:libgtk-3-0 libdbus-glib-1.so.2:libdbus-glib-1-2 libasound.so.2:libasound2 libXtst.so.6:libxtst6 \
+        libX11-xcb.so.1:libx11-xcb1; do
+        ldconfig -p | grep -qF "${library%:*}" || missing="$missing ${library#*:}"
+    done
+}
+
 for_test() {
     for_python
+    for_node
     # Page tests run in a real browser and check accessibility with axe-core, which comes from npm (`make axe`).
     have chromium || missing="$missing chromium"
     have chromedriver || missing="$missing chromium-driver"
-    have npm || missing="$missing npm"
+    # The shipped proxy configurations run in the real servers on loopback.
+    [ -x /usr/sbin/nginx ] || [ -x $proxies/nginx ] || unpacked="$unpacked nginx"
+    if ! [ -x /usr/sbin/haproxy ] && ! [ -x $proxies/haproxy ]; then
+        unpacked="$unpacked haproxy"
+        missing="$missing liblua5.3-0 libopentracing-c-wrapper0"
+    fi
     # Report files are opened in a spreadsheet.
     [ -e /usr/lib/libreoffice/program/libsclo.so ] || have localc || missing="$missing libreoffice-calc-nogui"
-    # libtiff makes sample scans, and zbar reads the QR code of a printed payment document.
-    have tiffcp || missing="$missing libtiff-tools"
+    # zbar reads the QR code of a printed payment document.
     have zbarimg || missing="$missing zbar-tools"
+    # Another eSCL client drives the stand-in scanner.
+    have scanimage || missing="$missing sane-utils"
+    have airscan-discover || missing="$missing sane-airscan"
     # libxml2 validates messages against the state's schemas.
     have xmllint || missing="$missing libxml2-utils"
     # Alert rules are tested with promtool, which Debian packages with Prometheus.
@@ -101,9 +128,24 @@ for_bench() {
     have etcd || unpacked="$unpacked etcd-server"
 }
 
+for_packages() {
+    have python3 || missing="$missing python3"
+    have dpkg-deb || missing="$missing dpkg"
+    have rpmbuild || missing="$missing rpm"
+    have readelf && have strip || missing="$missing binutils"
+}
+
 for_extended() {
-    have debootstrap || missing="$missing debootstrap"
+    have curl || missing="$missing curl"
     have zstd || missing="$missing zstd"
+}
+
+# The packages are checked in clean roots, under systemd and in a container image.
+for_roots() {
+    have debootstrap || missing="$missing debootstrap"
+    have systemd-nspawn || missing="$missing systemd-container"
+    have buildah || missing="$missing buildah"
+    have pgrep || missing="$missing procps"
 }
 
 "for_${1:-run}"
@@ -137,6 +179,9 @@ if have apt-get; then
         [ ! -e "$work/files/lib/nut/upsd" ] || $run install -D -t $nut "$work/files/lib/nut/upsd" "$work/files/lib/nut/dummy-ups"
         [ ! -e "$work/files/usr/sbin/rsyslogd" ] || $run install -D -t $rsyslog "$work/files/usr/sbin/rsyslogd" "$work"/files/usr/lib/*/rsyslog/*.so
         [ ! -e "$work/files/usr/sbin/clamd" ] || $run install -D -t $clamav "$work/files/usr/sbin/clamd"
+        for proxy in nginx haproxy; do
+            [ ! -e "$work/files/usr/sbin/$proxy" ] || $run install -D -t $proxies "$work/files/usr/sbin/$proxy"
+        done
         if [ -e "$work/files/usr/sbin/exim4" ]; then
             # Not set-uid, as the package has it. It does not start without the account that it was built for.
             getent passwd Debian-exim >/dev/null ||
@@ -146,6 +191,6 @@ if have apt-get; then
     fi
 else
     echo "setup: please install (Debian's names):$missing$unpacked" >&2
-    echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler ttf-dejavu libtiff zbar" >&2
+    echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils qpdf vips-tools vips-heif netpbm-progs dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler qpdf libvips libheif netpbm ttf-dejavu libtiff zbar" >&2
     exit 1
 fi

@@ -321,6 +321,14 @@ impl ClusterHandle {
         self.hub.archived.store(index, Release);
     }
 
+    /// Asks for the log to be truncated through `index`, because it holds erased data. Entries that a recently seen
+    /// member or the archiver still needs are retained. Returns true once the log starts after `index`.
+    pub fn purge_log(&self, index: u64) -> bool {
+        let done = self.log().is_none_or(|log| log.truncated().0 >= index);
+        self.hub.purged.store(if done { 0 } else { index }, Release);
+        done
+    }
+
     /// Sets the learners that hold all data stored outside the log, and so may be promoted once their log has
     /// caught up. `None` means that there is no such data.
     pub fn set_complete(&self, learners: Option<std::collections::BTreeSet<NodeId>>) {

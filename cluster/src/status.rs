@@ -33,6 +33,9 @@ pub enum NodePhase {
     /// The node is closed to raft and clients. Health and admin services stay available (rule "stop on wrong
     /// data").
     Quarantined { reason: String, remedy: String },
+    /// The node takes part in the cluster but serves no clients, because a standby has or may have taken over. Only
+    /// the clients' listener has this phase.
+    Closed { reason: String },
     /// The node is shutting down.
     Stopping,
 }
@@ -60,6 +63,9 @@ impl NodePhase {
         if let Self::Quarantined { reason, remedy } = self {
             return format!("quarantined: {reason}. {remedy}");
         }
+        if let Self::Closed { reason } = self {
+            return format!("closed: {reason}");
+        }
         match self.waiting_for() {
             Some((why, "")) => why,
             Some((why, remedy)) => format!("{why}. {remedy}"),
@@ -74,6 +80,7 @@ impl NodePhase {
             Self::Pinning { .. } => "pinning",
             Self::Serving => "serving",
             Self::Quarantined { .. } => "quarantined",
+            Self::Closed { .. } => "closed",
             Self::Stopping => "stopping",
         }
     }

@@ -1,6 +1,12 @@
-//! Embeds the built-in catalogue in the binary, so that `oknoctl catalogue load` works without a directory.
+//! Embeds the built-in catalogue and modules, so that `oknoctl catalogue load` and `okno dev` need no source tree.
 
-use std::{env, error::Error, fmt::Write as _, fs, path::PathBuf};
+use std::{
+    env,
+    error::Error,
+    fmt::Write as _,
+    fs,
+    path::{Path, PathBuf},
+};
 
 /// The prefix of the files of the last release whose services need no feature level.
 const PLAIN_RELEASE: &str = "8841e53-";
@@ -52,5 +58,26 @@ fn main() -> Result<(), Box<dyn Error>> {
     code.push_str(&plain.concat());
     code.push_str("];\n");
     fs::write(out.join("catalogue.rs"), code)?;
+
+    let modules = ops.join("modules");
+    println!("cargo:rerun-if-changed={}", modules.display());
+    let mut code = String::from("const MODULES: &[(&str, &[u8])] = &[\n");
+    list(&modules, Path::new(""), &mut code)?;
+    fs::write(out.join("modules.rs"), code + "];\n")?;
+    Ok(())
+}
+
+/// Appends the path and the content of each file below `root/folder`.
+fn list(root: &Path, folder: &Path, code: &mut String) -> Result<(), Box<dyn Error>> {
+    let mut entries = fs::read_dir(root.join(folder))?.collect::<Result<Vec<_>, _>>()?;
+    entries.sort_by_key(fs::DirEntry::file_name);
+    for entry in entries {
+        let name = folder.join(entry.file_name());
+        if entry.path().is_dir() {
+            list(root, &name, code)?;
+        } else {
+            writeln!(code, "    ({name:?}, include_bytes!({:?})),", entry.path())?;
+        }
+    }
     Ok(())
 }

@@ -8,7 +8,8 @@
 # The rules group by job. Every alert has a Russian summary and runbook (`summary_ru`, `runbook_url_ru`) for use in
 # Alertmanager templates. The links point to the files that the package installs, so that runbooks can be read on any node
 # without a network. If you publish them elsewhere, replace file:///usr/share/doc/okno/ with that address.
-# rules_test.yml tests the rules, and another test checks that docs/operator/metrics.md lists every metric used here.
+# rules_test.yml tests the rules. Other tests check that every alarm of a node fires an alert, and that
+# docs/operator/metrics.md lists every metric used here.
 groups:
   - name: okno-cluster
     rules:
@@ -43,7 +44,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/member-down.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/member-down.md
       - alert: OknoQuorumAtRisk
-        expr: 'count by (job) (up{job=~"okno.*"} == 1 unless on (job, instance) okno_cluster_phase{phase="quarantined"} == 1) <= floor(max by (job) (okno_cluster_members) / 2) + 1 and on (job) max by (job) (okno_cluster_members) > 1'
+        expr: 'count by (job) (up{job=~"okno.*"} == 1 unless on (job, instance) (okno_cluster_phase{phase="quarantined"} == 1 or okno_standby_follows)) <= floor(max by (job) (okno_cluster_members) / 2) + 1 and on (job) max by (job) (okno_cluster_members) > 1'
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -128,6 +129,26 @@ groups:
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/files.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/files.md
+      - alert: OknoBucketFails
+        expr: 'okno_alarm{kind="BUCKET_FAILS"} == 1'
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A node cannot use the bucket of old files
+          summary_ru: Узел не может работать с объектным хранилищем старых файлов
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/bucket.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/bucket.md
+      - alert: OknoBucketDamaged
+        expr: 'okno_alarm{kind="BUCKET_DAMAGED"} == 1'
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Files are missing or damaged in the bucket
+          summary_ru: В объектном хранилище пропали или повреждены файлы
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/bucket.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/bucket.md
       - alert: OknoFilesLacking
         expr: 'okno_alarm{kind="FILES_LACKING"} == 1'
         labels: {severity: warning}
@@ -263,6 +284,36 @@ groups:
           description: '{{ $labels.instance }} refuses reads of personal data, because they cannot be recorded.'
           runbook_url: file:///usr/share/doc/okno/runbooks/security-log.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/security-log.md
+      - alert: OknoErasureLedger
+        expr: 'okno_alarm{kind=~"ERASURE_LEDGER_BEHIND|ERASURES_PENDING"} == 1'
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Erasures are not recorded with the backups, or a restored node has not repeated them
+          summary_ru: Уничтожение данных не записано в хранилище копий или не повторено после восстановления
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/erasure-ledger.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/erasure-ledger.md
+      - alert: OknoDataUnencrypted
+        expr: 'okno_alarm{kind="DATA_UNENCRYPTED"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Data or backups are not encrypted
+          summary_ru: Данные или резервные копии не зашифрованы
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/unencrypted.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/unencrypted.md
+      - alert: OknoCheckpointsFail
+        expr: 'okno_alarm{kind="CHECKPOINTS_FAIL"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Checkpoints of the journal are not signed
+          summary_ru: Контрольные точки журнала не подписываются
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/checkpoints.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/checkpoints.md
       - alert: OknoSiemBehind
         expr: 'okno_alarm{kind="SIEM_BEHIND"} == 1'
         for: 5m
@@ -358,14 +409,176 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/connector-fails.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/connector-fails.md
       - alert: OknoConnectorRestarts
-        expr: 'increase(okno_connector_starts_total[15m]) > 5'
+        expr: 'increase(okno_connector_starts_total[15m]) > 5 or on (job, instance) okno_alarm{kind="CONNECTOR_FAILS"} == 1'
         labels: {severity: warning}
         annotations:
           summary: A local connector keeps restarting
           summary_ru: Локальный коннектор постоянно перезапускается
-          description: 'Connector {{ $labels.connector }} of {{ $labels.instance }} was started {{ $value | humanize }} times within 15 minutes.'
+          description: 'Connector {{ $labels.connector }} of {{ $labels.instance }} was started more than five times within 15 minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/connector-fails.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/connector-fails.md
+  - name: okno-alarms
+    rules:
+      - alert: OknoNodeWithoutLeader
+        expr: 'okno_alarm{kind="NO_LEADER"} == 1 and on (job) max by (job) (okno_cluster_leader) == 1'
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A node does not know the leader
+          summary_ru: Узел не знает лидера
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/no-leader.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/no-leader.md
+      - alert: OknoSignerFails
+        expr: 'okno_alarm{kind=~"SIGNER_DOWN|SIGNER_KEY_INVALID"} == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A signer does not answer, or its key is invalid
+          summary_ru: Средство подписи не отвечает, или его ключ недействителен
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/signer.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/signer.md
+      - alert: OknoSignerNeedsRenewal
+        expr: 'okno_alarm{kind="SIGNER_NEEDS_RENEWAL"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A signer's key or revocation list needs renewal
+          summary_ru: Нужно обновить ключ или список отзыва средства подписи
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/signer.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/signer.md
+      - alert: OknoConnectorMissing
+        expr: 'okno_alarm{kind=~"CONNECTOR_ABSENT|CONNECTOR_REFUSED"} == 1'
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: A connector is absent or refused
+          summary_ru: Коннектор не подключён или получает отказ
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/channel-unserved.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-unserved.md
+      - alert: OknoConnectorProblem
+        expr: 'okno_alarm{kind="CONNECTOR_PROBLEM"} == 1'
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: A connector reports a problem on its host
+          summary_ru: Коннектор сообщает о неполадке на своём сервере
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/connector-problem.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/connector-problem.md
+      - alert: OknoFeedBehind
+        expr: 'okno_alarm{kind="FEED_BEHIND"} == 1'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A feed is lagging
+          summary_ru: Выгрузка отстаёт
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/feed-behind.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/feed-behind.md
+      - alert: OknoOfficeOffline
+        expr: 'okno_alarm{kind=~"OFFICE_WORKS_ALONE|OFFICE_NUMBERS_LOW"} == 1'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: An office is offline or low on case numbers
+          summary_ru: Офис работает без связи, или у него мало номеров дел
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/office-alone.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/office-alone.md
+      - alert: OknoOfficeTasksWait
+        expr: 'okno_alarm{kind="OFFICE_TASKS_WAIT"} == 1'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: An office has unresolved conflicts
+          summary_ru: В офисе не разобраны расхождения
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/office-tasks.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/office-tasks.md
+      - alert: OknoOfficeCaseTooLarge
+        expr: 'okno_alarm{kind="OFFICE_CASE_TOO_LARGE"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A case is too large for an office server
+          summary_ru: Дело слишком велико для офисного сервера
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/office-exchange.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/office-exchange.md
+      - alert: OknoBackupTrouble
+        expr: 'okno_alarm{kind=~"BACKUP_ABSENT|BACKUP_FAILED|BACKUP_TARGET"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A backup failed, or a node has no usable target
+          summary_ru: Копирование не удалось, или у узла нет пригодного хранилища копий
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/backup-overdue.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-overdue.md
+      - alert: OknoScanHost
+        expr: 'okno_alarm{kind=~"SCAN_PROGRAM_MISSING|LANDLOCK_MISSING"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A host lacks something that scans need
+          summary_ru: На сервере нет того, что нужно для обработки сканов
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/scan-host.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/scan-host.md
+      - alert: OknoPurgeFails
+        expr: 'okno_alarm{kind="PURGE_FAILS"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The purge of erased data fails
+          summary_ru: Не удаётся очистить диск от уничтоженных данных
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/purge-fails.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/purge-fails.md
+      - alert: OknoAccessLegacy
+        expr: 'okno_alarm{kind="ACCESS_LEGACY"} == 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Outside systems have their legacy rights
+          summary_ru: У внешних систем прежние права
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/access-legacy.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/access-legacy.md
+      - alert: OknoSecurityLogFiles
+        expr: 'okno_alarm{kind="SECURITY_LOG_FILES"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Full files of the security log are not archived
+          summary_ru: Заполненные файлы журнала безопасности не уходят в архив
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/security-log.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/security-log.md
+      - alert: OknoUpsOnBattery
+        expr: 'okno_alarm{kind="UPS_ON_BATTERY"} == 1'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: One of a node's power supplies is on battery
+          summary_ru: Один из источников питания узла работает от батареи
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/on-battery.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/on-battery.md
+      - alert: OknoUpsBatteryWeak
+        expr: 'okno_alarm{kind="UPS_BATTERY_WEAK"} == 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A UPS could not replace mains power
+          summary_ru: ИБП не готов к отключению сети
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/battery-low.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/battery-low.md
   - name: okno-storage
     rules:
       - alert: OknoDiskLow
@@ -399,13 +612,13 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/disk-space.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/disk-space.md
       - alert: OknoDiskSlow
-        expr: 'rate(okno_cluster_raft_persist_seconds_total[5m]) / rate(okno_cluster_raft_fsyncs_total[5m]) > 0.1'
+        expr: 'rate(okno_cluster_raft_persist_seconds_total[5m]) / rate(okno_cluster_raft_fsyncs_total[5m]) > 0.1 or max without (kind, severity) (okno_alarm{kind="DISK_SLOW"}) == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A disk is slow
           summary_ru: Диск работает медленно
-          description: 'A log write takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
+          description: 'Writes to the log are slow on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/disk-slow.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/disk-slow.md
       - alert: OknoDatabaseStalled
@@ -441,17 +654,17 @@ groups:
   - name: okno-safety
     rules:
       - alert: OknoBackupOverdue
-        expr: 'min by (job) (okno_backup_age_seconds) > 86400'
+        expr: 'min by (job) (okno_backup_age_seconds) > 86400 or max by (job) (okno_alarm{kind="BACKUP_OVERDUE"}) == 1'
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: No backup has completed in 24 hours
           summary_ru: Нет резервной копии за 24 часа
-          description: 'The newest complete backup is {{ $value | humanizeDuration }} old.'
+          description: 'A backup target has no complete backup from the last 24 hours.'
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-overdue.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-overdue.md
       - alert: OknoBackupAbsent
-        expr: 'count by (job) (up{job=~"okno.*"} == 1) unless on (job) okno_backup_age_seconds'
+        expr: 'count by (job) (up{job=~"okno.*"} == 1 unless on (job, instance) okno_standby_follows) unless on (job) okno_backup_age_seconds'
         for: 2h
         labels: {severity: warning}
         annotations:
@@ -470,15 +683,34 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-damaged.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-damaged.md
       - alert: OknoArchiveBehind
-        expr: 'max by (job) (okno_archive_lag_seconds) > 60 unless on (job) (okno_archive_lag_seconds <= 60 and on (job, instance) okno_archive_writes == 1)'
+        expr: 'max by (job) (okno_archive_lag_seconds) > 60 unless on (job) (okno_archive_lag_seconds <= 60 and on (job, instance) okno_archive_writes == 1) or max by (job) (okno_alarm{kind="ARCHIVE_BEHIND"}) == 1'
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: The log archive is lagging
           summary_ru: Архив журнала отстаёт
-          description: 'The last {{ $value | humanizeDuration }} of writes could not be restored if all nodes were lost now.'
+          description: 'Recent writes or files may not be restorable if all nodes were lost now.'
           runbook_url: file:///usr/share/doc/okno/runbooks/archive-behind.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/archive-behind.md
+      - alert: OknoStandby
+        expr: 'max by (job, kind) (okno_alarm{kind=~"STANDBY_BEHIND|STANDBY_SILENT"}) == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby is behind or silent
+          summary_ru: Резервная площадка отстаёт или не отвечает
+          description: 'Alarm {{ $labels.kind }} is active: the second site could not take over at once.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/standby.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/standby.md
+      - alert: OknoSiteClosed
+        expr: 'okno_alarm{kind=~"SITE_UNCONFIRMED|SITE_FENCED|SITE_CONFLICT"} == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: A node has closed for its standby, or two sites may be serving
+          summary_ru: Узел закрылся из-за резервной площадки, или работают две площадки
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/site-fenced.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/site-fenced.md
       - alert: OknoOnBattery
         expr: 'okno_alarm{kind="ON_BATTERY"} == 1'
         labels: {severity: warning}
@@ -499,7 +731,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/battery-low.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/battery-low.md
       - alert: OknoUpsUnreachable
-        expr: 'okno_alarm{kind="UPS_UNREACHABLE"} == 1'
+        expr: 'okno_alarm{kind=~"UPS_UNREACHABLE|UPS_UNRELIABLE"} == 1'
         for: 5m
         labels: {severity: warning}
         annotations:

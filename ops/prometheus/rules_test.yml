@@ -1212,6 +1212,24 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 15m
         exp_samples: []
+  - name: the bucket fails and has lost files
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n1"}', values: '3600x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="BUCKET_DAMAGED",severity="alarm"}', values: '1x10 0x190'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="BUCKET_FAILS",severity="warning"}', values: '1x10 0x190'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="OknoBucketDamaged"}', value: 1}
+          - {labels: '{alertname="OknoBucketFails"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: []
   - name: a file is lost and a node lacks others
     interval: 1m
     input_series:
@@ -1778,6 +1796,95 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 30m
         exp_samples: []
+  - name: the ledger of erasures is behind
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="ERASURE_LEDGER_BEHIND"}', values: '0x15 1x280'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x300'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OknoErasureLedger"}', value: 1}
+  - name: the standby goes silent, and later the site is fenced
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n1"}', values: '3600x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="STANDBY_SILENT"}', values: '0x200 1x30 0x60'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="SITE_FENCED"}', values: '0x250 1x40'}
+      - {series: 'up{job="okno-standby",instance="b1"}', values: '1x300'}
+      - {series: 'okno_standby_follows{job="okno-standby",instance="b1"}', values: '1x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 190m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 220m
+        exp_samples:
+          - {labels: '{alertname="OknoStandby"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 260m
+        exp_samples:
+          - {labels: '{alertname="OknoSiteClosed"}', value: 1}
+  - name: the data is not encrypted
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="DATA_UNENCRYPTED"}', values: '0x15 1x280'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x300'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OknoDataUnencrypted"}', value: 1}
+  - name: checkpoints are not signed
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="CHECKPOINTS_FAIL"}', values: '0x15 1x280'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x300'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OknoCheckpointsFail"}', value: 1}
   - name: the SIEM is unreachable
     interval: 1m
     input_series:
@@ -1822,6 +1929,182 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="OknoOfficeExchangeFails"}', value: 1}
+  - name: the alarm NO_LEADER is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="NO_LEADER"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoNodeWithoutLeader"}', value: 1}
+  - name: the alarm SIGNER_DOWN is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SIGNER_DOWN"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoSignerFails"}', value: 1}
+  - name: the alarm SIGNER_NEEDS_RENEWAL is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SIGNER_NEEDS_RENEWAL"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoSignerNeedsRenewal"}', value: 1}
+  - name: the alarm CONNECTOR_ABSENT is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="CONNECTOR_ABSENT"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoConnectorMissing"}', value: 1}
+  - name: the alarm CONNECTOR_PROBLEM is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="CONNECTOR_PROBLEM"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoConnectorProblem"}', value: 1}
+  - name: the alarm FEED_BEHIND is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="FEED_BEHIND"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoFeedBehind"}', value: 1}
+  - name: the alarm OFFICE_WORKS_ALONE is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="OFFICE_WORKS_ALONE"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoOfficeOffline"}', value: 1}
+  - name: the alarm OFFICE_TASKS_WAIT is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="OFFICE_TASKS_WAIT"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoOfficeTasksWait"}', value: 1}
+  - name: the alarm OFFICE_CASE_TOO_LARGE is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="OFFICE_CASE_TOO_LARGE"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoOfficeCaseTooLarge"}', value: 1}
+  - name: the alarm BACKUP_ABSENT is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="BACKUP_ABSENT"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoBackupTrouble"}', value: 1}
+  - name: the alarm SCAN_PROGRAM_MISSING is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SCAN_PROGRAM_MISSING"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoScanHost"}', value: 1}
+  - name: the alarm PURGE_FAILS is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="PURGE_FAILS"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoPurgeFails"}', value: 1}
+  - name: the alarm ACCESS_LEGACY is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="ACCESS_LEGACY"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoAccessLegacy"}', value: 1}
+  - name: the alarm SECURITY_LOG_FILES is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SECURITY_LOG_FILES"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoSecurityLogFiles"}', value: 1}
+  - name: the alarm UPS_ON_BATTERY is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="UPS_ON_BATTERY"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoUpsOnBattery"}', value: 1}
+  - name: the alarm UPS_BATTERY_WEAK is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="UPS_BATTERY_WEAK"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoUpsBatteryWeak"}', value: 1}
   - name: a connector ends again and again
     interval: 1m
     input_series:

@@ -42,6 +42,9 @@ pub mod metadata {
     /// Response metadata for an office server: the highest log index of the commands that the call issued, in
     /// decimal.
     pub const APPLIED: &str = "okno-applied";
+    /// Response metadata of a promoted standby: the id of the cluster that it replaces. A client repeats it in its
+    /// requests, and that cluster then refuses them.
+    pub const REPLACES: &str = "okno-replaces";
     /// Domain of `google.rpc.ErrorInfo`.
     pub const ERROR_DOMAIN: &str = "okno";
     /// The reason code of an error after which the call may or may not have taken effect.

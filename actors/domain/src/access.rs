@@ -34,6 +34,15 @@ use crate::{
     refusal::{ACCESS_DENIED, OFFICE_FOREIGN, PERSON_UNKNOWN, refuse},
 };
 
+/// The `admin` id under which the nodes of a restored cluster withdraw again what was withdrawn after the restored
+/// moment. No certificate or grant can have this id.
+pub const RESTORE_ADMIN: &str = "(restore)";
+
+/// Returns true if the caller is [`RESTORE_ADMIN`].
+pub fn is_restore(context: &Context<'_>) -> bool {
+    context.origin.principal.kind == "admin" && context.origin.principal.id == RESTORE_ADMIN
+}
+
 /// Returns the `ACCESS_DENIED` refusal, used for everything that is not expressly allowed.
 pub fn denied(context: &Context<'_>) -> Refusal {
     refuse(ACCESS_DENIED).with("principal", context.origin.principal.kind.clone())

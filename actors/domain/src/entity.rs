@@ -14,6 +14,7 @@
 use crate::{
     catalogue::Catalogue,
     directory::Directory,
+    erasure::Tombstone,
     level,
     message::Message,
     office_sync::{Precondition, Replay, SyncedEntry},
@@ -206,6 +207,10 @@ pub trait Entity: Clone + fmt::Debug + PartialEq + std::marker::Send + 'static {
     /// Returns false until the first event. Each command decides for itself how to treat an entity that does
     /// not exist.
     fn exists(&self) -> bool;
+    /// Returns the tombstone if the entity is an erased record. Queries treat such an entity as absent.
+    fn tombstone(&self) -> Option<&Tombstone> {
+        None
+    }
     fn decide(&self, command: &Self::Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal>;
     /// Decides a message from another entity. A refusal is committed and returned to the source as
     /// [`Message::Refused`].

@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //!
-//! - An entry is never removed, and cannot change once it is struck out.
+//! - Only an erasure removes an entry. It cannot change otherwise once it is struck out.
 //! - The journal holds every revision, with the reason for it.
 //! - An entry appears in lists once its register has assigned it a number.
 //! - Its id reveals nothing about a case id, which is the secret behind a receipt's code.
@@ -11,9 +11,11 @@ use crate::{
     access,
     command::{ADMINS, begins, completes, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
+    erasure::{self, Category, Summary, Tombstone},
     exchange::sha256,
     level,
     message::Message,
+    privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions},
     refusal::{
         ENTRY_CHANGED, OFFICE_UNKNOWN, REGISTER_CLOSED, REGISTER_ENTRY_STRUCK, REGISTER_ENTRY_UNKNOWN,
         REGISTER_LIMIT, REGISTER_UNKNOWN, TIMER_UNKNOWN, refuse,
@@ -22,10 +24,14 @@ use crate::{
         Definition, RegisterMessage, Source, decision_of, expect_text, number_wanted, unexpected, words,
     },
     rows as keys,
+    since::Since,
     typed::with_known,
 };
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// The maximum number of revisions of an entry. An entry at the limit can still be struck out.
 pub const REVISIONS_MAX: u64 = 100;
@@ -73,6 +79,8 @@ pub struct Root {
     pub changed_ms: i64,
     /// The reason the entry was struck out, or `None` if it is active.
     pub struck: Option<String>,
+    #[serde(with = "Since::<9>")]
+    pub restrictions: Restrictions,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,6 +100,8 @@ pub enum Command {
     Strike {
         reason: String,
     },
+    Erase(Box<erasure::Order>),
+    Hold(HoldChange),
 }
 
 rows! { Command {
@@ -101,6 +111,8 @@ rows! { Command {
     // An entry published by mistake must be removable even when the disk is full.
     Self::Strike { .. } =>
         completes(&["/okno.v1.RegisterService/StrikeRegisterEntry"], ADMINS).since(level::DOCUMENTS),
+    Self::Erase(_) => erasure::SPEC,
+    Self::Hold(_) => HoldChange::SPEC,
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,12 +121,16 @@ pub enum Event {
     Numbered { number: u64 },
     Corrected { values: Vec<Value>, reason: String },
     Struck { reason: String },
+    Erased(Arc<Tombstone>),
+    Restricted(Restriction),
 }
 
 /// The parts `words:0` to `words:15`. They hold no data and exist only to own search index rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Words,
+    /// The tombstone, which is the only part of an erased entry.
+    Erased(Arc<Tombstone>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -123,6 +139,7 @@ pub struct Entry {
     root: Root,
     /// The search words, derived from the root.
     words: Vec<String>,
+    erased: Option<Arc<Tombstone>>,
 }
 
 impl Entry {
@@ -133,6 +150,12 @@ impl Entry {
     /// Returns the code of the entry's register.
     pub fn register(&self) -> &str {
         self.id.split_once(':').map_or("", |(register, _)| register)
+    }
+
+    /// Returns what decides the entry's retention term, or `None` if there is no entry.
+    pub fn age(&self) -> Option<Age<'_>> {
+        let age = Age { class: RecordClass::Entry, scope: self.register(), since_ms: self.root.changed_ms };
+        (self.root.revision != 0).then_some(age)
     }
 
     /// Returns the entry's search words in key order. There are none until it has a number.
@@ -167,6 +190,29 @@ impl Entry {
         Decision { sends, ..decision_of(vec![Event::Made(content)], ()) }
     }
 
+    fn erase(&self, order: &erasure::Order, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        if self.erased.is_some() {
+            return Ok(decision_of(Vec::new(), ()));
+        }
+        order.expect_free(&self.root.restrictions, self.age(), context)?;
+        let Root { content, number, .. } = &self.root;
+        let categories = content.values.iter().map(|value| match value.personal {
+            Some(Source::ApplicantName) => Category::Name,
+            Some(Source::ApplicantInn | Source::ApplicantSnils) => Category::Identifiers,
+            Some(Source::ApplicantAddress) => Category::Contacts,
+            _ => Category::Statement,
+        });
+        let summary = self.exists().then(|| Summary {
+            number: if *number == 0 { String::new() } else { number.to_string() },
+            office: content.office.clone(),
+            service: self.register().to_owned(),
+            categories: categories.collect::<BTreeSet<_>>().into_iter().collect(),
+        });
+        let tombstone =
+            order.tombstone(summary.ok_or_else(|| refuse(REGISTER_ENTRY_UNKNOWN)), false, context)?;
+        Ok(decision_of(vec![Event::Erased(tombstone)], ()))
+    }
+
     fn expect_active(&self, reason: &str) -> Result<(), Refusal> {
         if self.root.struck.is_some() {
             return Err(refuse(REGISTER_ENTRY_STRUCK).with("number", self.root.number.to_string()));
@@ -184,26 +230,38 @@ impl Entity for Entry {
     type Part = Part;
 
     fn empty(id: &str) -> Self {
-        Self { id: id.into(), root: Root::default(), words: Vec::new() }
+        Self { id: id.into(), root: Root::default(), words: Vec::new(), erased: None }
     }
 
     fn exists(&self) -> bool {
-        self.root.revision != 0
+        self.root.revision != 0 || self.erased.is_some()
+    }
+
+    fn tombstone(&self) -> Option<&Tombstone> {
+        self.erased.as_deref()
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        let definition = self.definition(context)?;
+        // An erasure must not depend on the register still being defined.
+        let definition = self.definition(context);
         match command {
+            Command::Erase(order) => self.erase(order, context),
+            _ if self.erased.is_some() => Err(erasure::erased()),
+            Command::Hold(_) if !self.exists() => Err(refuse(REGISTER_ENTRY_UNKNOWN)),
+            Command::Hold(change) => {
+                Ok(decision_of(vec![Event::Restricted(self.root.restrictions.decide(change, context)?)], ()))
+            }
             // The id is derived from the request, so this is a retry.
             Command::Add { .. } if self.exists() => Ok(decision_of(Vec::new(), ())),
-            Command::Add { .. } if definition.closed => {
+            Command::Add { .. } if definition.clone()?.closed => {
                 Err(refuse(REGISTER_CLOSED).with("register", self.register()))
             }
             Command::Add { office, values } => {
-                let values = definition.typed(&[], values)?;
+                let values = definition?.typed(&[], values)?;
                 Ok(self.made(NewEntry { office: office.clone(), case: String::new(), values }))
             }
             Command::Correct { values, reason, revision } => {
+                let definition = definition?;
                 self.expect_active(reason)?;
                 if *revision != 0 && *revision != self.root.revision {
                     return Err(refuse(ENTRY_CHANGED).with("revision", self.root.revision.to_string()));
@@ -217,6 +275,7 @@ impl Entity for Entry {
                 Ok(decision_of(event.into_iter().collect(), ()))
             }
             Command::Strike { reason } => {
+                definition?;
                 self.expect_active(reason)?;
                 Ok(decision_of(vec![Event::Struck { reason: reason.clone() }], ()))
             }
@@ -227,16 +286,19 @@ impl Entity for Entry {
         &self,
         source: &EntityRef,
         message: &Message,
-        _context: &Context<'_>,
+        context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match message {
+            Message::Privacy(message) if self.root.revision != 0 => {
+                self.root.restrictions.receive((source, *message), context.now_ms, Event::Restricted)
+            }
             Message::Register(RegisterMessage::Enter(content)) if !self.exists() => {
                 let mut decision = self.made(content.as_ref().clone());
                 decision.sends.push(RegisterMessage::Entered.to(source.clone()));
                 Ok(decision)
             }
             Message::Register(RegisterMessage::PlaceGiven { number })
-                if self.exists() && self.root.number == 0 =>
+                if self.root.revision != 0 && self.root.number == 0 =>
             {
                 Ok(decision_of(vec![Event::Numbered { number: *number }], ()))
             }
@@ -252,9 +314,14 @@ impl Entity for Entry {
         let root = &mut self.root;
         match event {
             Event::Made(content) => (root.content, root.made_ms) = (content.clone(), meta.time_ms),
+            Event::Restricted(change) => return root.restrictions.apply(change),
             Event::Numbered { number } => root.number = *number,
             Event::Corrected { values, .. } => root.content.values.clone_from(values),
             Event::Struck { reason } => root.struck = Some(reason.clone()),
+            Event::Erased(tombstone) => {
+                *self = Self { erased: Some(Arc::clone(tombstone)), ..Self::empty(&self.id) };
+                return;
+            }
         }
         if !matches!(event, Event::Numbered { .. }) {
             root.revision += 1;
@@ -264,16 +331,20 @@ impl Entity for Entry {
     }
 
     fn touched(event: &Event) -> Vec<PartName> {
+        let words = (0..WORD_PARTS).map(|part| format!("words:{part}"));
         match event {
-            Event::Numbered { .. } | Event::Corrected { .. } => {
-                (0..WORD_PARTS).map(|part| format!("words:{part}")).collect()
-            }
-            Event::Made(_) | Event::Struck { .. } => Vec::new(),
+            Event::Numbered { .. } | Event::Corrected { .. } => words.collect(),
+            Event::Erased(_) => words.chain([erasure::PART.to_owned()]).collect(),
+            Event::Made(_) | Event::Struck { .. } | Event::Restricted(_) => Vec::new(),
         }
     }
 
-    fn level(_event: &Event) -> u32 {
-        level::DOCUMENTS
+    fn level(event: &Event) -> u32 {
+        if matches!(event, Event::Erased(_) | Event::Restricted(_)) {
+            level::LIFE_CYCLE
+        } else {
+            level::DOCUMENTS
+        }
     }
 
     fn root(&self) -> Root {
@@ -281,11 +352,18 @@ impl Entity for Entry {
     }
 
     fn part(&self, name: &str) -> Option<Part> {
-        self.words_of(name).map(|_| Part::Words)
+        match name {
+            erasure::PART => self.erased.clone().map(Part::Erased),
+            _ => self.words_of(name).map(|_| Part::Words),
+        }
     }
 
-    fn load(id: &str, root: Root, _parts: Vec<(PartName, Part)>) -> Self {
-        let mut entry = Self { root, ..Self::empty(id) };
+    fn load(id: &str, root: Root, parts: Vec<(PartName, Part)>) -> Self {
+        let erased = parts.into_iter().find_map(|(_, part)| match part {
+            Part::Erased(tombstone) => Some(tombstone),
+            Part::Words => None,
+        });
+        let mut entry = Self { root, erased, ..Self::empty(id) };
         entry.index_words();
         entry
     }
@@ -293,8 +371,13 @@ impl Entity for Entry {
     fn rows(&self, part: Option<&str>) -> Vec<Row> {
         let (register, number) = (self.register(), self.root.number);
         match part {
-            None if number == 0 => Vec::new(),
-            None => vec![keys::entry_by_number(register, number)],
+            None => {
+                let numbered = (number != 0).then(|| keys::entry_by_number(register, number));
+                numbered.into_iter().chain(self.root.restrictions.row()).collect()
+            }
+            Some(erasure::PART) => {
+                self.erased.iter().flat_map(|tombstone| tombstone.rows(Kind::Entry)).collect()
+            }
             Some(part) => {
                 let words = self.words_of(part).unwrap_or_default();
                 words.iter().map(|word| keys::entry_by_word(register, word, number)).collect()
@@ -310,7 +393,9 @@ impl Entity for Entry {
         command.row().check(context)?;
         let office = match command {
             Command::Add { office, .. } => office,
-            _ if self.exists() => &self.root.content.office,
+            Command::Erase(order) => return order.authorise(context),
+            Command::Hold(_) => return privacy::expect_responsible(context),
+            _ if self.root.revision != 0 => &self.root.content.office,
             _ => return Err(refuse(REGISTER_ENTRY_UNKNOWN)),
         };
         match context.origin.principal.kind.as_str() {

@@ -29,6 +29,14 @@ pub const SERVICES: u32 = 9;
 /// The level that adds grants, the security officer's role, keyed receipt codes and the audit trail's
 /// committed head.
 pub const ACCESS: u32 = 9;
+/// The level that adds partial birth dates, more identity documents and the scanners of windows.
+pub const INTAKE: u32 = 9;
+/// The level that adds retention terms, erasure, files in a bucket and signed checkpoints.
+pub const LIFE_CYCLE: u32 = 9;
+/// The level at which a restored cluster asks external systems again for answers that it may have lost.
+pub const RECOVERY: u32 = 9;
+/// The level that adds the canary records of live drills.
+pub const DRILLS: u32 = 9;
 
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {

@@ -17,6 +17,7 @@
 
 pub mod access;
 pub mod account;
+pub mod canary;
 pub mod case;
 pub mod catalogue;
 pub mod channel;
@@ -26,6 +27,7 @@ pub mod directory;
 pub mod draft;
 pub mod entity;
 pub mod entry;
+pub mod erasure;
 pub mod exchange;
 pub mod feed;
 pub mod file;
@@ -41,6 +43,7 @@ pub mod notice;
 pub mod number;
 pub mod office_sync;
 pub mod people;
+pub mod privacy;
 pub mod queue;
 pub mod rating;
 pub mod refusal;

@@ -5,6 +5,7 @@
 //! feature level in [`Message::level`].
 
 use crate::{
+    erasure,
     exchange::{ChannelAnswer, ChannelRequest, InboundMessage},
     level,
     number::CaseNumber,
@@ -92,6 +93,13 @@ pub enum Message {
     /// Office sync state → queue: the office server that owned the hall was abandoned, and the tickets it
     /// issued are unknown. Answered like `Offline(false)`.
     HallLost,
+    /// Erased case → an entity that may hold something of it, which may pass it on. It is not answered.
+    Erased(Box<erasure::Notice>),
+    /// Erased case or transfer register → file: like [`Message::FileReleased`], but a file that loses its last
+    /// reference is removed at once and for good. It is not answered.
+    FileErased,
+    /// A message between a person's request and that person's records.
+    Privacy(crate::privacy::PrivacyMessage),
 }
 
 /// The role of a message in flow control between two entities.
@@ -108,6 +116,7 @@ impl Message {
     pub const fn role(&self) -> MessageRole {
         match self {
             Self::Register(message) => message.role(),
+            Self::Privacy(message) => message.role(),
             Self::CaseOpened { .. }
             | Self::OfficerWanted
             | Self::TransferOrder(_)
@@ -137,6 +146,8 @@ impl Message {
             | Self::BlockGiven { .. }
             | Self::Replayed(_)
             | Self::OfflineNoted(_)
+            | Self::Erased(_)
+            | Self::FileErased
             | Self::FileNoted => MessageRole::Answer,
         }
     }
@@ -151,6 +162,7 @@ impl Message {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Register(message) => message.name(),
+            Self::Privacy(message) => message.name(),
             Self::Refused { .. } => "refused",
             Self::CaseOpened { .. } => "case-opened",
             Self::TicketLinked { .. } => "ticket-linked",
@@ -181,6 +193,8 @@ impl Message {
             Self::Offline(_) => "alone",
             Self::OfflineNoted(_) => "alone-noted",
             Self::HallLost => "hall-lost",
+            Self::Erased(_) => "erased",
+            Self::FileErased => "file-erased",
         }
     }
 
@@ -214,6 +228,7 @@ impl Message {
             | Self::Offline(_)
             | Self::OfflineNoted(_)
             | Self::HallLost => level::OFFICES,
+            Self::Erased(_) | Self::FileErased | Self::Privacy(_) => level::LIFE_CYCLE,
         }
     }
 }

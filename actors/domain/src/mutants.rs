@@ -22,6 +22,8 @@ pub enum Fault {
     ReuniteUnsettled,
     /// An abandoned office server is treated as admitted (`office_sync::servers`).
     HeedGivenUp,
+    /// An erased case replays an offline action as if it had never existed (`case::erase`).
+    ReviveErased,
 }
 
 #[cfg(feature = "mutants")]

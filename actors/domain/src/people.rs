@@ -6,10 +6,13 @@
 //!
 //! `fields` maps an applicant to form fields, and `search` builds the keys for searching by name.
 
+mod birth;
 mod fields;
+mod papers;
 mod party;
 mod search;
 
+pub use okno_application::typed::BirthDate;
 pub use party::{PostalAddress, RepresentationBasis, Sex};
 pub use search::{NameKey, NameQuery};
 
@@ -18,6 +21,7 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+/// A person's name. Somebody with a single name has it as the last or the first name, as their document does.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct PersonName {
     pub last_name: String,
@@ -26,7 +30,7 @@ pub struct PersonName {
     pub middle_name: String,
 }
 
-/// An identity document. `kind` is one of [`Self::KINDS`].
+/// An identity document. `kind` is a code of [`crate::typed::DOCUMENT_KINDS`].
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct IdentityDocument {
     pub kind: String,
@@ -37,17 +41,6 @@ pub struct IdentityDocument {
     /// The code of the issuing office, such as `770-001`.
     #[serde(with = "Since::<9>", skip_serializing_if = "Since::<9>::is_absent")]
     pub issuer_code: String,
-}
-
-impl IdentityDocument {
-    pub const KINDS: [&str; 6] = [
-        "passport",
-        "foreign_passport",
-        "residence_permit",
-        "birth_certificate",
-        "refugee_certificate",
-        "other",
-    ];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -64,7 +57,8 @@ pub struct Contact {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Person {
     pub name: PersonName,
-    pub birth_date: Option<Date>,
+    #[serde(with = "birth")]
+    pub birth_date: Option<BirthDate>,
     pub snils: String,
     pub inn: String,
     pub identity: Option<IdentityDocument>,
@@ -83,8 +77,9 @@ pub struct Person {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ForeignPerson {
     pub name: PersonName,
-    pub birth_date: Option<Date>,
-    /// The country of citizenship (ISO 3166-1 alpha-3). Empty for a stateless person.
+    #[serde(with = "birth")]
+    pub birth_date: Option<BirthDate>,
+    /// The country of citizenship (ISO 3166-1 alpha-3). Empty or `XXA` for a stateless person.
     pub citizenship: String,
     pub identity: Option<IdentityDocument>,
     pub snils: String,

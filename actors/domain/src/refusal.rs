@@ -96,6 +96,39 @@ reasons! {
     CASE_CLOSED FailedPrecondition
         "Дело завершено, изменить его уже нельзя"
         "The case is closed: its documents, data and officer can no longer be changed";
+    ERASURE_UNCONFIRMED FailedPrecondition
+        "Работа по этой записи не завершена. Чтобы всё равно уничтожить её, подтвердите это отдельно"
+        "The record is still open, so its erasure needs a separate confirmation";
+    RECORD_HELD FailedPrecondition
+        "Запись удержана или блокирована. Снимите ограничение или подтвердите уничтожение отдельно"
+        "The record is on legal hold or blocked, so its erasure needs a separate confirmation";
+    RECORD_BLOCKED FailedPrecondition
+        "Данные блокированы по обращению человека. Блокирование снимает специалист по безопасности"
+        "The record is blocked until a security officer closes the person's request";
+    HOLD_PRESENT FailedPrecondition
+        "Запись уже удержана"
+        "The record is already on legal hold";
+    HOLD_ABSENT FailedPrecondition
+        "Запись не удержана"
+        "The record is not on legal hold";
+    RETENTION_RUNNING FailedPrecondition
+        "Срок хранения записи не истёк или приостановлен"
+        "The record's retention term is not over, or a hold or a block suspends it";
+    RETENTION_UNCONFIRMED FailedPrecondition
+        "Срок необычно короткий или сразу уничтожит записи. Проверьте его и подтвердите"
+        "The retention term is unusually short or would erase records at once, so it needs a confirmation";
+    PRIVACY_REQUEST_UNKNOWN NotFound
+        "Такого обращения нет"
+        "There is no such request about personal data";
+    PRIVACY_REQUEST_CLOSED FailedPrecondition
+        "Обращение уже закрыто"
+        "The request about personal data is closed";
+    DRILL_RUNNING FailedPrecondition
+        "На кластере уже идёт другое учение"
+        "Another drill is running on the cluster";
+    RECORD_ERASED NotFound
+        "Персональные данные этой записи уничтожены"
+        "The record's personal data has been erased";
     CASE_LIMIT FailedPrecondition
         "Достигнут предел записей в деле"
         "The case has reached its limit of entries of this kind; details give the limit";
@@ -132,6 +165,9 @@ reasons! {
     PARTIES_MISCOUNTED FailedPrecondition
         "Состав участников не подходит для этой услуги"
         "A role has too few or too many parties; details give each role and its limit. If no party has a role, this is a warning";
+    FIELD_DOUBTFUL InvalidArgument
+        "Значение похоже на опечатку"
+        "A name or a telephone number looks mistyped, and is stored as it was given. This is only a warning";
     MINOR_UNREPRESENTED FailedPrecondition
         "Несовершеннолетний обращается без законного представителя"
         "An applicant is under 18 and has no representative. This is only a warning";
@@ -462,6 +498,9 @@ reasons! {
     SCAN_NOT_WHOLE FailedPrecondition
         "Сначала соберите страницы в один файл"
         "The document is not a single file yet: combine its pages first";
+    SCAN_INCOMPLETE FailedPrecondition
+        "В документе есть файл, который нельзя показать страницами, поэтому заверить документ нельзя. Замените этот файл на PDF или JPEG либо приложите его отдельным документом"
+        "The document has a file that cannot be drawn, so it cannot be certified: replace that file with a PDF or JPEG, or make it a separate document";
     SIGNATURE_EXPECTED InvalidArgument
         "Этот файл не является электронной подписью"
         "The file is not a detached signature; details give its type";

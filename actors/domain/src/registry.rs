@@ -191,6 +191,8 @@ registry! { $
     20 "reporting" Reporting = reporting::Reporting;
     21 "signatory" Signatory = signatory::Signatory;
     22 "outpost" Outpost = office_sync::OfficeSync;
+    24 "privacyrequest" PrivacyRequest = privacy::PrivacyRequest;
+    25 "canary" Canary = canary::Canary;
 }
 
 impl From<Kind> for u8 {

@@ -43,7 +43,7 @@ pub enum Table {
     ChannelDead = 33,
     /// A channel's inbound messages that are parked for a person. Key: arrival time ‖ number.
     ChannelParked = 34,
-    /// The files that the cluster stores. Key: time of the latest upload.
+    /// The files that the cluster stores on its own disks. Key: time of the latest upload.
     FileKept = 40,
     /// Files by uploading office, for totalling a day's uploads. Key: the reader it was last uploaded for ‖
     /// upload time ‖ size.
@@ -52,6 +52,8 @@ pub enum Table {
     /// The files that the cluster stores, as backups iterate over them. The key is empty, so rows are ordered
     /// by file id.
     FileNamed = 44,
+    /// Those of the [`Table::FileNamed`] files that are in the bucket. The key is empty.
+    FileCold = 45,
     /// Transfer registers by office. Key: office ‖ register's sequence number (newest first).
     TransferByOffice = 50,
     /// Transfer registers that are open or still have cases at the authority. The key is that of
@@ -75,6 +77,15 @@ pub enum Table {
     AccountByEsia = 96,
     /// Drafts that have a text, by the person who changed them last, for their quota. Key: person ‖ size.
     DraftByAuthor = 104,
+    /// Cases, complaints and register entries that are on hold or blocked. The key is empty.
+    Restricted = 112,
+    /// People's requests about their data. Key: year ‖ number (newest first).
+    PrivacyRequest = 113,
+    /// Erased cases and register entries by number. Key: register (empty for a case) ‖ number as printed.
+    ErasedByNumber = 120,
+    /// Erased records in the order of their erasure. Key: the commit's log index, which storage adds to the empty
+    /// key. A row is never deleted.
+    Erased = 0xFF00,
 }
 
 impl Table {
@@ -94,6 +105,7 @@ impl Table {
         Self::FileKept,
         Self::FileUploaded,
         Self::FileNamed,
+        Self::FileCold,
         Self::TransferByOffice,
         Self::TransferUnfinished,
         Self::EntryByNumber,
@@ -104,6 +116,10 @@ impl Table {
         Self::MarkByDay,
         Self::AccountByEsia,
         Self::DraftByAuthor,
+        Self::Restricted,
+        Self::PrivacyRequest,
+        Self::ErasedByNumber,
+        Self::Erased,
     ];
 
     pub const fn number(self) -> u16 {
@@ -371,8 +387,39 @@ pub fn draft_size(key: &[u8]) -> Option<u64> {
     key.last_chunk().copied().map(u64::from_be_bytes)
 }
 
+pub fn restricted() -> Row {
+    row(Table::Restricted, 0, |_| {})
+}
+
+pub fn privacy_request(year: i16, number: u64) -> Row {
+    row(Table::PrivacyRequest, 16, |key| {
+        put_i64(key, !i64::from(year));
+        key.extend_from_slice(&(!number).to_be_bytes());
+    })
+}
+
+/// Extracts the time that ends a [`Table::CaseByState`] or [`Table::ComplaintByDay`] key without its entity suffix.
+pub fn last_time(key: &[u8]) -> Option<i64> {
+    key.last_chunk().map(|bytes| (u64::from_be_bytes(*bytes) ^ (1 << 63)) as i64)
+}
+
+pub fn erased() -> Row {
+    row(Table::Erased, 0, |_| {})
+}
+
+pub fn erased_by_number(register: &str, number: &str) -> Row {
+    row(Table::ErasedByNumber, register.len() + number.len() + 2, |key| {
+        put_text(key, register);
+        put_text(key, number);
+    })
+}
+
 pub fn file_stored(stored_ms: i64) -> Row {
     row(Table::FileKept, 8, |key| put_i64(key, stored_ms))
+}
+
+pub fn file_cold() -> Row {
+    row(Table::FileCold, 0, |_| {})
 }
 
 pub fn file_by_id() -> Row {

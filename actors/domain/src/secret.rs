@@ -12,13 +12,19 @@ use uuid::Builder;
 /// The number of different receipt codes.
 pub const RECEIPT_CODES: u32 = 1_000_000;
 
-/// The bytes of the key. Its `Debug` form hides them.
+/// The bytes of a secret key. Its `Debug` form hides them.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyBytes([u8; 32]);
 
 impl From<[u8; 32]> for KeyBytes {
     fn from(bytes: [u8; 32]) -> Self {
         Self(bytes)
+    }
+}
+
+impl KeyBytes {
+    pub const fn expose(&self) -> &[u8; 32] {
+        &self.0
     }
 }
 

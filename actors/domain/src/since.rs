@@ -57,12 +57,11 @@ impl<const LEVEL: u32> Since<LEVEL> {
         T: Serialize + Default + PartialEq,
         S: Serializer,
     {
-        let state = NOW.get();
-        if state.level >= LEVEL {
+        if NOW.get().level >= LEVEL {
             return value.serialize(serializer);
         }
         if *value != T::default() {
-            NOW.set(CodecState { needed: state.needed.max(LEVEL), ..state });
+            require(LEVEL);
         }
         // A unit takes no bytes in bincode, the only encoding that is written at a specific level.
         serializer.serialize_unit()
@@ -74,6 +73,14 @@ impl<const LEVEL: u32> Since<LEVEL> {
         D: Deserializer<'de>,
     {
         if NOW.get().level >= LEVEL { T::deserialize(deserializer) } else { Ok(T::default()) }
+    }
+}
+
+/// Reports that the value being encoded cannot be read below `level`.
+pub(crate) fn require(level: u32) {
+    let state = NOW.get();
+    if state.level < level {
+        NOW.set(CodecState { needed: state.needed.max(level), ..state });
     }
 }
 

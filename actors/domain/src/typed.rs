@@ -3,43 +3,20 @@
 //! Word processors put no-break spaces and long dashes into numbers, scanners append a line break, and a
 //! Latin «C» looks like a Russian one. Text that is already valid is left unchanged.
 //!
-//! The submodules handle catalogue and directory codes (`code`) and identity documents (`identity`). Numbers,
-//! lines, dates, telephone numbers and e-mail addresses are normalised by `okno-application`.
+//! The submodules handle catalogue and directory codes (`code`) and the search for identity documents
+//! (`identity`). The rules that the pages share are in `okno-application`.
 
 mod code;
 mod identity;
 
 pub use code::{code, nearest, resolve, with_known};
-pub use identity::{applicant_number, applicant_numbers, series};
-pub use okno_application::typed::{EXTENSION, date, digits, email, line, phone, russian, separated};
-use okno_application::typed::{
-    folded, is_invisible, is_russian, latin, latin_look_alike, look_alike, normalise,
+pub use identity::{applicant_number, applicant_numbers};
+pub use okno_application::typed::{
+    DOCUMENT_KINDS, EXTENSION, Phone, date, digits, email, line, phone, russian, separated,
 };
-
-/// Name particles that are written in lower case.
-const PARTICLES: [&str; 8] = ["оглы", "кызы", "заде", "фон", "де", "ван", "дер", "эль"];
-
-/// Normalises a part of a person's name like [`line`](fn@line), and fixes the capitals if it was typed in
-/// lower case or with caps lock on. A lone dash means that the part is absent, and gives an empty string.
-pub fn name(text: &str) -> String {
-    let text = line(text);
-    if !text.contains(char::is_alphabetic) {
-        return if text.contains(|letter: char| letter.is_ascii_digit()) { text } else { String::new() };
-    }
-    let mut letters = text.chars();
-    let locked = letters.next().is_some_and(char::is_lowercase)
-        && letters.as_str().contains(char::is_uppercase)
-        && !letters.as_str().contains(char::is_lowercase);
-    if text.contains(char::is_uppercase) && !locked {
-        return text;
-    }
-    let capital = |word: &str| {
-        let mut letters = word.chars();
-        let first = letters.next().filter(|_| !PARTICLES.contains(&word.trim_end_matches([' ', '-'])));
-        first.map_or_else(|| word.to_owned(), |first| first.to_uppercase().chain(letters).collect())
-    };
-    text.to_lowercase().split_inclusive([' ', '-']).map(capital).collect()
-}
+use okno_application::typed::{
+    certificate, folded, is_invisible, is_russian, latin, latin_look_alike, look_alike, normalise,
+};
 
 /// Normalises a ticket number to a Russian capital prefix and at least three digits, ignoring separators,
 /// case and alphabet. A prefix alone is also accepted. Any other text, such as another system's number, is
@@ -100,26 +77,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_have_single_spaces_capitals_and_one_alphabet() {
+    fn lines_have_single_spaces_and_one_alphabet() {
         assert_eq!(line("  Примерова\u{a0} \t Анна\u{200b}"), "Примерова Анна");
         assert_eq!(line("Cидоров Пётр"), "Сидоров Пётр", "the first letter was Latin");
         assert_eq!(line("Smith Джон O'Нил"), "Smith Джон О'Нил");
         assert_eq!(line("Iванов"), "Iванов", "no Russian letter looks like this one");
         assert_eq!(line("Jоhn"), "John", "the second letter was Russian");
         assert_eq!(line("Андреи\u{306} Семе\u{308}нов"), "Андрей Семёнов", "as a Mac writes it");
-        for (typed, written) in [
-            ("образцова", "Образцова"),
-            ("вымыслова-образцова", "Вымыслова-Образцова"),
-            ("примеров оглы", "Примеров оглы"),
-            ("оБРАЗЦОВА", "Образцова"),
-            ("ОБРАЗЦОВА", "ОБРАЗЦОВА"),
-            ("де Примеро", "де Примеро"),
-            ("Образцова\u{ad}", "Образцова"),
-            ("—", ""),
-            ("", ""),
-        ] {
-            assert_eq!(name(typed), written, "{typed:?}");
-        }
     }
 
     /// Golden values. If they changed, existing index rows could no longer be found.

@@ -221,6 +221,10 @@ pub const REASONS: &[(&str, &str)] = &[
         "disks fill up: new work is not begun, or nothing is written, until there is room; retry later (RESOURCE_EXHAUSTED)",
     ),
     ("SYSTEM_OPERATION_DENIED", "only an administrator may do this"),
+    (
+        crate::checkpoints::OUT_OF_TURN,
+        "another node has committed a checkpoint with this number; only nodes get this",
+    ),
 ];
 
 pub(crate) fn quarantined(reason: &str) -> Refusal {

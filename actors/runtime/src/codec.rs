@@ -62,6 +62,10 @@ pub enum RecordKind {
     Body,
     /// The head of a node's security log: [`crate::sys::TrailHead`].
     TrailHead,
+    /// The event of a redaction: [`crate::erasure::Progress`] and a digest.
+    Redaction,
+    /// A signed checkpoint of the journal: [`crate::checkpoints::CheckpointNote`].
+    Checkpoint,
 }
 
 impl RecordKind {
@@ -86,6 +90,8 @@ impl RecordKind {
             Self::PowerNote => 0x106,
             Self::Body => 0x107,
             Self::TrailHead => 0x108,
+            Self::Redaction => 0x10E,
+            Self::Checkpoint => 0x109,
         }
     }
 

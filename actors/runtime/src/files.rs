@@ -3,7 +3,7 @@
 
 use crate::query::Snapshot;
 use okno_domain::{
-    file::{File, FileId, Reader},
+    file::{Cold, File, FileId, Reader},
     registry::Kind,
     rows::{self, Table},
 };
@@ -42,6 +42,12 @@ pub fn may_delete(status: FileStatus, promised: bool, old: bool) -> bool {
 /// The ids and sizes of stored files, and the cursor of the next page (`None` if no files were left).
 pub type FilePage = (Vec<(FileId, u64)>, Option<EntityKey>);
 
+/// Files in the bucket with their sizes, and the cursor of the next page (`None` if no files are left).
+pub type ColdPage = (Vec<(FileId, u64, Cold)>, Option<EntityKey>);
+
+/// A position among the files that are ordered by the time of their latest upload.
+pub type AgeCursor = (bytes::Bytes, EntityKey);
+
 impl Snapshot {
     pub fn file_status(&self, id: FileId) -> Result<FileStatus, StorageError> {
         Ok(match self.entity::<File>(&id.to_string())? {
@@ -63,6 +69,42 @@ impl Snapshot {
             stored.extend(FileId::parse(key.id()).zip(size));
         }
         Ok((stored, keys.pop()))
+    }
+
+    /// Returns a file's size and its place in the bucket, or `None` if it has not been moved there.
+    pub fn cold_file(&self, id: FileId) -> Result<Option<(u64, Cold)>, StorageError> {
+        Ok(self.entity::<File>(&id.to_string())?.and_then(|file| {
+            let head = file.value.head();
+            Some((head.kept.as_ref()?.size, head.cold.clone()?))
+        }))
+    }
+
+    /// Returns the next `limit` files that are in the bucket, in id order.
+    pub fn cold_files(&self, after: Option<&EntityKey>, limit: usize) -> Result<ColdPage, StorageError> {
+        let after = after.map(|entity| (&[][..], entity));
+        let mut rows = self.view.rows(Table::FileCold.number(), &[], &[], after, limit)?;
+        let mut files = Vec::with_capacity(rows.len());
+        for id in rows.iter().filter_map(|(_, entity)| FileId::parse(entity.id())) {
+            files.extend(self.cold_file(id)?.map(|(size, cold)| (id, size, cold)));
+        }
+        let is_full = rows.len() == limit;
+        Ok((files, rows.pop().filter(|_| is_full).map(|(_, entity)| entity)))
+    }
+
+    /// Returns the next `limit` files that are not in the bucket and were last uploaded before `before_ms`, oldest
+    /// first, and the cursor of the next page (`None` if no files are left).
+    pub fn files_stored_before(
+        &self,
+        before_ms: i64,
+        after: Option<&AgeCursor>,
+        limit: usize,
+    ) -> Result<(Vec<FileId>, Option<AgeCursor>), StorageError> {
+        let [from, to] = [i64::MIN, before_ms].map(|at| rows::file_stored(at).key);
+        let after = after.map(|(key, entity)| (&key[..], entity));
+        let mut rows = self.view.rows(Table::FileKept.number(), &from, &to, after, limit)?;
+        let ids = rows.iter().filter_map(|(_, entity)| FileId::parse(entity.id())).collect();
+        let is_full = rows.len() == limit;
+        Ok((ids, rows.pop().filter(|_| is_full)))
     }
 
     /// Returns the total size of the files that were last uploaded for `reader` at or after `since_ms`.

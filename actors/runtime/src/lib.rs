@@ -17,7 +17,7 @@
 //! - `shell`: actix actors and tasks around the cores; the only module that imports actix.
 //! - `gateway`: the entry point for calls. `attempts`: its pure retry logic.
 //! - `query`: reads. `accounts`, `registers`, `cursors` and `outdated`: list queries. `entries`: who changed a
-//!   directory entry.
+//!   directory entry. `erasure`: erased records, and the redaction of the journal.
 //! - `runtime`: assembles all of the above.
 //!
 //! The cores are pure, so the simulator runs the production code in virtual time.
@@ -33,12 +33,14 @@ pub mod attendance;
 pub mod call;
 pub mod cell;
 pub mod channels;
+pub mod checkpoints;
 pub mod codec;
 pub mod courier;
 mod cursors;
 pub mod depth;
 mod drafts;
 pub mod entries;
+pub mod erasure;
 pub mod fatal;
 mod feeds;
 pub mod files;
@@ -46,8 +48,10 @@ pub mod gateway;
 pub mod intake;
 mod internal_requests;
 pub mod load;
+mod names;
 pub mod office;
 mod outdated;
+pub mod privacy;
 pub mod query;
 mod ratings;
 pub mod registers;

@@ -38,7 +38,7 @@ use uuid::{NoContext, Timestamp, Uuid};
 
 /// The maximum number of index rows scanned for one page. It stops a selective filter from reading the whole
 /// index: the page is returned short, with a cursor.
-const SCAN_ROWS_MAX: usize = 2_048;
+pub(crate) const SCAN_ROWS_MAX: usize = 2_048;
 /// The number of journal pages searched for the start time of a quarantine. It covers one entry for each of
 /// [`QUARANTINES_MAX`] entities; paging bounds memory.
 const QUARANTINE_PAGES_MAX: usize = QUARANTINES_MAX / QUARANTINE_PAGE;
@@ -340,10 +340,10 @@ impl Snapshot {
         }
     }
 
-    /// Loads the entity of kind `E` with this id.
+    /// Loads the entity of kind `E` with this id. An erased record is absent; see [`Snapshot::tombstone`].
     pub fn entity<E: Registered>(&self, id: &str) -> Result<Option<Read<E>>, StorageError> {
         let this = EntityRef { kind: E::KIND, id: id.to_owned() };
-        let loaded = load_state::<E>(&self.view, &this)?;
+        let loaded = load_state::<E>(&self.view, &this)?.filter(|loaded| loaded.state.tombstone().is_none());
         Ok(loaded.map(|LoadedState { state, head_index, .. }| Read {
             value: state,
             head_index,
@@ -366,6 +366,21 @@ impl Snapshot {
     }
 
     pub fn list_cases(
+        &self,
+        filter: &CaseFilter,
+        after: Option<&ListCursor>,
+        limit: usize,
+    ) -> Result<CasePage, StorageError> {
+        match filter {
+            CaseFilter::Name { office, name } if name.is_for_any_part() => {
+                self.list_by_any_name(office, name, after, limit)
+            }
+            _ => self.list_range(filter, after, limit),
+        }
+    }
+
+    /// Lists the cases in the key range of a filter.
+    pub(crate) fn list_range(
         &self,
         filter: &CaseFilter,
         after: Option<&ListCursor>,
@@ -551,7 +566,7 @@ impl Snapshot {
 }
 
 /// Returns the key of a system entity.
-fn system_key(name: &str) -> EntityKey {
+pub(crate) fn system_key(name: &str) -> EntityKey {
     EntityKey::parse(name).expect("names of system entities are well-formed")
 }
 

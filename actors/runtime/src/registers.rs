@@ -35,7 +35,7 @@ pub struct ComplaintFilter<'a> {
 }
 
 impl Snapshot {
-    fn found<E: Registered>(
+    pub(crate) fn found<E: Registered>(
         &self,
         (table, from, to): (Table, &[u8], &[u8]),
         after: Option<&ListCursor>,

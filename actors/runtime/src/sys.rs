@@ -7,6 +7,7 @@
 use crate::{
     call::{refusal, with_detail},
     cell::{AnyCell, CellEnv, CellInput, CellOutput, principal_text},
+    checkpoints::{self, CheckpointNote},
     codec::{self, CodecError, RecordKind},
     work::{SystemWork, Work},
 };
@@ -99,6 +100,9 @@ impl TrailHead {
 /// The system entity that holds power notes. Every other kind of note has its own entity.
 pub const POWER_ENTITY: &str = "sys/power";
 
+/// The system entity whose last event says how far the journal is redacted.
+pub const REDACTION_ENTITY: &str = "sys/redaction";
+
 /// The system entities that record events in the journal.
 pub const WITH_EVENTS: [&str; 4] = [QUARANTINE_ENTITY, DEAD_LETTER_ENTITY, LEVEL_ENTITY, POWER_ENTITY];
 const DEAD_LETTER_ENTITY: &str = "sys/bury";
@@ -116,6 +120,10 @@ fn entity_of(op: &SystemOp) -> &'static str {
         SystemOp::Marker => "sys/marker",
         SystemOp::Level { .. } => LEVEL_ENTITY,
         SystemOp::Time => "sys/time",
+        SystemOp::Redact { .. } => REDACTION_ENTITY,
+        SystemOp::Note { record } if record.tag.kind == RecordKind::Checkpoint.number() => {
+            checkpoints::ENTITY
+        }
         SystemOp::Note { .. } => POWER_ENTITY,
     }
 }
@@ -160,7 +168,9 @@ fn event_of(op: &SystemOp) -> Option<Option<Record>> {
             reason: reason.clone(),
         },
         SystemOp::Level { level } => SysEvent::LevelRaised { level: *level },
-        SystemOp::Note { record } => return Some(Some(record.clone())),
+        SystemOp::Note { record } | SystemOp::Redact { note: record, .. } => {
+            return Some(Some(record.clone()));
+        }
         SystemOp::Found { .. } | SystemOp::PurgeRequests { .. } | SystemOp::Marker | SystemOp::Time => {
             return Some(None);
         }
@@ -272,6 +282,17 @@ impl SysCell {
             }
             SystemOp::Level { level } if *level > level::known() => {
                 Some(level_unsupported(*level, "the leader"))
+            }
+            SystemOp::Note { record } => {
+                let number = CheckpointNote::of(record)?.number;
+                (number != self.root.events + 1).then(|| {
+                    refusal(
+                        RefusalClass::FailedPrecondition,
+                        checkpoints::OUT_OF_TURN,
+                        "Контрольная точка не следует за последней",
+                        "The checkpoint does not follow the newest one",
+                    )
+                })
             }
             _ => None,
         }

@@ -130,3 +130,16 @@ pub fn shard_of(key: &EntityKey, shards: u16) -> u16 {
     // The high half is better mixed than the low one.
     ((hash >> 32) % u64::from(shards.max(1))) as u16
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_kind_has_a_storage_key() {
+        for &kind in Kind::ALL {
+            let entity = EntityRef { kind, id: "1".to_owned() };
+            assert_eq!(entity_ref(&entity_key(&entity).unwrap()), Some(entity));
+        }
+    }
+}

@@ -73,6 +73,8 @@ catalogue! {
     OfficeReturns "office-returns" "an office comes back to the cluster, and its copy is the cluster's share";
     OfficeFenced "office-fenced" "a machine that was given up changes nothing until it is admitted";
     OneHallOwner "one-hall-owner" "the cluster gives up the hall within a lease of an office server that receives nothing and works offline";
+    ErasedStays "erased-stays" "an erased case keeps only its tombstone, whatever an office reports on it";
+    ErasedGone "erased-gone" "no row of a node or of the office server holds the applicant of an erased case";
 }
 
 /// The result of checking one invariant in one run.

@@ -4,6 +4,7 @@
 //! test can validate it. It shows the overall result first, then one line per drill, then each drill in
 //! detail.
 
+pub mod summary;
 mod text;
 mod timeline;
 
@@ -52,7 +53,7 @@ pub fn render(about: &str, drills: &[DrillReport], sim: Option<&SimSummary>) -> 
     let _ = write!(page, "<style>{STYLE}</style></head><body><main>");
     head(&mut page, about, drills, sim);
     if !drills.is_empty() {
-        summary(&mut page, drills);
+        overview(&mut page, drills);
     }
     if let Some(sim) = sim {
         simulator(&mut page, sim);
@@ -72,9 +73,12 @@ pub fn render(about: &str, drills: &[DrillReport], sim: Option<&SimSummary>) -> 
 fn head(page: &mut String, about: &str, drills: &[DrillReport], sim: Option<&SimSummary>) {
     let of = |outcome| drills.iter().filter(|drill| drill.verdict == outcome).count() as u64;
     let (held, broken, skipped) = (of(Outcome::Held), of(Outcome::Broken), of(Outcome::Skipped));
+    let untested = of(Outcome::NoFault) + of(Outcome::Interrupted);
     let failed_seeds = sim.map_or(0, |sim| sim.failures.len() as u64);
     let (class, verdict) = if broken + failed_seeds > 0 {
         ("broken", "An invariant broke")
+    } else if untested > 0 {
+        ("skipped", "Not every fault was tested")
     } else if held == 0 && sim.is_none_or(|sim| sim.seeds == 0) {
         ("skipped", "Nothing was run")
     } else {
@@ -94,9 +98,14 @@ fn head(page: &mut String, about: &str, drills: &[DrillReport], sim: Option<&Sim
         if skipped > 0 {
             tile(page, "skipped", &count(skipped), "");
         }
-        tile(page, "writes acknowledged", &count(sum(|drill| drill.acknowledged)), "");
-        tile(page, "lost", &count(lost), if lost > 0 { "bad" } else { "" });
-        tile(page, "there twice", &count(twice), if twice > 0 { "bad" } else { "" });
+        if untested > 0 {
+            tile(page, "not tested", &count(untested), "");
+        }
+        if drills.iter().any(DrillReport::loss_measured) {
+            tile(page, "writes acknowledged", &count(sum(|drill| drill.acknowledged)), "");
+            tile(page, "lost", &count(lost), if lost > 0 { "bad" } else { "" });
+            tile(page, "there twice", &count(twice), if twice > 0 { "bad" } else { "" });
+        }
         tile(page, "faults injected", &count(sum(|drill| drill.injected.values().sum())), "");
     }
     if let Some(sim) = sim {
@@ -116,10 +125,12 @@ fn badge(outcome: Outcome) -> &'static str {
         Outcome::Held => "<span class=\"badge held\">✓ held</span>",
         Outcome::Broken => "<span class=\"badge broken\">✗ broken</span>",
         Outcome::Skipped => "<span class=\"badge skipped\">– skipped</span>",
+        Outcome::NoFault => "<span class=\"badge skipped\">– no fault</span>",
+        Outcome::Interrupted => "<span class=\"badge skipped\">– interrupted</span>",
     }
 }
 
-fn summary(page: &mut String, drills: &[DrillReport]) {
+fn overview(page: &mut String, drills: &[DrillReport]) {
     page.push_str(
         "<section><h2>Drills</h2><div class=\"wide\"><table class=\"summary\"><thead><tr><th>Drill</th>\
          <th>Verdict</th><th class=\"n\">Acknowledged</th><th class=\"n\">Lost</th><th class=\"n\">Twice</th>\
@@ -127,8 +138,7 @@ fn summary(page: &mut String, drills: &[DrillReport]) {
          <th>Writes over time</th></tr></thead><tbody>",
     );
     for (at, drill) in drills.iter().enumerate() {
-        let ran = drill.verdict != Outcome::Skipped;
-        let number = |value: u64| if ran { count(value) } else { "–".to_owned() };
+        let number = |value: u64| if drill.loss_measured() { count(value) } else { "–".to_owned() };
         let bad = |value: u64| if value > 0 { " bad" } else { "" };
         let held = drill.invariants.iter().filter(|verdict| verdict.held).count();
         let _ = write!(
@@ -161,7 +171,7 @@ fn class(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Held => "held",
         Outcome::Broken => "broken",
-        Outcome::Skipped => "skipped",
+        Outcome::Skipped | Outcome::NoFault | Outcome::Interrupted => "skipped",
     }
 }
 
@@ -195,9 +205,11 @@ fn article(page: &mut String, at: usize, drill: &DrillReport) {
     if drill.verdict != Outcome::Skipped {
         page.push_str("<dl class=\"tiles\">");
         let bad = |value: u64| if value > 0 { "bad" } else { "" };
-        tile(page, "acknowledged", &count(drill.acknowledged), "");
-        tile(page, "lost", &count(drill.lost), bad(drill.lost));
-        tile(page, "there twice", &count(drill.duplicated), bad(drill.duplicated));
+        if drill.loss_measured() {
+            tile(page, "acknowledged", &count(drill.acknowledged), "");
+            tile(page, "lost", &count(drill.lost), bad(drill.lost));
+            tile(page, "there twice", &count(drill.duplicated), bad(drill.duplicated));
+        }
         tile(page, "downtime", &millis(drill.downtime_ms), "");
         tile(page, "redundant again", &millis(drill.redundancy_ms), "");
         page.push_str("</dl>");

@@ -13,6 +13,10 @@ pub enum Outcome {
     Broken,
     /// The drill did not run, because a prerequisite is missing. The report says which.
     Skipped,
+    /// No invariant was violated, but the drill could not cause its fault, so it proves nothing.
+    NoFault,
+    /// No invariant was violated, but a signal ended the live drill early.
+    Interrupted,
 }
 
 /// The actions and measurements of one drill. Times are milliseconds on the drill's single monotonic clock.
@@ -45,6 +49,9 @@ pub struct DrillReport {
     /// The reason why the drill failed or was skipped.
     pub explanation: String,
     pub took_ms: u64,
+    /// The further results of a drill on a running cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live: Option<Live>,
 }
 
 impl DrillReport {
@@ -70,8 +77,64 @@ impl DrillReport {
             timeline: Timeline::default(),
             explanation: String::new(),
             took_ms: 0,
+            live: None,
         }
     }
+
+    /// Returns true if the counts of acknowledged, lost and duplicated writes are measurements.
+    pub fn loss_measured(&self) -> bool {
+        self.verdict != Outcome::Skipped && self.live.as_ref().is_none_or(|live| live.loss_measured)
+    }
+}
+
+/// A text in Russian and in English.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Text {
+    pub ru: String,
+    pub en: String,
+}
+
+impl Text {
+    pub fn new(ru: impl Into<String>, en: impl Into<String>) -> Self {
+        Self { ru: ru.into(), en: en.into() }
+    }
+}
+
+/// The results of a drill on a running cluster that the summary for management shows.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Live {
+    pub cluster: String,
+    /// The start of the drill, in RFC 3339 and UTC.
+    pub started: String,
+    pub title: Text,
+    /// True if the drill worked on a copy and caused no fault in the running cluster.
+    pub rehearsal: bool,
+    /// False if the drill could not write canary records or read them back.
+    pub loss_measured: bool,
+    /// The period whose acknowledged work was lost or, in a rehearsal, would have been lost.
+    pub rpo_ms: Option<u64>,
+    pub rpo_limit_ms: u64,
+    /// The time until the service worked again.
+    pub rto_ms: Option<u64>,
+    pub rto_limit_ms: u64,
+    /// The time at which the drill stopped calling the cluster as a client.
+    pub observed_ms: u64,
+    /// The start and the end of each noticeable wait for the service.
+    pub outages: Vec<(u64, u64)>,
+    pub steps: Vec<Step>,
+    /// The reasons for any outcome other than `Held`.
+    pub findings: Vec<Text>,
+    /// The limits of what the drill shows.
+    pub notes: Vec<Text>,
+}
+
+/// One step of a live drill.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Step {
+    pub at_ms: u64,
+    /// The end of a step that has a duration.
+    pub until_ms: Option<u64>,
+    pub what: Text,
 }
 
 /// A drill's throughput, latency and events over time, which the report page charts.

@@ -6,7 +6,7 @@ use std::{path::PathBuf, time::Duration};
 /// Injects faults into Okno and reports the results.
 ///
 /// Exit codes: 0 if every invariant held, 1 if one was violated or a run did not test what it should, 2 for a
-/// usage error.
+/// usage error, 130 after a signal.
 #[derive(Debug, Parser)]
 #[command(name = "okno-chaos", version = okno_program::version::text(), max_term_width = 100)]
 pub struct Cli {
@@ -20,8 +20,8 @@ pub enum Command {
     Sim(SimArgs),
     /// Inject faults into real processes: run one drill, several, or all
     Drill(DrillArgs),
-    /// Run a guarded drill against a live cluster: `leader-transfer` or `stop-one-node`
-    Live(LiveArgs),
+    /// Run guarded drills against a running cluster: lose a node, or rehearse a restore or a promotion
+    Live(Box<LiveArgs>),
     /// Inject one known bug (mutant) at a time and show which check catches it
     Mutants(MutantArgs),
     /// Run a test workstation or connector, which drills start, pause and kill
@@ -114,26 +114,76 @@ pub struct DrillArgs {
 
 #[derive(Debug, Args)]
 pub struct LiveArgs {
-    /// The drill to run: `leader-transfer` or `stop-one-node`
-    pub name: String,
+    /// Drill names, or `list` to list them; the series stops at the first drill that does not pass
+    #[arg(required = true, value_name = "NAME")]
+    pub names: Vec<String>,
     /// The context file that oknoctl uses for this cluster
     #[arg(long, value_name = "FILE")]
-    pub context: PathBuf,
+    pub context: Option<PathBuf>,
     /// Confirm with the cluster's name instead of typing it at the prompt
     #[arg(long, value_name = "CLUSTER")]
     pub yes: Option<String>,
-    /// Command that stops a node; run through `sh -c` with the node's id in $OKNO_NODE
-    #[arg(long, value_name = "COMMAND")]
-    pub stop_command: Option<String>,
-    /// Command that starts the node again; run like --stop-command
-    #[arg(long, value_name = "COMMAND")]
-    pub start_command: Option<String>,
-    /// Write report.html and report.json to this directory
+    /// Only run the checks and show the commands
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Write summary.ru.html and summary.en.html for management, report.html and report.json to this directory
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
     #[arg(short, long, value_enum, default_value_t = Format::Text)]
     pub output: Format,
+    /// How long a fault lasts, and how long a rehearsal measures the backup's lag
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = minutes)]
+    pub hold: Duration,
+    /// Cause faults through ssh and systemd on the hosts of this inventory.json from `oknoctl deploy render`
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["stop_command", "start_command"], help_heading = FAULTS)]
+    pub inventory: Option<PathBuf>,
+    /// Command that runs ssh for --inventory, e.g. 'ssh -i drill.key'
+    #[arg(long, value_name = "COMMAND", default_value = "ssh", help_heading = FAULTS)]
+    pub ssh: String,
+    /// Your own command that causes the fault; run through `sh -c` with the node's id in $OKNO_NODE, its host in
+    /// $DRILL_HOST, and stop, kill, pause or isolate in $DRILL_FAULT
+    #[arg(long, visible_alias = "fault-command", value_name = "COMMAND", help_heading = FAULTS)]
+    pub stop_command: Option<String>,
+    /// Your own command that undoes the fault; run like --stop-command, also if that failed
+    #[arg(long, visible_alias = "undo-command", value_name = "COMMAND", help_heading = FAULTS)]
+    pub start_command: Option<String>,
+    /// The follower to use (default: the one with the highest id)
+    #[arg(long, value_name = "ID", help_heading = FAULTS)]
+    pub node: Option<u64>,
+    /// How long a fault may take to show after its command
+    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = minutes, help_heading = FAULTS)]
+    pub verify_within: Duration,
+    /// Longest allowed wait for the service; a longer one ends the fault at once and fails the drill
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = minutes, help_heading = FAULTS)]
+    pub max_downtime: Duration,
+    /// Directory or bucket URL of the backup target, which is only read
+    #[arg(long, value_name = "DIR|URL", help_heading = REHEARSALS)]
+    pub target: Option<PathBuf>,
+    /// Directory for a temporary copy of the data; it needs twice the size of a backup
+    #[arg(long, value_name = "DIR", help_heading = REHEARSALS)]
+    pub spare: Option<PathBuf>,
+    /// File with the secret key of encrypted backups
+    #[arg(long, value_name = "FILE", help_heading = REHEARSALS)]
+    pub identity: Option<PathBuf>,
+    /// Largest allowed lag of the backup
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = minutes, help_heading = REHEARSALS)]
+    pub max_rpo: Duration,
+    /// Longest allowed recovery (default: 4h for a restore, 2m for a promotion)
+    #[arg(long, value_name = "TIME", value_parser = duration, help_heading = REHEARSALS)]
+    pub max_rto: Option<Duration>,
+    /// The nodes' setting standby.lease, which is added to the RTO of a promotion
+    #[arg(long, value_name = "TIME", default_value = "45s", value_parser = minutes, help_heading = REHEARSALS)]
+    pub standby_lease: Duration,
+    /// Directory of `okno` and `oknoctl` (default: next to this program)
+    #[arg(long, value_name = "DIR", env = "OKNO_BIN_DIR", help_heading = REHEARSALS)]
+    pub bin_dir: Option<PathBuf>,
+    /// For a bucket: the --bucket-… options of oknoctl
+    #[arg(last = true, value_name = "BUCKET OPTIONS", help_heading = REHEARSALS)]
+    pub bucket: Vec<String>,
 }
+
+const FAULTS: &str = "Faults";
+const REHEARSALS: &str = "Rehearsals";
 
 #[derive(Debug, Args)]
 pub struct MutantArgs {
@@ -157,4 +207,10 @@ pub struct MutantArgs {
 
 fn duration(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|error| error.to_string())
+}
+
+/// Parses a time of a live drill. The limit keeps the drill within the canary records of one run.
+fn minutes(text: &str) -> Result<Duration, String> {
+    let time = duration(text)?;
+    if time > Duration::from_secs(300) { Err("expected at most 5m".to_owned()) } else { Ok(time) }
 }

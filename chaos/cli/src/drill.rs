@@ -5,6 +5,7 @@ use crate::{
     output::{self, Ending},
 };
 use anyhow::Context;
+use okno_checks::page::summary::{self, Language};
 use okno_checks::report::{DrillReport, Outcome};
 use okno_drills::{Drill, Options, Progress};
 use std::{fs, path::Path};
@@ -64,18 +65,22 @@ pub fn line(report: &DrillReport) -> String {
         Outcome::Held => "held",
         Outcome::Broken => "BROKEN",
         Outcome::Skipped => "skipped",
+        Outcome::NoFault => "NO FAULT",
+        Outcome::Interrupted => "interrupted",
     };
     let mut text = format!("{:<22} {verdict:<8}", report.name);
+    if report.loss_measured() {
+        let DrillReport { acknowledged, lost, duplicated, .. } = report;
+        text.push_str(&format!("{acknowledged:>7} acknowledged, {lost} lost, {duplicated} doubled;"));
+    } else if report.verdict != Outcome::Skipped {
+        text.push_str(" loss not measured;");
+    }
     if report.verdict != Outcome::Skipped {
-        text.push_str(&format!(
-            "{:>7} acknowledged, {} lost, {} doubled; down {}, redundant after {}; {:.1} s",
-            report.acknowledged,
-            report.lost,
-            report.duplicated,
-            ms(report.downtime_ms),
-            ms(report.redundancy_ms),
-            report.took_ms as f64 / 1_000.0,
-        ));
+        text.push_str(&match report.live.as_ref().filter(|live| live.rehearsal) {
+            Some(live) => format!(" RPO {}, RTO {}", ms(live.rpo_ms), ms(live.rto_ms)),
+            None => format!(" down {}, redundant after {}", ms(report.downtime_ms), ms(report.redundancy_ms)),
+        });
+        text.push_str(&format!("; {:.1} s", report.took_ms as f64 / 1_000.0));
     }
     if !report.explanation.is_empty() {
         text.push_str(&format!("\n    {}", report.explanation));
@@ -93,10 +98,16 @@ pub fn write_report(folder: &Path, reports: &[DrillReport]) -> anyhow::Result<()
     fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
     let json = serde_json::to_vec_pretty(reports)?;
     let page = okno_checks::page::render(&output::about(), reports, None);
-    for (name, bytes) in [("report.json", json), ("report.html", page.into_bytes())] {
+    let mut files = vec![("report.json".to_owned(), json), ("report.html".to_owned(), page.into_bytes())];
+    if reports.iter().any(|report| report.live.is_some()) {
+        files.extend([Language::Russian, Language::English].map(|language| {
+            (format!("summary.{}.html", language.code()), summary::render(reports, language).into_bytes())
+        }));
+    }
+    for (name, bytes) in files {
         let path = folder.join(name);
         fs::write(&path, bytes).with_context(|| format!("writing {}", path.display()))?;
-        eprintln!("wrote {}", path.display());
+        output::warn(&format!("wrote {}", path.display()));
     }
     Ok(())
 }

@@ -86,6 +86,9 @@ mod planted {
             Mutant::IgnoreCursor => config.kinds = [Kind::LineCut, Kind::LostAnswer, Kind::LateAsk].into(),
             Mutant::RenewOnArrival => config.kinds = [Kind::AnswersFail].into(),
             Mutant::HeedGivenUp => config.kinds = [Kind::MachineGivenUp].into(),
+            Mutant::ReviveErased | Mutant::KeepErasedEvents => {
+                (config.erasure, config.kinds) = (true, [Kind::LineCut].into());
+            }
             _ => {}
         }
         config

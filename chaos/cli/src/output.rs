@@ -16,6 +16,7 @@ pub enum Ending {
     Held,
     Broken,
     Usage,
+    Interrupted,
 }
 
 impl From<Ending> for ExitCode {
@@ -24,6 +25,7 @@ impl From<Ending> for ExitCode {
             Ending::Held => 0,
             Ending::Broken => 1,
             Ending::Usage => 2,
+            Ending::Interrupted => 130,
         })
     }
 }
@@ -70,9 +72,9 @@ pub fn print(text: &str) -> anyhow::Result<()> {
     }
 }
 
-/// Writes a message for the user to standard error.
+/// Writes a message for the user to standard error. A closed terminal is ignored.
 pub fn warn(text: &str) {
-    eprintln!("{text}");
+    okno_drills::cleanup::say(text);
 }
 
 pub fn cores() -> usize {

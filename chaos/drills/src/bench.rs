@@ -46,6 +46,8 @@ pub struct Bench {
     pub(crate) marks: Vec<Marker>,
     pub(crate) faults: Vec<Fault>,
     pub(crate) injected: BTreeMap<String, u64>,
+    /// The reasons why faults did not take effect.
+    pub(crate) missed: Vec<String>,
     pub(crate) measurements: BTreeMap<String, f64>,
     pub(crate) results: Vec<CheckResult>,
     pub(crate) redundancy: Option<Duration>,
@@ -67,6 +69,7 @@ impl Bench {
             marks: Vec::new(),
             faults: Vec::new(),
             injected: BTreeMap::new(),
+            missed: Vec::new(),
             measurements: BTreeMap::new(),
             results: Vec::new(),
             redundancy: None,
@@ -162,10 +165,15 @@ impl Bench {
         self.marks.push(Marker { at_ms, what: what.into(), until_ms: None });
     }
 
-    /// Counts faults that are known to have taken effect. The drill fails if any kind ends with a count of 0,
-    /// or if nothing was counted, so register a kind with 0 before attempting it.
+    /// Counts faults that are known to have taken effect. The drill has no result if any kind ends with a count
+    /// of 0, or if nothing was counted, so register a kind with 0 before attempting it.
     pub fn injected(&mut self, kind: &str, count: u64) {
         *self.injected.entry(kind.to_owned()).or_default() += count;
+    }
+
+    /// Records that a fault did not take effect. The drill continues, but cannot pass.
+    pub fn missed(&mut self, why: impl Into<String>) {
+        self.missed.push(why.into());
     }
 
     /// Records a measurement. The name must include the unit.

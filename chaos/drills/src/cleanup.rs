@@ -8,6 +8,7 @@
 //! - On a signal, the newest action runs first.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::sync::{Condvar, Mutex, MutexGuard, Once, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -104,11 +105,16 @@ fn perform(action: Action) {
     let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(action));
 }
 
+/// Writes a line to standard error. Unlike `eprintln!`, it does not panic if the terminal has been closed.
+pub fn say(text: &str) {
+    let _ = writeln!(std::io::stderr(), "{text}");
+}
+
 /// Runs all registered actions, newest first, and waits for those that other threads have started.
 pub fn run_all() {
     registry().ending = true;
     while let Some((what, action)) = take(None) {
-        eprintln!("cleaning up: {what}");
+        say(&format!("cleaning up: {what}"));
         perform(action);
     }
     let until = Instant::now() + UNDER_WAY_WITHIN;
@@ -140,7 +146,7 @@ pub fn on_signals() {
                     _ = hang_up.recv() => {}
                 }
             });
-            eprintln!("interrupted");
+            say("interrupted");
             run_all();
             std::process::exit(EXIT_INTERRUPTED);
         };

@@ -17,9 +17,21 @@ pub struct Drill {
     pub scenario: &'static str,
     /// A description of the expected result.
     pub expected: &'static str,
-    /// Starts a cluster ([`Bench::start`]), injects faults and waits for recovery. A panic fails the drill.
-    /// The runner performs the final checks and builds the report.
+    /// Starts a cluster ([`Bench::start`]), injects faults and waits for recovery. A panic fails the drill,
+    /// and [`no_fault`] ends it without a result. The runner performs the final checks and builds the report.
     pub run: for<'a> fn(&'a mut Bench) -> LocalBoxFuture<'a, ()>,
+}
+
+/// The reason why a drill could not cause its fault. [`no_fault`] unwinds with it.
+pub(crate) struct NoFault(pub String);
+
+/// Ends a drill that cannot cause its fault, for example because the host refuses a command. Unlike a panic, this says
+/// nothing against the product.
+pub fn no_fault(why: impl Into<String>) -> ! {
+    let why = why.into();
+    // A test that uses the harness has no report, so it needs the reason here.
+    eprintln!("the fault could not be caused: {why}");
+    std::panic::resume_unwind(Box::new(NoFault(why)))
 }
 
 /// A prerequisite of a drill on the host, beyond the basic binaries.

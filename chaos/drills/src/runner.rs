@@ -2,11 +2,11 @@
 //!
 //! Invariants:
 //! - Missing prerequisites are announced before anything runs, and appear in the report.
-//! - A drill fails if it panics or if its faults did not take effect.
+//! - A drill fails if it panics. If its faults did not take effect, it neither passes nor fails.
 //! - Everything a drill started is cleaned up before the next one begins.
 
 use crate::bench::Bench;
-use crate::drill::Drill;
+use crate::drill::{Drill, NoFault};
 use crate::harness::cluster;
 use crate::{Options, cleanup, finish};
 use futures::FutureExt;
@@ -93,9 +93,13 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
     let limit = DRILL_WITHIN + options.wait;
     let procedure = async {
         let run = AssertUnwindSafe((drill.run)(&mut bench)).catch_unwind();
-        match tokio::time::timeout(limit, run).await {
+        let ended = tokio::time::timeout(limit, run).await;
+        match ended {
             Ok(Ok(())) => {}
-            Ok(Err(panic)) => problems.push(text_of(&*panic)),
+            Ok(Err(panic)) => match panic.downcast_ref::<NoFault>() {
+                Some(NoFault(why)) => bench.missed(why),
+                None => problems.push(text_of(&*panic)),
+            },
             Err(_) => problems.push(format!("the drill did not end within {limit:?}")),
         }
         // Run the final checks even if the drill itself failed.
@@ -126,22 +130,30 @@ fn conclude(bench: &Bench, report: &mut DrillReport, mut problems: Vec<String>) 
     report.redundancy_ms = bench.redundancy.map(|took| u64::try_from(took.as_millis()).unwrap_or(u64::MAX));
     report.timeline.marks.clone_from(&bench.marks);
     report.invariants = merged(&bench.results);
-    if bench.injected.is_empty() {
-        problems.push("no fault was injected".to_owned());
+    let mut missed = bench.missed.clone();
+    if bench.injected.is_empty() && missed.is_empty() {
+        missed.push("no fault was injected".to_owned());
     }
-    if report.acknowledged == 0 && problems.is_empty() {
+    for (kind, _) in bench.injected.iter().filter(|(_, count)| **count == 0) {
+        missed.push(format!("{kind} was to be injected and never happened"));
+    }
+    if report.acknowledged == 0 && problems.is_empty() && missed.is_empty() {
         problems.push("no write was acknowledged: nothing was put to the test".to_owned());
     }
     if report.lost + report.duplicated > 0 {
         problems.push(format!("{} acknowledged writes lost, {} there twice", report.lost, report.duplicated));
     }
-    for (kind, _) in bench.injected.iter().filter(|(_, count)| **count == 0) {
-        problems.push(format!("{kind} was to be injected and never happened"));
-    }
     for broken in report.invariants.iter().filter(|verdict| !verdict.held) {
         problems.push(format!("{} is broken: {}", broken.id.id(), broken.detail));
     }
-    report.verdict = if problems.is_empty() { Outcome::Held } else { Outcome::Broken };
+    report.verdict = match (problems.is_empty(), missed.is_empty()) {
+        (false, _) => Outcome::Broken,
+        (true, false) => Outcome::NoFault,
+        (true, true) => Outcome::Held,
+    };
+    if !missed.is_empty() {
+        problems.push(format!("the drill could not cause its fault: {}", missed.join("; ")));
+    }
     report.explanation = problems.join(". ");
 }
 
@@ -172,6 +184,7 @@ fn text_of(panic: &(dyn std::any::Any + Send)) -> String {
     panic
         .downcast_ref::<String>()
         .cloned()
+        .or_else(|| panic.downcast_ref::<NoFault>().map(|why| why.0.clone()))
         .or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()))
         .unwrap_or_else(|| "a panic without words".to_owned())
 }
@@ -207,9 +220,9 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_never_happened_breaks_the_drill() {
+    fn a_drill_whose_fault_never_happened_does_not_pass() {
         let none = run_alone(&drill(|_| Box::pin(async {})));
-        assert_eq!(none.verdict, Outcome::Broken);
+        assert_eq!(none.verdict, Outcome::NoFault);
         assert!(none.explanation.contains("no fault was injected"), "{}", none.explanation);
         let zero = run_alone(&drill(|bench| {
             Box::pin(async move {
@@ -217,9 +230,24 @@ mod tests {
                 bench.injected("heal", 0);
             })
         }));
-        assert_eq!(zero.verdict, Outcome::Broken);
+        assert_eq!(zero.verdict, Outcome::NoFault);
         assert!(zero.explanation.contains("heal was to be injected"), "{}", zero.explanation);
         assert_eq!(zero.injected["cut"], 1);
+    }
+
+    #[test]
+    fn a_tool_that_fails_is_no_crash_and_hides_no_broken_invariant() {
+        let refused = run_alone(&drill(|_| Box::pin(async { drop(crate::tools::run("false", ["cut"])) })));
+        assert_eq!(refused.verdict, Outcome::NoFault);
+        assert!(refused.explanation.starts_with("the drill could not cause its fault"), "{refused:?}");
+        let both = run_alone(&drill(|bench| {
+            Box::pin(async move {
+                bench.missed("the file survived");
+                bench.check(Invariant::FilesKept, false, "a file is lost");
+            })
+        }));
+        assert_eq!(both.verdict, Outcome::Broken);
+        assert!(both.explanation.contains("a file is lost") && both.explanation.contains("survived"));
     }
 
     #[test]

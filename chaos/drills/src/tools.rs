@@ -3,10 +3,10 @@
 use std::ffi::OsStr;
 use std::process::{Command, Stdio};
 
-/// Runs a program and returns its standard output. Panics with its standard error on failure, since the drill
-/// cannot continue.
+/// Runs a program and returns its standard output. If it fails, the drill ends with its standard error and
+/// without a result.
 pub fn run<S: AsRef<OsStr>>(program: &str, arguments: impl IntoIterator<Item = S>) -> String {
-    try_run(program, arguments).unwrap_or_else(|why| panic!("{why}"))
+    try_run(program, arguments).unwrap_or_else(|why| crate::drill::no_fault(why))
 }
 
 /// Like [`run`], but returns the error instead of panicking. Used for cleanup.

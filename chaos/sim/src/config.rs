@@ -191,6 +191,9 @@ pub struct Config {
     pub clients: Option<usize>,
     /// If true, an office with its own server replaces all other clients. If `None`, the seed decides.
     pub office: Option<bool>,
+    /// If true, cases of the office are erased during the run. A forced recovery, which may lose an erasure, must
+    /// then not be among the kinds.
+    pub erasure: bool,
     /// The mutant (injected bug) to enable. It is process-wide, so concurrent runs must use the same one.
     pub mutant: Option<Mutant>,
     /// Records a human-readable trace.
@@ -198,6 +201,13 @@ pub struct Config {
 }
 
 impl Config {
+    /// Returns the configuration of a run in which an office's cases are erased, with every fault that allows it.
+    pub fn with_erasure(seed: u64) -> Self {
+        let mut config = Self { office: Some(true), erasure: true, ..Self::new(seed) };
+        config.kinds.remove(&Kind::Recover);
+        config
+    }
+
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
@@ -206,6 +216,7 @@ impl Config {
             nodes: None,
             clients: None,
             office: None,
+            erasure: false,
             mutant: None,
             trace: false,
         }
@@ -232,6 +243,9 @@ impl fmt::Display for Config {
         }
         if let Some(office) = self.office {
             write!(f, " office={}", u8::from(office))?;
+        }
+        if self.erasure {
+            write!(f, " erasure=1")?;
         }
         if let Some(mutant) = self.mutant {
             write!(f, " mutant={}", mutant.name())?;
@@ -265,6 +279,7 @@ impl FromStr for Config {
                 "nodes" => config.nodes = Some(count()?),
                 "clients" => config.clients = Some(count()?),
                 "office" => config.office = Some(number()? != 0),
+                "erasure" => config.erasure = number()? != 0,
                 "kinds" => config.kinds = parse_kinds(value)?,
                 "mutant" => {
                     let found = Mutant::ALL.iter().copied().find(|mutant| mutant.name() == value);

@@ -347,7 +347,13 @@ impl World {
                         self.files.referenced.remove(&id);
                         self.w.watch.stats.files_removed += 1;
                     }
-                    Ok(Event::Held { .. } | Event::Released { .. }) => {}
+                    Ok(
+                        Event::Moved { .. }
+                        | Event::Held { .. }
+                        | Event::Released { .. }
+                        | Event::Erased
+                        | Event::Awaited,
+                    ) => {}
                     Err(error) => {
                         self.w.watch.violation(Invariant::SameState, format!("entry {index}: {error}"))
                     }

@@ -90,6 +90,9 @@ pub struct Stats {
     pub files_fetched: u64,
     pub files_dropped: u64,
     pub files_unsynced: u64,
+    /// The number of cases erased. `discarded` counts the offline actions that reached them afterwards.
+    pub erased: u64,
+    pub discarded: u64,
 }
 
 impl Stats {
@@ -117,6 +120,8 @@ impl Stats {
         self.files_fetched += other.files_fetched;
         self.files_dropped += other.files_dropped;
         self.files_unsynced += other.files_unsynced;
+        self.erased += other.erased;
+        self.discarded += other.discarded;
     }
 }
 
@@ -288,6 +293,7 @@ impl Monitor {
         for change in &commit.timers {
             self.timer(entry.index, change);
         }
+        office::erasure::count(&mut self.stats, &commit);
         if let Some(services) = &mut self.services {
             services.committed(entry.index, &commit, self.time_ms);
             self.check_services();
@@ -479,6 +485,9 @@ impl Monitor {
             }
             Invariant::OfficeReturns | Invariant::OneHallOwner => {
                 Some(format!("{} reunions", office.reunions))
+            }
+            Invariant::ErasedStays | Invariant::ErasedGone => {
+                Some(format!("{} cases erased, {} reports on them discarded", f.erased, f.discarded))
             }
             Invariant::OfficeFenced => Some(format!("{} papers of machines given up", office.admitted)),
             _ => None,

@@ -337,6 +337,7 @@ impl ServiceCheckers {
                 | channel::Event::BodiesForgotten { .. }
                 | channel::Event::Remembered { .. }
                 | channel::Event::Polled(_)
+                | channel::Event::Reviewed(_)
                 | channel::Event::Steered { .. }
                 | channel::Event::Accounted(_) => continue,
             });

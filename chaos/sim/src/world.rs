@@ -97,7 +97,7 @@ impl World {
         world.w.watch.services = services;
         world.begin_clients();
         if with_office {
-            world.begin_office();
+            world.begin_office(config.erasure);
         }
         world
     }

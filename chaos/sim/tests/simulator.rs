@@ -126,6 +126,16 @@ fn an_office_loses_and_regains_its_link() {
 }
 
 #[test]
+fn erased_cases_leave_nothing_and_an_offline_office_revives_none() {
+    let run = Config::with_erasure(0);
+    assert_eq!(run.to_string().parse::<Config>().expect("its own line"), run);
+    let report =
+        batch(&BatchConfig { run, first_seed: 0, seeds: 12, threads: 2, until_failure: false }, |_| {});
+    assert_eq!(report.failures, 0, "{:?}", report.failed);
+    assert!(report.stats.erased > 12 && report.stats.discarded > 12, "{:?}", report.stats);
+}
+
+#[test]
 fn invariants_hold_for_every_cluster_size_and_from_an_empty_start() {
     for nodes in [1, 3, 5] {
         for seed in 0..6 {

@@ -1,7 +1,8 @@
 //! The log retention policy: retain what any recently seen member still needs, up to a size limit.
 //!
 //! Invariants: entries that are not applied on this node, or that the receiver of a snapshot will need, are
-//! never truncated. A minimum tail is always retained, so that a briefly absent member needs no snapshot.
+//! never truncated. A minimum tail is retained, so that a briefly absent member needs no snapshot. Only a purge of erased
+//! data sets that tail aside.
 
 use okno_storage::mutants::{self, Mutant};
 

@@ -138,6 +138,8 @@ pub struct Hub {
     pub complete: Mutex<Option<BTreeSet<NodeId>>>,
     /// The index up to which the log is archived, or `u64::MAX` if there is no archiver.
     pub archived: AtomicU64,
+    /// The index through which the log must be truncated, whatever tail the settings retain.
+    pub purged: AtomicU64,
     /// True if the raft thread should be woken when apply advances.
     pub applied_wanted: AtomicBool,
     /// The time since which this leader has been unable to issue timestamps, or `u64::MAX` if it can or does
@@ -203,6 +205,7 @@ impl Hub {
             disk_stopped: AtomicBool::new(false),
             complete: Mutex::default(),
             archived: AtomicU64::new(u64::MAX),
+            purged: AtomicU64::new(0),
             applied_wanted: AtomicBool::new(false),
             unstamped_since_ms: AtomicU64::new(u64::MAX),
             disk_busy_since_ms: AtomicU64::new(0),

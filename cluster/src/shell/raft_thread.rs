@@ -144,7 +144,14 @@ impl Shell for ThreadShell {
     }
 
     fn retention(&self) -> (Retention, Vec<u64>) {
-        (self.hub.settings.raft.retention(), self.hub.positions())
+        let (mut retention, mut positions) = (self.hub.settings.raft.retention(), self.hub.positions());
+        let purged = self.hub.purged.load(std::sync::atomic::Ordering::Acquire);
+        if purged != 0 {
+            // The usual tail still bounds the truncation beyond the purged index.
+            positions.push(purged.max(self.hub.reader.applied().0.saturating_sub(retention.tail)));
+            retention.tail = 0;
+        }
+        (retention, positions)
     }
 
     fn stores<T>(&mut self, work: impl FnOnce(&mut Identity, &LogStore) -> T) -> T {

@@ -1,6 +1,7 @@
 //! Application forms: the tree of fields that a service asks for, and the answers to it.
 //!
-//! Everything here is a pure function, so pages, gRPC handlers and `oknoctl` judge answers alike.
+//! Everything here is a pure function, so pages, gRPC handlers and `oknoctl` judge answers alike. The same
+//! holds for what people type about applicants: [`typed`], [`validators`] and [`countries`] are the only rules.
 //!
 //! Answers are a JSON object with one key per field. A group or an address is an object, a list is an array of
 //! objects, a multiple choice is an array of strings, and a boolean is `true` or `false`. Every other value is
@@ -10,6 +11,7 @@
 mod address;
 mod answers;
 mod check;
+pub mod countries;
 mod example;
 mod flat;
 mod json;

@@ -112,6 +112,13 @@ impl Field {
         })
     }
 
+    /// Returns true if a date field asks for a date of birth, whose day or month may be unknown.
+    pub(crate) fn is_birth_date(&self) -> bool {
+        self.fill == "applicant.birth_date"
+            || self.name.to_lowercase().contains("birth_date")
+            || self.label.to_lowercase().contains("дата рождения")
+    }
+
     /// Returns the label in the reader's language.
     pub fn label_in(&self, english: bool) -> &str {
         if english && !self.label_en.is_empty() { &self.label_en } else { &self.label }

@@ -82,6 +82,18 @@ fn values_are_read_as_people_type_them() {
 }
 
 #[test]
+fn only_a_date_of_birth_may_lack_its_day() {
+    let form = form(&json!([
+        {"name": "born", "label": "Родился", "type": "date", "fill": "applicant.birth_date"},
+        {"name": "child", "label": "Дата рождения ребёнка", "type": "date"},
+        {"name": "issued", "label": "Дата выдачи", "type": "date"}
+    ]));
+    assert_eq!(faulty(&form, &json!({"born": "1950", "child": "05.1980", "issued": "2010"})), ["issued"]);
+    let filled = prefill(&form, &|_| Some("00.00.1950".to_owned()), &Answers::new());
+    assert_eq!(lines(&form, &filled, false)[0].value.as_deref(), Some("00.00.1950"));
+}
+
+#[test]
 fn optional_groups_and_hidden_fields_apply_only_when_used() {
     let form = sale();
     assert_eq!(faulty(&form, &json!({})), ["price", "objects"]);

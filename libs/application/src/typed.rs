@@ -3,15 +3,85 @@
 //! Word processors put no-break spaces and long dashes into numbers, scanners append a line break, and a
 //! Latin «C» looks like a Russian one. Text that is already valid is left unchanged.
 
+mod birth;
 mod contact;
 mod date;
+mod document;
+mod identifier;
+mod name;
 mod number;
+mod phone;
 mod place;
+mod plausible;
+mod short_date;
 
+pub use birth::BirthDate;
 pub use contact::{EXTENSION, email, phone};
-pub use date::date;
+pub use date::{date, date_until};
+pub use document::{
+    Citation, DOCUMENT_KINDS, DocumentKind, certificate, corrected_reference, document, document_number,
+    issuer_code, series,
+};
+pub use identifier::{inn_of_entity, inn_of_person, kpp, ogrn, ogrnip, postcode, snils};
+pub use name::{name_doubts, person_name, split_name};
 pub use number::{decimal, kopecks, money};
+pub use phone::Phone;
 pub use place::{cadastral_number, coordinates};
+pub use plausible::{DateFault, PASSPORT_YEARS};
+pub use short_date::{month, short_date};
+
+/// A remark about a value that is kept as it was typed, but looks like a mistake.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Doubt {
+    pub ru: String,
+    pub en: String,
+}
+
+/// What people write into a field that does not apply to them.
+const ABSENT: [&str; 22] = [
+    "нет",
+    "нету",
+    "отсутствует",
+    "не имеет",
+    "не имеется",
+    "не указано",
+    "не указана",
+    "не указан",
+    "нет данных",
+    "без отчества",
+    "нет отчества",
+    "без фамилии",
+    "нет фамилии",
+    "без имени",
+    "б/о",
+    "б/ф",
+    "н/д",
+    "прочерк",
+    "none",
+    "n/a",
+    "xxx",
+    "ххх",
+];
+
+/// Returns true if the text is blank, a dash, or a word for "none".
+pub fn is_absent(text: &str) -> bool {
+    let lower = line(text).to_lowercase();
+    let bare = lower.trim_matches(|letter: char| !letter.is_alphanumeric());
+    bare.is_empty() || ABSENT.contains(&bare)
+}
+
+/// Returns the text of an optional field, which is empty if it says that there is no value.
+pub fn optional(text: &str) -> &str {
+    if is_absent(text) { "" } else { text }
+}
+
+/// Converts text typed in the Latin keyboard layout to the Russian one in lower case, e.g. "gfcgjhn" → "паспорт".
+pub fn russian_layout(text: &str) -> String {
+    const LATIN: &str = "qwertyuiop[]asdfghjkl;'zxcvbnm,.`{}:\"<>~";
+    const RUSSIAN: &str = "йцукенгшщзхъфывапролджэячсмитьбюёхъжэбюё";
+    let other = |letter: char| LATIN.chars().zip(RUSSIAN.chars()).find(|(latin, _)| *latin == letter);
+    text.to_lowercase().chars().map(|letter| other(letter).map_or(letter, |(_, russian)| russian)).collect()
+}
 
 /// Returns true for invisible characters: joiners, byte order marks, direction marks and soft hyphens.
 pub const fn is_invisible(letter: char) -> bool {
@@ -71,10 +141,15 @@ const LABELS: [&str; 14] = [
 ];
 
 /// Strips leading labels such as «ИНН» from a number.
-fn strip_labels(text: &str) -> &str {
-    let text = text.trim_start_matches(['№', '#', ':', '.', ' ']);
-    let word = text.find(|letter: char| !letter.is_alphabetic()).unwrap_or(text.len());
-    if LABELS.contains(&text[..word].to_lowercase().as_str()) { strip_labels(&text[word..]) } else { text }
+fn strip_labels(mut text: &str) -> &str {
+    loop {
+        text = text.trim_start_matches(['№', '#', ':', '.', ' ']);
+        let word = text.find(|letter: char| !letter.is_alphabetic()).unwrap_or(text.len());
+        if !LABELS.contains(&text[..word].to_lowercase().as_str()) {
+            return text;
+        }
+        text = &text[word..];
+    }
 }
 
 /// Normalises a number that is written with separators, such as a СНИЛС or a telephone number, to plain
@@ -94,10 +169,11 @@ pub fn digits(text: &str) -> String {
     if bare.bytes().all(|byte| byte.is_ascii_digit()) { bare } else { text }
 }
 
-/// Normalises a line of text: trims it, collapses whitespace to single spaces, and converts each word to a
+/// Normalises a line of text: removes control characters, collapses whitespace, and converts each word to a
 /// single alphabet.
 pub fn line(text: &str) -> String {
-    let mut seen: String = text.chars().filter(|letter| !is_invisible(*letter)).collect();
+    let is_hidden = |letter: char| is_invisible(letter) || (letter.is_control() && !letter.is_whitespace());
+    let mut seen = text.replace(is_hidden, "");
     // macOS writes Й and Ё as two code points.
     for (two, one) in [("и\u{306}", "й"), ("И\u{306}", "Й"), ("е\u{308}", "ё"), ("Е\u{308}", "Ё")] {
         if seen.contains(two) {

@@ -3,7 +3,7 @@
 //! On failure, each function returns what was expected. An empty text is never valid here: the caller knows
 //! whether a field is optional.
 
-use crate::typed::EXTENSION;
+use crate::{countries, typed::EXTENSION};
 
 /// The result of a validator. The error describes what was expected.
 pub type Check = Result<(), &'static str>;
@@ -133,14 +133,16 @@ pub fn fias(text: &str) -> Check {
     if valid { Ok(()) } else { Err("a ФИАС GUID, e.g. 0c5b2444-70a0-4932-980c-b4dc0d3f02b5") }
 }
 
-/// Validates a telephone number: ten to fifteen digits, with optional separators and leading plus. It may be
-/// followed by an extension in the format of [`crate::typed::phone`].
+/// Validates a telephone number: ten to fifteen digits, with optional separators and leading plus. After a
+/// foreign country code, seven digits in all are enough. It may be followed by an extension in the format of
+/// [`crate::typed::phone`].
 pub fn phone(text: &str) -> Check {
     const EXPECTED: &str = "one telephone number of 10 to 15 digits, e.g. +7 900 000-00-00";
     let (number, extension) = text.split_once(EXTENSION).unwrap_or((text, "0"));
     let rest = number.strip_prefix('+').unwrap_or(number);
     let digits = digits_of(rest, &[' ', '-', '(', ')']).ok_or(EXPECTED)?;
-    if (10..=15).contains(&digits.len()) && only_digits(extension, &[1, 2, 3, 4, 5, 6]) {
+    let shortest = if number.starts_with('+') && digits.first() != Some(&7) { 7 } else { 10 };
+    if (shortest..=15).contains(&digits.len()) && only_digits(extension, &[1, 2, 3, 4, 5, 6]) {
         Ok(())
     } else {
         Err(EXPECTED)
@@ -162,26 +164,12 @@ pub fn email(text: &str) -> Check {
     if valid { Ok(()) } else { Err("an e-mail address, e.g. anna@example.ru") }
 }
 
-/// The ISO 3166-1 codes, plus others found in passports: Russia's codes for Abkhazia and South Ossetia,
-/// Kosovo, the USSR, and stateless persons (ICAO 9303).
-const COUNTRIES: &str = "\
-    ABW AFG AGO AIA ALA ALB AND ARE ARG ARM ASM ATA ATF ATG AUS AUT AZE BDI BEL BEN BES BFA BGD BGR BHR BHS BIH BLM BLR \
-    BLZ BMU BOL BRA BRB BRN BTN BVT BWA CAF CAN CCK CHE CHL CHN CIV CMR COD COG COK COL COM CPV CRI CUB CUW CXR CYM CYP \
-    CZE DEU DJI DMA DNK DOM DZA ECU EGY ERI ESH ESP EST ETH FIN FJI FLK FRA FRO FSM GAB GBR GEO GGY GHA GIB GIN GLP GMB \
-    GNB GNQ GRC GRD GRL GTM GUF GUM GUY HKG HMD HND HRV HTI HUN IDN IMN IND IOT IRL IRN IRQ ISL ISR ITA JAM JEY JOR JPN \
-    KAZ KEN KGZ KHM KIR KNA KOR KWT LAO LBN LBR LBY LCA LIE LKA LSO LTU LUX LVA MAC MAF MAR MCO MDA MDG MDV MEX MHL MKD \
-    MLI MLT MMR MNE MNG MNP MOZ MRT MSR MTQ MUS MWI MYS MYT NAM NCL NER NFK NGA NIC NIU NLD NOR NPL NRU NZL OMN PAK PAN \
-    PCN PER PHL PLW PNG POL PRI PRK PRT PRY PSE PYF QAT REU ROU RUS RWA SAU SDN SEN SGP SGS SHN SJM SLB SLE SLV SMR SOM \
-    SPM SRB SSD STP SUR SVK SVN SWE SWZ SXM SYC SYR TCA TCD TGO THA TJK TKL TKM TLS TON TTO TUN TUR TUV TWN TZA UGA UKR \
-    UMI URY USA UZB VAT VCT VEN VGB VIR VNM VUT WLF WSM YEM ZAF ZMB ZWE \
-    ABH OST RKS XKX SUN UNK XXA XXB XXC XXX";
-
 /// Validates an ISO 3166-1 alpha-3 country code.
 pub fn country(text: &str) -> Check {
-    if COUNTRIES.split(' ').any(|country| country == text) {
+    if countries::is_code(text) {
         Ok(())
     } else {
-        Err("a country code of three Latin capitals (ISO 3166-1 alpha-3), e.g. KAZ")
+        Err("a country's name, or its code of three Latin capitals (ISO 3166-1 alpha-3), e.g. KAZ")
     }
 }
 

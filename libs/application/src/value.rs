@@ -73,19 +73,18 @@ impl Reader {
             }
             FieldType::Number => bounded(field, typed::decimal(text))?,
             FieldType::Money => bounded(field, typed::money(text))?,
+            FieldType::Date if field.is_birth_date() => {
+                typed::BirthDate::parse(text).map(|born| born.to_string())
+            }
             FieldType::Date => typed::date(text).map(|date| date.to_string()),
             FieldType::Choice | FieldType::MultipleChoice => choice(field, text).map(|one| one.value.clone()),
             FieldType::CadastralNumber => typed::cadastral_number(text),
             FieldType::Coordinates => typed::coordinates(text),
-            FieldType::Phone => phone(text),
+            FieldType::Phone => typed::Phone::parse(text).map(|phone| phone.written()),
             FieldType::Email => Some(typed::email(text)).filter(|email| validators::email(email).is_ok()),
-            FieldType::Snils => Some(typed::digits(text))
-                .filter(|snils| validators::snils(snils).is_ok())
-                .map(|snils| format!("{}-{}-{} {}", &snils[..3], &snils[3..6], &snils[6..9], &snils[9..])),
-            FieldType::Inn => Some(typed::digits(text))
-                .filter(|inn| validators::inn_of_person(inn).or(validators::inn_of_entity(inn)).is_ok()),
-            FieldType::Ogrn => Some(typed::digits(text))
-                .filter(|ogrn| validators::ogrn(ogrn).or(validators::ogrnip(ogrn)).is_ok()),
+            FieldType::Snils => typed::snils(text),
+            FieldType::Inn => typed::inn_of_person(text).or_else(|| typed::inn_of_entity(text)),
+            FieldType::Ogrn => typed::ogrn(text).or_else(|| typed::ogrnip(text)),
             FieldType::Address | FieldType::Group | FieldType::List => None,
         };
         value.map(Value::String).ok_or_else(|| expected(field, text))
@@ -152,20 +151,6 @@ fn choice<'a>(field: &'a Field, text: &str) -> Option<&'a Choice> {
             field.choices.iter().filter(|one| key(&one.value) == wanted || key(&one.label) == wanted);
         alike.next().filter(|_| alike.next().is_none())
     })
-}
-
-/// Writes a Russian number as `+7 900 000-00-00`, and leaves a foreign one as it was typed.
-fn phone(text: &str) -> Option<String> {
-    let text = typed::phone(text);
-    validators::phone(&text).ok()?;
-    let (number, extension) = text.split_at(text.find(typed::EXTENSION).unwrap_or(text.len()));
-    let digits: String = number.chars().filter(char::is_ascii_digit).collect();
-    let own = match (number.starts_with('+'), digits.len(), &digits[..1]) {
-        (_, 11, "7") | (false, 11, "8") => &digits[1..],
-        (false, 10, "3" | "4" | "8" | "9") => &digits[..],
-        _ => return Some(text),
-    };
-    Some(format!("+7 {} {}-{}-{}{extension}", &own[..3], &own[3..6], &own[6..8], &own[8..]))
 }
 
 /// Says what the field takes instead of this text.

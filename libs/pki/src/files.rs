@@ -11,11 +11,27 @@ use std::{
     fs,
     io::{self, Write},
     os::unix::fs::{OpenOptionsExt, PermissionsExt},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 /// The maximum file size. It limits the memory used if a wrong path is configured.
 const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;
+
+/// The system's bundle of certificate authorities in Debian and Astra Linux, in RED OS and ALT, and in older ALT.
+const SYSTEM_AUTHORITIES: [&str; 3] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/usr/share/ca-certificates/ca-bundle.crt",
+];
+
+/// Returns the path of the system's bundle of certificate authorities, or Debian's path if the system has none.
+pub fn system_authorities() -> PathBuf {
+    first_existing(&SYSTEM_AUTHORITIES.map(PathBuf::from))
+}
+
+fn first_existing(paths: &[PathBuf; 3]) -> PathBuf {
+    paths.iter().find(|path| path.is_file()).unwrap_or(&paths[0]).clone()
+}
 
 /// Reads a whole file, up to the size limit.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
@@ -134,4 +150,20 @@ fn wrong_kind_message(what: &str, found: &str) -> String {
         _ => "are two files swapped?",
     };
     format!("holds no {what} in PEM but {found}: {remedy}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::first_existing;
+
+    #[test]
+    fn the_first_bundle_that_exists_is_used() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let paths = ["debian", "red-os", "alt"].map(|name| folder.path().join(name));
+        assert_eq!(first_existing(&paths), paths[0]);
+        for path in paths.iter().rev() {
+            std::fs::write(path, "").expect("written");
+            assert_eq!(&first_existing(&paths), path);
+        }
+    }
 }

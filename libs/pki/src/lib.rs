@@ -2,6 +2,7 @@
 //! ones.
 //!
 //! - `files`: reads the file formats that users supply.
+//! - `identity`: the holder that a certificate names.
 //! - `info`: a certificate's name, serial number and validity.
 //! - `trust`: verification against authorities and their revocation lists.
 //! - `lists`: a single revocation list.
@@ -13,6 +14,7 @@
 mod authority;
 mod diagnose;
 pub mod files;
+pub mod identity;
 mod info;
 mod lists;
 mod trust;

@@ -10,7 +10,7 @@ use x509_parser::{
 
 /// How long before a list expires a warning starts, in seconds. A quarter of the list's lifetime applies if
 /// that is shorter.
-const NOTICE_SECONDS_MAX: i64 = 7 * 24 * 3_600;
+const NOTICE_SECONDS_MAX: i64 = 30 * 24 * 3_600;
 
 /// A parsed certificate revocation list.
 #[derive(Debug)]
@@ -117,12 +117,17 @@ impl RevocationList {
         now >= self.next_update
     }
 
-    /// Returns the seconds until the list expires, if that is less than both a week and a quarter of its
+    /// Returns the seconds until the list expires, if that is less than both 30 days and a quarter of its
     /// lifetime. Returns `None` otherwise, or if it has already expired.
     pub fn ends_soon(&self, now: i64) -> Option<i64> {
         let notice = ((self.next_update - self.age.0) / 4).min(NOTICE_SECONDS_MAX);
         let left = self.next_update.saturating_sub(now);
         (left > 0 && left < notice).then_some(left)
+    }
+
+    /// Returns the time at which the list expires, in Unix seconds.
+    pub fn ends(&self) -> i64 {
+        self.next_update
     }
 
     /// Formats the list's expiry time for display.

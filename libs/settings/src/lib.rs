@@ -4,7 +4,7 @@
 //! Each component declares its own section of the settings file with [`section!`] and uses the parsed struct
 //! directly. The node combines the sections and reads the file (`node/server/src/settings/`).
 //!
-//! [`text`] reads text files for all Okno programs.
+//! [`text`] reads text files for all Okno programs, and [`from_toml`] explains the errors in them.
 
 mod bounds;
 pub mod text;
@@ -12,6 +12,7 @@ mod value;
 
 pub use bounds::{Bounds, at_least, at_most, between};
 pub use bytesize::ByteSize;
+pub use okno_toml_errors::{TomlError, from_toml};
 pub use text::{decode as decode_text, read_text};
 pub use value::{Bytes, Value, form};
 

@@ -12,12 +12,14 @@ use tokio::sync::Semaphore;
 
 use crate::contract::{
     Algorithm, Answer, Base64, Call, Hello, MAX_CONTENT, MAX_LINE, MAX_SIGNATURE, Reason, Refusal, Request,
-    Value, Verified,
+    Status, Value, Verified,
 };
 
 const CONNECTIONS: usize = 8;
 /// Base timeout of a call, including the wait for a connection. Time for the content is added to it.
 const BASE_TIMEOUT: Duration = Duration::from_secs(20);
+/// Timeout of a status query, which does no cryptographic work.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// The slowest signer throughput that the timeout allows for, in bytes per second.
 const SLOWEST: u64 = 1 << 20;
 
@@ -83,6 +85,12 @@ impl Signer {
     /// Returns the signer's protocol version and product name.
     pub async fn hello(&self) -> Result<Hello, Error> {
         self.call(Call::Hello, Content::Bytes(&[])).await
+    }
+
+    /// Like [`Self::hello`], but also returns the problems that the signer reports, and waits only five seconds.
+    pub async fn status(&self) -> Result<Status, Error> {
+        let answer = tokio::time::timeout(STATUS_TIMEOUT, self.call(Call::Hello, Content::Bytes(&[]))).await;
+        answer.map_err(|_| Error::Away(format!("{}: no answer in time", self.0.socket.display())))?
     }
 
     /// Returns the certificate of the named key, in DER.

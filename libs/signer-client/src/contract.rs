@@ -81,6 +81,24 @@ pub struct Hello {
     pub means: String,
 }
 
+/// The whole answer to `hello`. A signer need not report problems.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Status {
+    #[serde(flatten)]
+    pub hello: Hello,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<Problem>,
+}
+
+/// Something that an operator must fix, such as a certificate or revocation list that expires soon.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Problem {
+    /// True if recipients reject the signatures of a key, because its certificate has expired or is revoked.
+    #[serde(default)]
+    pub urgent: bool,
+    pub text: String,
+}
+
 /// The answer to `certificate`, `digest`, `sign-raw` and `sign-cms`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Value {

@@ -1,6 +1,6 @@
-//! Reads CSV in the encodings and with the delimiters that Excel and LibreOffice use.
+//! Reads CSV in the encodings and with the delimiters that Excel and LibreOffice use, and writes a sheet as CSV.
 
-use crate::{COLUMNS_MAX, Error, Sheet, grid::Grid};
+use crate::{COLUMNS_MAX, Error, Sheet, grid::Grid, values::clean};
 use csv::{Reader, ReaderBuilder, StringRecord};
 
 /// The possible delimiters. An earlier one wins if it splits as many rows as a later one.
@@ -43,6 +43,19 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
     }
     grid.end_sheet("");
     Ok(grid.into_sheets())
+}
+
+impl Sheet {
+    /// Returns the sheet as CSV with semicolons, in which every row is on the line of its number.
+    pub fn to_csv(&self) -> String {
+        let mut lines = Vec::new();
+        for row in &self.rows {
+            let quoted = |cell: &String| format!("\"{}\"", clean(cell).replace('"', "\"\""));
+            lines.resize(row.number as usize - 1, String::new());
+            lines.push(row.cells.iter().map(quoted).collect::<Vec<_>>().join(";"));
+        }
+        lines.join("\n")
+    }
 }
 
 fn decode(bytes: &[u8]) -> Result<String, Error> {

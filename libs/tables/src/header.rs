@@ -28,6 +28,7 @@ type Words = Vec<(String, bool)>;
 pub struct Table<'a, K> {
     /// The recognised columns with their positions, from 0.
     pub columns: Vec<(K, usize)>,
+    pub header: &'a Row,
     /// The headers of the other columns.
     pub unknown: Vec<String>,
     pub records: Vec<Record<'a, K>>,
@@ -48,6 +49,7 @@ pub enum Skipped {
 pub struct Record<'a, K> {
     /// The row's number as a spreadsheet program displays it.
     pub number: u32,
+    pub row: &'a Row,
     /// The values in recognised columns. Empty cells are left out.
     pub values: Vec<(K, &'a str)>,
     /// The values in columns without a header.
@@ -81,7 +83,25 @@ impl Sheet {
             .iter()
             .flat_map(|column| column.headers.iter().map(|header| (column.key, words(header))))
             .collect();
-        let candidates = self.rows.iter().take(HEADER_ROWS_MAX).map(|row| recognise(row, &known)).enumerate();
+        self.table_under(&known, required)
+    }
+
+    /// Like [`Self::table`], for columns whose names users defined. A header must have exactly a name's words.
+    pub fn named_table<K: Copy + PartialEq>(&self, names: &[(K, &str)]) -> Option<Table<'_, K>> {
+        let exact = |name: &str| header_words(name).split(' ').map(|word| (word.to_owned(), false)).collect();
+        let cells = || self.rows.iter().take(HEADER_ROWS_MAX).flat_map(|row| &row.cells);
+        let is_present = |name: &str| cells().any(|cell| header_words(cell) == header_words(name));
+        let known: Vec<(K, Words)> = names
+            .iter()
+            .filter(|(_, name)| is_present(name))
+            .map(|(key, name)| (*key, exact(name)))
+            .collect();
+        let keys: Vec<K> = known.iter().map(|(key, _)| *key).collect();
+        self.table_under(&known, &keys)
+    }
+
+    fn table_under<K: Copy + PartialEq>(&self, known: &[(K, Words)], required: &[K]) -> Option<Table<'_, K>> {
+        let candidates = self.rows.iter().take(HEADER_ROWS_MAX).map(|row| recognise(row, known)).enumerate();
         let (at, found) =
             candidates.filter(|(_, found)| found.iter().any(|(key, ..)| required.contains(key))).min_by_key(
                 |(_, found)| std::cmp::Reverse(found.iter().map(|(.., score)| score).sum::<usize>()),
@@ -102,12 +122,17 @@ impl Sheet {
             let stray = filled(row).filter(|(position, _)| cell(header, *position).is_empty());
             records.push(Record {
                 number: row.number,
+                row,
                 values: values.filter(|(_, text)| !text.is_empty()).collect(),
                 stray: stray.map(|(_, text)| text).collect(),
             });
         }
-        Some(Table { columns, unknown, records, skipped })
+        Some(Table { columns, header, unknown, records, skipped })
     }
+}
+
+fn header_words(text: &str) -> String {
+    fold(&text.replace(['№', '#'], " n "))
 }
 
 fn cell(row: &Row, position: usize) -> &str {
@@ -122,7 +147,7 @@ fn filled(row: &Row) -> impl Iterator<Item = (usize, &str)> {
 fn recognise<K: Copy + PartialEq>(row: &Row, known: &[(K, Words)]) -> Vec<(K, usize, usize)> {
     let mut matches = Vec::new();
     for (position, text) in filled(row).filter(|(_, text)| text.chars().count() <= HEADER_LENGTH_MAX) {
-        let text = fold(&text.replace(['№', '#'], " n "));
+        let text = header_words(text);
         let words: Vec<&str> = text.split(' ').collect();
         let scores = known.iter().filter_map(|(key, header)| Some((*key, position, score(&words, header)?)));
         matches.extend(scores.min_by_key(|(.., score)| std::cmp::Reverse(*score)));
@@ -157,14 +182,21 @@ fn classify<K>(row: &Row, header: &Row, columns: &[(K, usize)]) -> Option<Skippe
     if repeated.count() * 2 > columns.len() || numbers_columns {
         return Some(Skipped::Header);
     }
-    let label = filled(row).map(|(_, text)| text).find(|text| text.contains(char::is_alphabetic));
-    let label = fold(label.filter(|text| text.chars().count() <= TOTAL_LENGTH_MAX).unwrap_or_default());
-    let totals = ["итого", "итог", "всего", "общий итог", "total", "subtotal", "grand total"].map(fold);
-    if totals
-        .iter()
-        .any(|total| label.strip_prefix(total).is_some_and(|rest| rest.is_empty() || rest.starts_with(' ')))
+    if filled(row).map(|(_, text)| text).find(|text| text.contains(char::is_alphabetic)).is_some_and(is_total)
     {
         return Some(Skipped::Total);
     }
     (count == 1 && row.merged_across && !header.merged_across).then_some(Skipped::Title)
+}
+
+/// Returns true if a cell is the label of a total, such as «Итого за январь».
+pub fn is_total(text: &str) -> bool {
+    if text.chars().count() > TOTAL_LENGTH_MAX {
+        return false;
+    }
+    let label = fold(text);
+    let totals = ["итого", "итог", "всего", "общий итог", "total", "subtotal", "grand total"].map(fold);
+    totals
+        .iter()
+        .any(|total| label.strip_prefix(total).is_some_and(|rest| rest.is_empty() || rest.starts_with(' ')))
 }

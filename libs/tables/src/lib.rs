@@ -14,7 +14,7 @@ pub mod values;
 
 pub use error::Error;
 pub use grid::{Row, Sheet};
-pub use header::{Column, Record, Skipped, Table};
+pub use header::{Column, Record, Skipped, Table, is_total};
 
 use std::io::{self, Cursor, Read as _};
 

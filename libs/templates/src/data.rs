@@ -11,6 +11,16 @@ pub struct Office {
     pub address: String,
 }
 
+/// The legal entity that is the operator of personal data. Every field is empty until the region names it.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Operator {
+    pub name: String,
+    pub address: String,
+    pub inn: String,
+    /// The name and address of whoever processes the data on the operator's behalf.
+    pub processor: String,
+}
+
 /// The time, officer and window of an action, such as accepting a case.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Act {
@@ -255,6 +265,9 @@ pub struct Case {
     pub issued_by_authority: bool,
     /// True if the service is done during the visit, so that there is no result to wait for.
     pub on_the_spot: bool,
+    pub operator: Operator,
+    /// How long the case is kept after it ends, such as `5 лет`, or `постоянно`. It is empty if no term is set.
+    pub retention: String,
 }
 
 /// The data of a register of cases transferred to an authority, or of unclaimed results.

@@ -166,6 +166,13 @@ pub fn case(form: Form) -> Case {
         number: NUMBER.into(),
         code: "123456".into(),
         status_address: "https://mfc.example/status".into(),
+        operator: crate::data::Operator {
+            name: "Государственное автономное учреждение «МФЦ Примерной области»".into(),
+            address: "г. Примерск, ул. Вымышленная, 1".into(),
+            inn: "0000000000".into(),
+            processor: String::new(),
+        },
+        retention: "5 лет".into(),
         service: service(),
         applicants: vec![applicant()],
         documents: vec![

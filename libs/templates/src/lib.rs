@@ -6,6 +6,7 @@
 //! - `engine`: rendering with resource limits. `language`: the subset of Jinja for which those limits hold.
 //! - `markup`: HTML that a form may not contain.
 //! - [`pages`]: a sheet that shows the pages of a PDF.
+//! - [`privacy`]: the act of destruction and the answer to a person.
 //! - `codes`: barcodes and QR codes. [`payment`]: the contents of a payment QR code.
 //!
 //! The crate uses no clock, files or network, so the same template and data always give the same bytes.
@@ -20,6 +21,7 @@ mod language;
 mod markup;
 pub mod pages;
 pub mod payment;
+pub mod privacy;
 
 pub use engine::{SHEET_BYTES_MAX, TEMPLATE_BYTES_MAX, TEXT_BYTES_MAX, render_html, render_text};
 pub use error::Error;

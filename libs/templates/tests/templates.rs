@@ -14,7 +14,7 @@ fn every_shipped_form_prints_its_example() {
         "Нужно донести: Согласие супруга",
         "Получил(а): Примеров Пётр Образцович, паспорт",
         "СНИЛС: 000-000-001 01",
-        "Оператор: МФЦ «На Тихой»",
+        "Оператор: Государственное автономное учреждение «МФЦ Примерной области»",
         "Срок: 9 рабочих дней",
         "Всего дел: 3",
         "Кому возвращаются: Управление",
@@ -98,9 +98,24 @@ fn a_refusal_names_grounds_and_missing_documents_and_a_final_one_invites_nobody_
 #[test]
 fn the_pages_of_a_blank_keep_their_size() {
     let page = |width, height| pages::Page { url: "/files/1/pages/1".into(), width, height };
-    let sheet = pages::sheet(&[page(210, 297), page(297, 210)]).expect("renders");
+    let sheet = pages::sheet(&[page(210, 297), page(297, 210)], "10000010005").expect("renders");
+    assert!(text_of(&sheet).contains("Дело № 100 0001 0005, лист 2 из 2"));
     assert!(sheet.contains("@page official-2 { size: 297mm 210mm") && sheet.matches("<img").count() == 2);
     std::fs::write(format!("{}/official-blank.html", env!("CARGO_TARGET_TMPDIR")), sheet).expect("a folder");
+}
+
+#[test]
+fn every_sheet_names_its_case_and_every_applicant_signs() {
+    let mut case = examples::case(Form::Receipt);
+    case.applicants = vec![case.applicants[0].clone(); 3];
+    case.documents = vec![case.documents[0].clone(); 60];
+    assert_eq!(printed(Form::Receipt, &case).matches("Документы сдал(а)").count(), 3);
+    assert_eq!(printed(Form::Refusal, &case).matches("Уведомление получил(а)").count(), 3);
+    let plain = render_html(Form::Receipt.shipped(), &case).expect("renders");
+    let sheet = pages::numbered(&plain, "10000010005");
+    assert!(sheet.contains(r#""Дело № 100 0001 0005, лист " counter(page) " из " counter(pages)"#));
+    assert_eq!(text_of(&sheet), text_of(&plain));
+    std::fs::write(format!("{}/long-receipt.html", env!("CARGO_TARGET_TMPDIR")), sheet).expect("a folder");
 }
 
 #[test]
@@ -218,4 +233,15 @@ fn the_wording_fits_the_route_and_the_party() {
     assert!(!printed(Form::Receipt, &case).contains("будет готов до"));
     assert!(printed(Form::Consent, &case).contains("в своём интересе"));
     assert!(printed(Form::Application, &case).contains("КПП: 000001001"));
+}
+
+#[test]
+fn the_consent_names_the_legal_entity_and_the_real_term() {
+    let mut case = examples::case(Form::Consent);
+    let text = printed(Form::Consent, &case);
+    assert!(text.contains("Оператор: Государственное автономное") && text.contains("затем 5 лет"), "{text}");
+    (case.operator, case.retention) = Default::default();
+    let text = printed(Form::Consent, &case);
+    assert!(text.contains(&format!("Оператор: {}", case.office.name)), "{text}");
+    assert!(text.contains("до окончания срока хранения дела"), "{text}");
 }

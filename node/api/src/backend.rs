@@ -223,9 +223,22 @@ impl Backend {
         workstation: &str,
         timeout: Duration,
     ) -> CallResult {
+        let node = Principal { kind: "node".to_owned(), id: self.node_id.to_string() };
+        self.internal_command_as(node, target, command, workstation, timeout).await
+    }
+
+    /// Like [`Self::internal_command`], for a principal that stands for a task of the node.
+    pub async fn internal_command_as(
+        &self,
+        principal: Principal,
+        target: EntityRef,
+        command: AnyCommand,
+        workstation: &str,
+        timeout: Duration,
+    ) -> CallResult {
         let request_id = self.query.request_id();
         let call = Call {
-            principal: Principal { kind: "node".to_owned(), id: self.node_id.to_string() },
+            principal,
             workstation: workstation.to_owned(),
             request_id,
             attempt: 1,
@@ -259,7 +272,7 @@ impl Backend {
     /// Returns the time used to determine the current date: the later of replicated time and the local clock.
     /// Replicated time alone does not advance while nothing is written, for example over a weekend.
     pub(crate) fn wall_ms(&self) -> i64 {
-        self.query.applied().1.max(jiff::Timestamp::now().as_millisecond())
+        self.query.applied().1.max(self.platform.now_ms())
     }
 
     /// Returns the id of the leader, if this node knows one.

@@ -18,6 +18,7 @@ pub mod node_backend;
 pub mod offline;
 pub mod paging;
 pub mod platform;
+pub mod purge;
 pub mod rpc;
 mod secrets;
 pub mod sessions;

@@ -9,13 +9,15 @@ use crate::{
     trail::ClusterTrail,
 };
 use okno_cluster::ClusterHandle;
+use okno_domain::entity::Principal;
 use okno_proto::v1;
 use okno_runtime::{
     call::{SystemCall, SystemResult},
     gateway::Gateway,
 };
 use okno_storage::commit::SystemOp;
-use std::{ops::Deref, sync::Arc};
+use sha2::{Digest, Sha256};
+use std::{ops::Deref, sync::Arc, time::Instant};
 
 /// The parts that only a member of the cluster has.
 #[derive(Clone)]
@@ -69,6 +71,22 @@ impl NodeBackend {
     /// Returns the part that nodes and office servers have in common.
     pub fn shared(&self) -> Arc<Backend> {
         self.shared.clone()
+    }
+
+    /// Sends a system operation in the node's own name. Each call uses a new request id.
+    pub async fn internal_system(&self, op: SystemOp, deadline: Instant) -> SystemResult {
+        let request_id = self.query.request_id();
+        let call = SystemCall {
+            principal: Principal { kind: "node".to_owned(), id: self.node_id.to_string() },
+            workstation: String::new(),
+            request_id,
+            attempt: 1,
+            hash: Sha256::digest(request_id.as_bytes()).into(),
+            op,
+            deadline,
+            trace: String::new(),
+        };
+        self.gateway.system(call).await
     }
 
     /// Sends an administrator's system operation, such as raising the feature level, to the leader and waits

@@ -46,6 +46,18 @@ pub fn required<'a>(path: &str, text: &'a str) -> Converted<&'a str> {
     Ok(text)
 }
 
+/// Returns a name as one line without control characters and direction overrides. Its letters are not changed.
+pub fn plain_name(text: String) -> String {
+    let is_control = |letter: char| {
+        letter.is_control() || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    };
+    if !text.contains(is_control) {
+        return text;
+    }
+    let words = text.split_whitespace().map(|word| word.replace(is_control, ""));
+    words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
+}
+
 pub fn actor(principal: &Principal, workstation: &str, window: &str) -> Option<v1::Actor> {
     Some(v1::Actor {
         kind: principal.kind.clone(),

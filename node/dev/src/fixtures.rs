@@ -79,6 +79,7 @@ pub fn windows() -> Vec<proto::Window> {
         // Each window of this office has a workstation, so that users can try the pages beside the narrated
         // visit.
         workstation: if office == STORY_OFFICE { format!("ws-{office}-{number}") } else { String::new() },
+        scanner: None,
     };
     let story = (1..=3).map(|number| window(STORY_OFFICE, number));
     // Each background client needs its own window, because a window holds one called ticket at a time.

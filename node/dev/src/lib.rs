@@ -18,6 +18,7 @@ mod prepare;
 mod prints;
 mod processes;
 mod samples;
+mod scanner;
 mod scenario;
 mod smev;
 mod story;
@@ -26,6 +27,8 @@ mod terminal;
 mod verify;
 mod workstation;
 mod writers;
+
+pub use fixtures::CLUSTER;
 
 use crate::terminal::Terminal;
 use anyhow::{Context, Result, bail};
@@ -60,6 +63,9 @@ pub struct DevArgs {
     /// Run as the demo's connector for this directory. A node of the cluster starts this mode.
     #[arg(long, requires = "dir", conflicts_with_all = ["once", "prepare"], hide = true)]
     pub connector: bool,
+    /// Run only a stand-in document scanner, on this loopback port or a free one, to try the scan button.
+    #[arg(long, value_name = "PORT", num_args = 0..=1, default_missing_value = "0", conflicts_with_all = ["once", "dir"])]
+    pub scanner: Option<u16>,
     /// Repeat the random choices of an earlier run, using the seed that it printed.
     #[arg(long, value_name = "NUMBER")]
     pub seed: Option<u64>,
@@ -79,6 +85,9 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
             prepare::prepare(directory, arguments.nodes, arguments.ports.clone())?.write()?;
             println!("{}", prepare::DevFile::path(directory).display());
             return Ok(());
+        }
+        if let Some(port) = arguments.scanner {
+            return runtime()?.block_on(scanner::run(port));
         }
         if arguments.connector {
             let directory = arguments.dir.as_deref().context("--connector needs --dir")?;

@@ -214,7 +214,8 @@ fn settings(
         "node": { "id": node.id, "data_dir": node.data, "worker_threads": 1 },
         "clients": { "listen": node.clients, "tls": tls(clients, &node.server) },
         "peers": { "listen": node.peers, "tls": tls(peers, &node.peer) },
-        "ops": { "listen": node.health },
+        // The demo takes no backups, and its connectors run only while a scenario does.
+        "ops": { "listen": node.health, "accepted_alarms": ["BACKUP_ABSENT", "CONNECTOR_ABSENT"] },
         "web": {
             "listen": pages_port.map(loopback),
             "addresses": pages,

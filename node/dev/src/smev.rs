@@ -21,9 +21,6 @@ use std::{
 const CHANNEL: &str = "smev";
 /// A charge identifier (УИН) for which the emulator has an unpaid charge.
 const UIN: &str = "18810000000000000001";
-/// The directories to search for the modules: this build's source tree, then the installed location.
-const MODULES: [&str; 2] =
-    [concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/modules"), "/usr/share/okno/modules"];
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -61,13 +58,14 @@ impl SmevDemo {
         ];
         let mut emulator = program("okno-state", flags.map(OsString::from).into())?;
         let connector = program("okno-smev", config("smev.toml"))?;
-        let modules = MODULES.iter().find_map(|place| Path::new(place).canonicalize().ok());
-        let modules = modules.context("нет каталога модулей ops/modules")?;
 
         let mut trial = tokio::process::Command::new(own.with_file_name("okno-signer"));
         let made =
             trial.args(["trial", "--dir"]).arg(&folder).output().await.context("starting okno-signer")?;
         ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr).trim());
+        let modules = std::path::absolute(folder.join("modules"))?;
+        okno_ops::embedded::write_modules(&modules)
+            .with_context(|| format!("writing {}", modules.display()))?;
         // Clear the readiness file, so that one from an earlier run is not mistaken for this run's.
         std::fs::write(&ready, "").with_context(|| format!("writing {}", ready.display()))?;
         start_and_wait(&mut signer, || std::os::unix::net::UnixStream::connect(&socket).ok()).await?;

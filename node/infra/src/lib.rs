@@ -1,9 +1,8 @@
-//! Infrastructure that the node and the office server share: certificate identities and TLS listeners, settings files, logs,
+//! Infrastructure that the node and the office server share: TLS listeners, settings files, logs,
 //! metrics, traces, alarms and the security log. It knows nothing about cases or gRPC methods.
 
 pub mod alarms;
 pub mod disk;
-pub mod identity;
 pub mod logs;
 pub mod metrics;
 pub mod panics;
@@ -14,6 +13,9 @@ pub mod shares;
 pub mod systemd;
 pub mod tls;
 pub mod traces;
+pub mod uptime;
+
+pub use okno_pki::identity;
 
 use std::error::Error;
 

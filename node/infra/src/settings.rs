@@ -15,8 +15,10 @@ use toml::{Table, Value};
 
 /// The maximum size of a settings file, far above that of any real one.
 const FILE_BYTES_MAX: u64 = 1 << 20;
-/// Environment variables that start with [`ENV_PREFIX`] but are not settings.
-const ENV_RESERVED: &[&str] = &["OKNO_CONFIG", "OKNO_BIN", crate::panics::BACKTRACE];
+/// Environment variables that start with [`ENV_PREFIX`] but are not settings. `okno-chaos live` gives `OKNO_NODE` to
+/// the command that starts a node.
+const ENV_RESERVED: &[&str] =
+    &["OKNO_CONFIG", "OKNO_BIN", "OKNO_BIN_DIR", "OKNO_NODE", crate::panics::BACKTRACE];
 /// Additional reserved variables of the fault-injection build, `okno-faulty`.
 const ENV_FAULTS: &[&str] =
     if cfg!(feature = "test-faults") { &["OKNO_MUTANT", "OKNO_NEXT_RELEASE"] } else { &[] };
@@ -139,7 +141,7 @@ where
         SettingsError::Invalid {
             origin: Source::File { path: path.to_owned(), line },
             key,
-            detail: error.message().trim().replace('\n', ", "),
+            detail: okno_settings::TomlError::new(text, error).english,
         }
     };
     toml::from_str::<S>(text).map_err(|error| file_error(&error))?;

@@ -11,7 +11,7 @@ use okno_api::offline::handle::OfficeHandle;
 use okno_backoff::Backoff;
 use okno_domain::office_sync::PassStatus;
 use okno_infra::{alarms::kinds::OFFICE_EXCHANGE_FAILS, systemd};
-use okno_runtime::office::{FAILING_MS, Frame};
+use okno_runtime::office::{ClockFault, FAILING_MS, Frame};
 use okno_sealed::ServerIdentity;
 use okno_web::OfficeStatus;
 use sd_notify::NotifyState;
@@ -118,6 +118,7 @@ pub async fn tick(
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut published_at, mut fed_at, mut response) = (Instant::now(), Instant::now(), None);
+    let mut clock = None;
     loop {
         ticks.tick().await;
         let receiving = arriving.swap(false, Relaxed);
@@ -130,6 +131,14 @@ pub async fn tick(
                 Ok((office.status(now)?, office.time(now)))
             })
             .await;
+        if std::mem::replace(&mut clock, status.clock) != status.clock {
+            match status.clock {
+                Some(fault @ (ClockFault::Ignored | ClockFault::Lost)) => {
+                    tracing::warn!(?fault, "the host's clock is wrong")
+                }
+                fault => tracing::info!(?fault, "the state of the clock has changed"),
+            }
+        }
         report.send_modify(|report| report.update(&status, services.pending_file_count()));
         let report = report.borrow().clone();
         let (Ok(message) | Err(message)) = report.health();

@@ -1,7 +1,7 @@
 //! The status of the office server, as reported to `/status`, the metrics and the pages.
 
-use okno_runtime::office::{Route, Status};
-use okno_web::OfficeStatus;
+use okno_runtime::office::{ClockFault, Route, Status};
+use okno_web::{OfficeClock, OfficeStatus};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::time::{Duration, SystemTime};
@@ -57,6 +57,7 @@ pub struct ServerStatus {
     pub numbers: u64,
     pub tasks: u64,
     pub alone_since_ms: Option<i64>,
+    pub clock: OfficeClock,
     /// The error of the last sync request, or empty if it succeeded.
     pub trouble: String,
     /// Names the office and the cause while sync requests keep failing, and is otherwise empty.
@@ -77,6 +78,12 @@ impl ServerStatus {
         (self.untold, self.things, self.files) = (status.unsynced, status.actions, files);
         (self.numbers, self.tasks) = (status.numbers, status.tasks_open.into());
         self.alone_since_ms = status.offline_since_ms;
+        self.clock = match status.clock {
+            None => OfficeClock::Right,
+            Some(ClockFault::Ignored) => OfficeClock::Ignored,
+            Some(ClockFault::Unconfirmed) => OfficeClock::Unconfirmed,
+            Some(ClockFault::Lost) => OfficeClock::Lost,
+        };
     }
 
     /// Returns the JSON for `/status`, with the text of [`Self::health`] as `message`. While the store is
@@ -105,6 +112,7 @@ impl ServerStatus {
             files: self.files,
             numbers: self.numbers,
             tasks: self.tasks,
+            clock: self.clock,
             fenced: self.state == State::Fenced,
             offline_too_long: self.state == State::TooLong,
         }

@@ -232,6 +232,9 @@ impl OfficeServer<'_> {
         // Time spent opening the store must not count as silence on the link.
         office.on_bytes(OfficeHandle::now());
         let (shared, pass) = (OfficeHandle::new(office), locked::pass_of(machine));
+        // Pages and request ids must not follow a host clock that was set wrongly.
+        let own = shared.clone();
+        okno_client::clock::replace(move || own.time_ms());
         let services = Services::start(ServicesConfig {
             shared: shared.clone(),
             cluster: self.settings.cluster.name.clone(),

@@ -48,10 +48,8 @@ pub(crate) fn invalid_file(location: &str, russian: &str, english: &str) -> Refu
 /// Parses TOML. On failure, the refusal gives the line number.
 pub(crate) fn from_toml<T: DeserializeOwned>(text: &str) -> Result<T, Refusal> {
     let text = text.trim_start_matches('\u{feff}');
-    toml::from_str(text).map_err(|error| {
-        let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-        let (line, message) = (before.matches('\n').count() + 1, error.message());
-        let refusal = invalid_file(&format!("line {line}"), message, message);
+    okno_settings::from_toml(text).map_err(|error| {
+        let refusal = invalid_file(&format!("line {}", error.line), &error.russian, &error.english);
         Refusal { text_ru: refusal.text_ru.replacen("line", "строка", 1), ..refusal }
     })
 }

@@ -12,8 +12,10 @@ use okno_domain::{
         self, DueDates, Lifecycle, Marker, Opened, Opening, Outcome, Stamp, State, Step, StepRecord, Stepped,
     },
     catalogue::{Catalogue, Deadline, ServiceDeadlines},
+    complaint,
     directory::{self, Directory, Office},
     entity::{Entity, EntityRef, Kind, Principal},
+    erasure::redact,
     registry::AnyEvent,
     time::{local_hour_ms, plus_days},
 };
@@ -257,6 +259,46 @@ fn a_new_calendar_corrects_the_days_on_which_cases_were_overdue_and_says_so() {
         .drill_down(&view, column, &["2026-03-13".into()], 0, 10)
         .unwrap();
     assert_eq!((opened.total, &opened.facts[0].0.subject), (1, &uuid::Uuid::from_u64_pair(7, 9).to_string()));
+}
+
+#[test]
+fn erasure_changes_no_fact_and_no_exported_line() {
+    let mut journal = Journal::of_march();
+    let id = uuid::Uuid::from_u64_pair(8, 1).to_string();
+    let lodged = complaint::Lodged {
+        office: "c1".into(),
+        complainant: "Образцов".into(),
+        contact: String::new(),
+        ground: complaint::Ground::ServiceLate,
+        against: String::new(),
+        text: "Не приняли".into(),
+        case: None,
+    };
+    let by = stamp(0).by;
+    let recorded = complaint::Recorded { lodged, on: march(24), at_ms: at(24), by: by.clone() };
+    let ended = complaint::Ended {
+        outcome: complaint::Outcome::Forwarded { to: "Образцову".into() },
+        answer: "Образцову".into(),
+        reference: String::new(),
+        on: march(25),
+        at_ms: at(25),
+        by,
+        deadline: None,
+    };
+    for event in [complaint::Event::Recorded(Box::new(recorded)), complaint::Event::Ended(Box::new(ended))] {
+        let entity = EntityRef { kind: Kind::Complaint, id: id.clone() };
+        journal.0.push((at(25), entity, vec![AnyEvent::Complaint(event)]));
+    }
+    let rows = journal.0.iter().map(|(time_ms, entity, events)| {
+        (*time_ms, entity.clone(), events.iter().filter_map(redact::event).collect())
+    });
+    let redacted = Journal(rows.collect());
+    assert!(!format!("{:?}", redacted.0).contains("Образцов"));
+    for after in 0..journal.0.len() as u64 {
+        assert_eq!(redacted.facts_after(after), journal.facts_after(after));
+    }
+    let lines = |journal: &Journal| journal.entries().flat_map(export::lines).collect::<Vec<_>>();
+    assert_eq!(lines(&redacted), lines(&journal));
 }
 
 #[test]

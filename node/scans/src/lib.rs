@@ -5,17 +5,19 @@
 //! starts a process for each job, with bounded memory, time and output, and streams the plaintext to it
 //! through a pipe. Nothing is written to disk.
 //!
-//! Every page is converted to a PDF page, keeping its compressed bytes if PDF supports the compression (JPEG,
-//! CCITT). Composing joins such pages, and rendering passes one to poppler's `pdftoppm`, so the officer sees
+//! That process leaves the decoding to programs of the distribution, which inherit its limits. Every page is converted
+//! to a PDF page. Composing joins such pages, and rendering passes one to poppler's `pdftoppm`, so the officer sees
 //! exactly what the document will contain.
 
 pub mod blank;
 mod child;
+mod host;
 mod refusal;
 mod wire;
 mod worker;
 
-pub use child::serve;
+pub use child::{serve, sniff::content as sniff};
+pub use host::{has_landlock, missing_on_host, missing_programs};
 pub use refusal::{Content, Refusal};
 pub use worker::{Error, Limits, Worker};
 
@@ -31,6 +33,12 @@ pub enum Kind {
     Jpeg,
     Png,
     Tiff,
+    /// HEIC and other HEIF pictures, except AVIF.
+    Heif,
+    Avif,
+    Webp,
+    Bmp,
+    Gif,
     /// A detached CMS signature in DER, PEM or base64. Only its structure is checked.
     Signature,
     Xml,
@@ -51,6 +59,15 @@ pub struct Recognised {
     pub kind: Kind,
     /// Pages that can be drawn; 0 for signatures, XML and other files.
     pub pages: u32,
+}
+
+/// What a PDF holds besides its pages.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Extras {
+    /// True if it has an embedded signature, which a composed document cannot carry.
+    pub is_signed: bool,
+    /// The number of attached files. A composed document keeps them, but no page shows them.
+    pub attachments: u32,
 }
 
 /// How large a picture is.

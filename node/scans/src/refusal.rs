@@ -10,6 +10,11 @@ pub enum Content {
     Jpeg,
     Png,
     Tiff,
+    Heif,
+    Avif,
+    Webp,
+    Bmp,
+    Gif,
     Signature,
     /// CMS with the signed document inside.
     Envelope,
@@ -17,7 +22,6 @@ pub enum Content {
     /// A ZIP archive, including docx, xlsx and odt.
     Zip,
     OldOffice,
-    OtherPicture,
     Program,
     WebPage,
     Text,
@@ -32,12 +36,16 @@ impl Content {
             Self::Jpeg => ("изображение JPEG", "a JPEG picture"),
             Self::Png => ("изображение PNG", "a PNG picture"),
             Self::Tiff => ("изображение TIFF", "a TIFF picture"),
+            Self::Heif => ("изображение HEIC", "a HEIC picture"),
+            Self::Avif => ("изображение AVIF", "an AVIF picture"),
+            Self::Webp => ("изображение WebP", "a WebP picture"),
+            Self::Bmp => ("изображение BMP", "a BMP picture"),
+            Self::Gif => ("изображение GIF", "a GIF picture"),
             Self::Signature => ("откреплённая подпись", "a detached signature"),
             Self::Envelope => ("подпись с документом внутри", "a signature with the document inside"),
             Self::Xml => ("документ XML", "an XML document"),
             Self::Zip => ("архив ZIP или офисный документ", "a ZIP archive or an office document"),
             Self::OldOffice => ("документ Word или Excel", "a Word or Excel document"),
-            Self::OtherPicture => ("изображение BMP, GIF, WebP или HEIC", "a BMP, GIF, WebP or HEIC picture"),
             Self::Program => ("программа", "a program"),
             Self::WebPage => ("веб-страница", "a web page"),
             Self::Text => ("простой текст", "plain text"),
@@ -46,11 +54,11 @@ impl Content {
     }
 }
 
-/// The reason that a file is refused. Retrying does not help.
+/// The reason that a file is refused. Retrying does not help, except after a missing program is installed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
     Empty,
-    /// The file's extension does not match its content.
+    /// The file's extension promises a document, and its content is none.
     Misnamed {
         named: Content,
         is: Content,
@@ -69,7 +77,7 @@ pub enum Refusal {
     Damaged {
         is: Content,
     },
-    /// A variant of the format that cannot be drawn; `what` is for engineers.
+    /// A variant of the format that cannot be drawn; `what` names the format.
     Unsupported {
         what: String,
     },
@@ -84,8 +92,15 @@ pub enum Refusal {
     NotPdf {
         is: Content,
     },
-    /// A blank is an XFA form, whose pages only Adobe's programs can draw.
+    /// The file is an XFA form, whose pages only Adobe's programs can draw.
     Xfa,
+    /// The file is a PDF portfolio, whose documents are attachments instead of pages.
+    Portfolio,
+    /// The host lacks a program that this file needs.
+    MissingProgram {
+        program: String,
+        package: String,
+    },
 }
 
 impl Refusal {
@@ -106,6 +121,8 @@ impl Refusal {
             Self::NoSuchPage { .. } => "no_such_page",
             Self::NotPdf { .. } => "not_pdf",
             Self::Xfa => "xfa",
+            Self::Portfolio => "portfolio",
+            Self::MissingProgram { .. } => "missing_program",
         }
     }
 
@@ -114,12 +131,12 @@ impl Refusal {
         match self {
             Self::Empty => "Файл пуст. Отсканируйте документ ещё раз.".into(),
             Self::Misnamed { named, is } => format!(
-                "По имени это {}, а на самом деле — {}. Исправьте окончание имени или выберите другой файл.",
+                "По имени это {}, а на самом деле — {}. Получите документ заново или выберите другой файл.",
                 named.labels().0,
                 is.labels().0
             ),
             Self::Unknown { is } => {
-                format!("Это {}. Принимаются PDF, JPEG, PNG, TIFF, XML и файлы подписи.", is.labels().0)
+                format!("Это {}. Принимаются PDF, JPEG, PNG, TIFF, HEIC, WebP, BMP, XML и файлы подписи.", is.labels().0)
             }
             Self::Encrypted => "PDF защищён паролем. Нужен файл без пароля.".into(),
             Self::Inflates => {
@@ -130,7 +147,7 @@ impl Refusal {
             }
             Self::Damaged { is } => {
                 format!(
-                    "Файл повреждён или обрезан ({}). Отсканируйте или сохраните его ещё раз.",
+                    "Файл повреждён или обрезан ({}). Получите или отсканируйте его ещё раз. Если он открывается в другой программе, сохраните его из неё как PDF или JPEG.",
                     is.labels().0
                 )
             }
@@ -149,6 +166,12 @@ impl Refusal {
             Self::Xfa => {
                 "Это форма XFA: её показывает только Adobe Reader. Напечатайте её там в обычный PDF и загрузите его.".into()
             }
+            Self::Portfolio => {
+                "Это портфолио PDF: документы вложены в него файлами. Извлеките их в Adobe Reader и загрузите по отдельности.".into()
+            }
+            Self::MissingProgram { program, package } => format!(
+                "На сервере нет программы {program} (пакет {package}), без неё этот файл не прочитать. Сообщите администратору."
+            ),
         }
     }
 }
@@ -159,14 +182,14 @@ impl fmt::Display for Refusal {
             Self::Empty => write!(out, "the file is empty: scan the paper again"),
             Self::Misnamed { named, is } => write!(
                 out,
-                "the name says {}, but the file is {}: mend the ending of its name or choose another file",
+                "the name says {}, but the file is {}: get the document again or choose another file",
                 named.labels().1,
                 is.labels().1
             ),
             Self::Unknown { is } => {
                 write!(
                     out,
-                    "the file is {}: PDF, JPEG, PNG, TIFF, XML and signatures are taken",
+                    "the file is {}: PDF, JPEG, PNG, TIFF, HEIC, WebP, BMP, XML and signatures are taken",
                     is.labels().1
                 )
             }
@@ -174,7 +197,11 @@ impl fmt::Display for Refusal {
             Self::Inflates => write!(out, "the file unpacks to far more than a document does"),
             Self::TooManyPages { most } => write!(out, "more than {most} pages: divide the document"),
             Self::Damaged { is } => {
-                write!(out, "the file ({}) is damaged or cut short: scan or save it again", is.labels().1)
+                write!(
+                    out,
+                    "the file ({}) is damaged or cut short: get or scan it again, or save it as PDF or JPEG from a program that opens it",
+                    is.labels().1
+                )
             }
             Self::Unsupported { what } => {
                 write!(
@@ -190,6 +217,12 @@ impl fmt::Display for Refusal {
             Self::NoSuchPage { pages } => write!(out, "no such page: the file has {pages}"),
             Self::NotPdf { is } => write!(out, "the file is {}: save the blank as PDF", is.labels().1),
             Self::Xfa => write!(out, "the file is an XFA form: print it to a plain PDF in Adobe Reader"),
+            Self::Portfolio => {
+                write!(out, "the file is a PDF portfolio: extract its documents and upload them separately")
+            }
+            Self::MissingProgram { program, package } => {
+                write!(out, "the server lacks the program {program}: install the package {package}")
+            }
         }
     }
 }

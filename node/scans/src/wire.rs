@@ -12,6 +12,8 @@ pub const PIECE_BYTES: usize = 64 * 1024;
 #[derive(Debug, Serialize, Deserialize)]
 pub struct JobRequest {
     pub limits: Limits,
+    /// The recorded page count of each file, if known.
+    pub counted: Vec<u32>,
     pub job: Job,
 }
 
@@ -26,10 +28,16 @@ pub enum Job {
         turn: u8,
         size: Size,
     },
+    /// The result is one byte, which is 1 if the page is empty.
+    IsEmpty {
+        number: u32,
+    },
     Compose {
         files: usize,
         pages: Vec<Page>,
     },
+    /// The result is a PDF's [`Extras`](crate::Extras) in JSON.
+    Extras,
     /// The result is an [`Inspected`](crate::blank::Inspected) in JSON.
     InspectBlank,
     /// The result is the page sizes as a line of JSON, followed by the PDF.

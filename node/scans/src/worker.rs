@@ -1,7 +1,7 @@
 //! The node's side of scan processing: it runs a bounded number of worker processes, each with a timeout.
 
 use crate::{
-    Others, Page, Recognised, Refusal, SUBCOMMAND, Size,
+    Extras, Others, Page, Recognised, Refusal, SUBCOMMAND, Size,
     blank::{Filled, Inspected, Overlay},
     wire::{Answer, Job, JobRequest, PIECE_BYTES},
 };
@@ -28,9 +28,9 @@ const PANICKED: i32 = 101;
 /// The resource limits of one job, and the number of concurrent jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
-    /// Bytes of address space beyond the program itself; `pdftoppm` gets the same again.
+    /// Bytes of address space beyond the program itself; each decoder gets the same again.
     pub memory: u64,
-    /// CPU time, in whole seconds.
+    /// CPU time, in whole seconds. The decoders together get the same again.
     pub cpu: Duration,
     /// Wall-clock time from the start of the process. The process has low priority, so exceeding this gives
     /// [`Error::Busy`].
@@ -78,6 +78,7 @@ pub struct Worker {
     program: PathBuf,
     limits: Limits,
     slots: Arc<Slots>,
+    counted: Vec<u32>,
 }
 
 impl Worker {
@@ -88,11 +89,17 @@ impl Worker {
 
     /// Creates a worker that runs `program` with the single argument [`SUBCOMMAND`].
     pub fn of(program: impl Into<PathBuf>, limits: Limits) -> Self {
-        Self { program: program.into(), limits, slots: Arc::default() }
+        Self { program: program.into(), limits, slots: Arc::default(), counted: Vec::new() }
     }
 
-    /// Reads a whole file and recognises its type by content. Refuses it if the extension of `name` implies
-    /// another type.
+    /// Returns a worker for stored files with these recorded page counts, in the order of the job's files. Earlier releases
+    /// counted a TIFF's thumbnails as pages, and cases refer to pages by those numbers.
+    pub fn for_counts(&self, counted: Vec<u32>) -> Self {
+        Self { counted, ..self.clone() }
+    }
+
+    /// Reads a whole file and recognises its type by content. The extension of `name` matters only if it promises
+    /// a document and the content is none.
     pub fn recognise(&self, name: &str, others: Others, input: impl Read) -> Result<Recognised, Error> {
         match self.run(Job::Recognise { name: name.to_owned(), others }, [Ok(input)], &mut io::sink())? {
             Answer::Recognised(recognised) => Ok(recognised),
@@ -105,6 +112,13 @@ impl Worker {
         let mut picture = Vec::new();
         self.run(Job::Draw { number, turn, size }, [Ok(input)], &mut picture)?;
         Ok(picture)
+    }
+
+    /// Returns true if page `number` (from 1) has nothing but the dust and shadows that scanning leaves.
+    pub fn is_empty(&self, input: impl Read, number: u32) -> Result<bool, Error> {
+        let mut answer = Vec::new();
+        self.run(Job::IsEmpty { number }, [Ok(input)], &mut answer)?;
+        Ok(answer == [1])
     }
 
     /// Writes `pages` as one PDF; the same pages always give the same bytes. `files` are opened one at a
@@ -122,6 +136,13 @@ impl Worker {
             return Err(Refusal::Empty.into());
         }
         self.run(Job::Compose { files: files.len(), pages: pages.to_vec() }, files, output).map(drop)
+    }
+
+    /// Returns what a PDF holds besides its pages.
+    pub fn extras(&self, input: impl Read) -> Result<Extras, Error> {
+        let mut json = Vec::new();
+        self.run(Job::Extras, [Ok(input)], &mut json)?;
+        Ok(serde_json::from_slice(&json).map_err(io::Error::from)?)
     }
 
     /// Checks that a file can serve as an official blank, and returns its pages and fillable fields.
@@ -169,7 +190,7 @@ impl Worker {
             });
             let outcome =
                 pipes.ok_or_else(|| Error::from(io::Error::other("no pipes"))).and_then(|(to, from)| {
-                    feed(to, &JobRequest { limits: self.limits, job }, files)?;
+                    feed(to, &JobRequest { limits: self.limits, counted: self.counted.clone(), job }, files)?;
                     read_answer(from, self.limits.output, output)
                 });
             drop(done);
@@ -196,7 +217,7 @@ impl Worker {
     }
 }
 
-/// Ends the process and the `pdftoppm` that it may have started.
+/// Ends the process and the decoder that it may have started.
 #[allow(unsafe_code)]
 fn kill_group(group: u32) {
     if let Ok(group) = libc::pid_t::try_from(group) {

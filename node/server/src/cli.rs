@@ -36,7 +36,7 @@ enum Command {
     /// Give a stopped node the members' new addresses. Run it on every node when so many have moved that
     /// there is no leader. If there is a leader, use `oknoctl member move`.
     Move(MoveArgs),
-    /// Run the node.
+    /// Run the node, or follow the primary if the host belongs to a standby site.
     Serve(SettingsArgs),
     /// Check the settings and the files they name, and print the effective settings.
     CheckConfig(SettingsArgs),
@@ -179,6 +179,11 @@ fn init(arguments: &InitArgs) -> Result<(), CommandError> {
         Some(path) => Some(load_from(path, &[])?),
         None => None,
     };
+    if settings.as_ref().is_some_and(crate::standby::is_standby) {
+        let text =
+            "the settings have standby.of, and a standby needs no `okno init`: just start it".to_owned();
+        return Err(CommandError { code: USAGE, text });
+    }
     let missing = |what: &str| CommandError {
         code: USAGE,
         text: format!("{what} is neither given nor in the settings"),

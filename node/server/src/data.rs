@@ -10,6 +10,8 @@
 //! <data>/trail/           copies of the other nodes' security logs, and the indexes of all logs
 //! <data>/moved.json       new member addresses, if `okno move` was run
 //! <data>/quarantine.json  the reason for the node's quarantine, if its data failed a check
+//! <data>/standbys.json    the cluster's standbys, once the node has seen one
+//! <data>/promoted.json    the cluster that this one has replaced, if it was a standby
 //! <data>/lock             locked while a process uses the directory
 //! ```
 //!

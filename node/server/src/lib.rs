@@ -17,6 +17,7 @@ mod quarantine;
 #[cfg(test)]
 mod reasons;
 mod settings;
+mod standby;
 mod stores;
 mod tasks;
 mod verify;

@@ -5,8 +5,10 @@
 //! On SIGTERM or SIGINT, the node reports that it is not ready, transfers leadership, drains calls in flight,
 //! and then stops the runtime, the cluster and the database. SIGHUP reloads the certificates.
 
+mod erasures;
 mod health;
 mod monitors;
+mod site;
 
 use self::monitors::{close_old_connections, follow_leader, report_health};
 use crate::{
@@ -17,8 +19,9 @@ use crate::{
     settings::{Settings, warnings::warnings},
     stores::{LockedDirectory, Started},
     tasks::{
-        access_alarm, backups, case_migration, cluster_key, connectors, disk, feeds, office_alarms,
-        office_leases, power, power_notes, report_mail, scrub, watchdog,
+        access_alarm, backups, case_migration, cluster_key, connectors, disk, encryption, feeds,
+        office_alarms, office_leases, power, power_notes, purge, report_mail, retention, scrub,
+        site::while_open, watchdog,
     },
     wiring,
 };
@@ -34,6 +37,7 @@ use okno_api::{
         connectors::dispatch,
         files::{self, store::BlobStore},
         offices::servers::OfficeServers,
+        proofs::{self, notary::Notary},
         queue::board::Boards,
         reports,
         workstations::{
@@ -113,7 +117,11 @@ pub fn run(settings: Settings) -> Result<()> {
         .enable_all()
         .build()
         .context("starting the network threads")?;
-    let outcome = runtime.block_on(serve(settings, logs));
+    let outcome = if crate::standby::is_standby(&settings) {
+        runtime.block_on(crate::standby::serve(settings, logs))
+    } else {
+        runtime.block_on(serve(settings, logs))
+    };
     // Remaining tasks must not delay the exit, because all durable state is already closed.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
@@ -163,6 +171,7 @@ struct Node {
     /// Tracks which workstations are present at the service windows, while this node is the leader.
     attendance: Arc<Attendance>,
     offices: Arc<OfficeServers>,
+    notary: Arc<Notary>,
     /// The status of the connector processes that this node supervises.
     connectors: Arc<connectors::Connectors>,
     liveness: Arc<watchdog::Liveness>,
@@ -198,7 +207,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
             _ = interrupt.recv() => return Ok(()),
         }
     }
-    let alarms = Arc::new(Alarms::default());
+    let alarms = Arc::new(Alarms::accepting(settings.ops.accepted_alarms.clone()));
     let sides = Sides::load(&settings, &alarms)?;
     let sockets = Sockets::bind(&settings).await?;
     disk::release_reserve_if_full(&settings.node.data_dir, &settings.disk);
@@ -245,6 +254,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let connectors = Arc::new(connectors::Connectors::new(alarms.clone()));
     let node = Node {
         stats: Arc::new(reports::facts::ReportFacts::new(&settings.node.data_dir, &settings.reports)),
+        notary: Notary::new(settings.proof.clone(), sides.clients.clone()),
         settings,
         cluster,
         runtime: Arc::new(Mutex::new(Some(runtime))),
@@ -304,19 +314,25 @@ impl Node {
         let roles = self.settings.web.second_factor_roles();
         let sessions = Sessions::new(backend.platform.clone(), backend.query.clone(), roles);
         let sessions = Arc::new(sessions.with_password_age_max(self.settings.web.password_age_max));
+        let (clients_phase, site) = self.start_site(&backend, &mut metrics, self.start_backups(&backend)?)?;
         let middleware = |listener| {
             Arc::new(MiddlewareState {
                 listener,
                 deadline_default: self.settings.clients.deadline_default,
                 message_bytes_max: self.settings.clients.message_size_max.as_u64(),
-                phase: self.cluster.phases(),
+                phase: match listener {
+                    Listener::Clients => clients_phase.clone(),
+                    Listener::Peers => self.cluster.phases(),
+                },
                 security: Recorder::new(self.security.clone(), self.settings.security.record_reads),
                 metrics: calls.clone(),
                 served_by: served_by.clone(),
+                site: site.clone(),
                 leader: ArcSwap::from_pointee(None),
                 intake: self.intake.clone(),
                 traces: self.traces.clone(),
                 sessions: (listener == Listener::Clients).then(|| sessions.clone()),
+                refused_connectors: Default::default(),
             })
         };
         let (clients_state, peers_state) = (middleware(Listener::Clients), middleware(Listener::Peers));
@@ -325,13 +341,14 @@ impl Node {
         self.serve_peers(sockets.peers, peer_service, &backend, peers_state, &peers_metrics);
         let listeners = [("clients", Arc::clone(&clients_metrics)), ("peers", peers_metrics)];
         self.start_data_tasks(&mut metrics, &backend);
-        let ops = self.ops(metrics, &backend, listeners);
+        let ops = self.ops(metrics, &backend, listeners, clients_phase.clone());
         let services = self
             .serve_clients(sockets.clients, &backend, &ops, clients_state.clone(), &clients_metrics)
             .await?;
         let stop = pages::StopTokens { pages: self.stop.clone(), services: self.stop_peers.clone() };
         *self.pages.lock() =
             Some(pages::start(&self.settings, sockets.web, &services, &clients_state, &stop)?);
+        self.start_checks(&backend, &clients_state);
         self.tasks.spawn(follow_leader(self.cluster.clone(), clients_state, self.stop.clone()));
         self.tasks.spawn(notices::monitor(
             self.cluster.clone(),
@@ -349,7 +366,15 @@ impl Node {
         self.tasks.spawn(access_alarm::run(backend.shared(), self.cluster.clone(), self.alarms.clone()));
         self.tasks.spawn(office_alarms::run(backend.shared(), self.offices.clone(), self.alarms.clone()));
         self.tasks.spawn(case_migration::run(backend.clone()));
+        self.tasks.spawn(retention::run(backend.clone()));
         self.tasks.spawn(cluster_key::run(backend.clone()));
+        self.tasks.spawn(purge::run(
+            backend.clone(),
+            self.alarms.clone(),
+            self.settings.purge.clone(),
+            self.settings.node.data_dir.clone(),
+        ));
+        self.tasks.spawn(encryption::run(self.settings.clone(), self.alarms.clone(), self.stop.clone()));
         self.tasks.spawn(feeds::run(backend.clone(), self.alarms.clone()));
         self.tasks.spawn(quarantine::run(
             self.cluster.clone(),
@@ -377,9 +402,6 @@ impl Node {
                 tracing::error!(%error, "metrics and health are not served any more");
             }
         });
-        if let Some(backups) = &self.backups {
-            backups::start(backups).context("starting the threads of backups")?;
-        }
         if let Some(supplies) = self.supplies.lock().take() {
             self.tasks.spawn(supplies.run(self.power_parts()));
         }
@@ -395,11 +417,13 @@ impl Node {
             self.liveness.clone(),
             self.stop.clone(),
         ));
-        // A quarantined node starts no connectors.
+        // Neither a quarantined node nor one that has closed for a standby runs connectors.
         if self.home.is_some() {
             for (name, connector) in self.settings.connectors.clone() {
                 let connectors = self.connectors.clone();
-                self.tasks.spawn(connectors::keep(name, connector, connectors, self.stop.clone()));
+                let keep =
+                    move |stop| connectors::keep(name.clone(), connector.clone(), connectors.clone(), stop);
+                self.tasks.spawn(while_open(clients_phase.clone(), self.stop.clone(), keep));
             }
         }
         Ok(())
@@ -415,10 +439,14 @@ impl Node {
         metrics.add("scrub", Box::new(move || source.list()));
         let source = self.files.clone();
         metrics.add("files", Box::new(move || source.metrics()));
-        self.tasks.spawn(files::store::run(backend.clone()));
+        self.tasks.spawn(files::store::run(
+            backend.clone(),
+            backups::retained(self.backups.clone(), &self.settings),
+        ));
         self.tasks.spawn(trail::run(backend.clone(), self.settings.security.commit_interval));
         self.stats.start(self.cluster.state(), self.stop.clone());
         self.tasks.spawn(report_mail::run(backend.clone()));
+        self.tasks.spawn(self.notary.clone().run(backend.clone(), self.alarms.clone()));
         self.tasks.spawn(disk::run(disk::DiskTask {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
@@ -537,7 +565,7 @@ impl Node {
         let incoming =
             tls::accept(socket, self.sides.clients.clone(), limits, stats.clone(), self.stop_clients.clone());
         let (reporter, health) = tonic_health::server::health_reporter();
-        self.tasks.spawn(report_health(self.cluster.clone(), reporter, self.stop.clone()));
+        self.tasks.spawn(report_health(middleware.phase.clone(), reporter, self.stop.clone()));
         let reflection = || {
             let mut builder = tonic_reflection::server::Builder::configure()
                 .register_encoded_file_descriptor_set(okno_proto::FILE_DESCRIPTOR_SET)
@@ -555,6 +583,7 @@ impl Node {
         okno_api::features::routes(&mut routes, sessions, &self.settings.web);
         okno_api::features::access::routes(&mut routes, ops.callers.clone());
         okno_api::features::offices::link::routes(&mut routes, self.offices.clone());
+        proofs::routes(&mut routes, self.notary.clone());
         crate::features::backups::routes(&mut routes, self.backups.clone(), message_bytes_max);
         crate::features::operations::routes(&mut routes, ops, self.home.clone());
         let missing = routes.missing();

@@ -13,7 +13,7 @@ use hyper_util::rt::TokioIo;
 use okno_api::{
     middleware::{MiddlewareLayer, MiddlewareState},
     rpc::Router,
-    web::{check_files, public_settings, server_settings, settings::WebSection},
+    web::{check_certificates, public_settings, server_settings, settings::WebSection},
 };
 use okno_infra::{
     alarms::{Alarms, kinds},
@@ -99,7 +99,7 @@ pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: Cance
             _ = poll.tick() => {}
         }
         let web = web.clone();
-        let found = tokio::task::spawn_blocking(move || check_files(&web)).await;
+        let found = tokio::task::spawn_blocking(move || check_certificates(&web)).await;
         // The check is not expected to panic. If it does, the panic hook has logged it.
         let first = found.unwrap_or_default().into_iter().next();
         alarms.set(kinds::TLS_PAGES_CERTIFICATE, first.map(|finding| finding.text));

@@ -32,6 +32,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ("CERTIFICATE_WRONG_CLUSTER", "UNAUTHENTICATED", "the certificate belongs to another cluster"),
     ("CERTIFICATE_WRONG_KIND", "PERMISSION_DENIED", "this listener does not accept this kind of certificate"),
     (
+        "CHECKPOINTS_BEHIND",
+        "UNAVAILABLE",
+        "the signed checkpoints have not reached the newest rows of the case yet",
+    ),
+    (
         "CONNECTORS_FULL",
         "RESOURCE_EXHAUSTED",
         "the limit of attached connectors is reached for the node or for this certificate",
@@ -48,6 +53,7 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "another stream of this instance replaced this one: two processes must not share an instance",
     ),
     ("CONNECTOR_SILENT", "UNAVAILABLE", "the connector missed three heartbeats: attach again"),
+    ("CONNECTOR_UNKNOWN", "NOT_FOUND", "the node's settings have no connector of this name"),
     (
         "DEADLINE_EXCEEDED",
         "DEADLINE_EXCEEDED",
@@ -127,7 +133,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ("METHOD_NOT_ALLOWED", "PERMISSION_DENIED", "a certificate of this kind may not call the method"),
     ("METHOD_UNKNOWN", "PERMISSION_DENIED", "this server has no such method"),
     ("NODE_BEHIND", "UNAVAILABLE", "the node has not reached the resume token's index yet"),
-    ("NODE_CLOSED", "UNAVAILABLE", "the node accepts no calls: it is shutting down or quarantined"),
+    (
+        "NODE_CLOSED",
+        "UNAVAILABLE",
+        "the node accepts no calls: it is shutting down or quarantined, or a standby has or may have replaced its site",
+    ),
     ("NODE_NOT_READY", "UNAVAILABLE", "the node has not joined the cluster yet"),
     (
         "NODE_QUARANTINED",
@@ -163,6 +173,12 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "UNAVAILABLE",
         "the node is shutting down because power is failing and accepts no new work; try another node",
     ),
+    (
+        "PROOF_UNSIGNED",
+        "FAILED_PRECONDITION",
+        "the node cannot sign, because its certificate is not valid now",
+    ),
+    ("PURGE_UNFINISHED", "UNAVAILABLE", "erased data is still on the node's disk; the message says why"),
     (
         "QUORUM_WOULD_BE_LOST",
         "FAILED_PRECONDITION",
@@ -299,7 +315,7 @@ mod tests {
     /// Collects the string literals that look like reason codes from the source files that create failures.
     fn codes_in_sources() -> BTreeSet<String> {
         let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let mut files = vec![node.join("infra/src/identity.rs")];
+        let mut files = vec![node.join("../libs/pki/src/identity.rs")];
         let mut folders =
             ["api/src", "server/src/features", "server/src/tasks"].map(|folder| node.join(folder)).to_vec();
         while let Some(folder) = folders.pop() {
@@ -341,6 +357,14 @@ mod tests {
         assert_eq!(codes_in_sources(), listed);
         assert!(REASONS.windows(2).all(|pair| pair[0].0 < pair[1].0), "in order of codes");
         assert!(NOTICES.windows(2).all(|pair| pair[0].0 < pair[1].0), "in order of kinds");
+    }
+
+    #[test]
+    fn every_alarm_has_advice() {
+        let generic = okno_client::advice::of("").title_en;
+        for row in okno_infra::alarms::KINDS {
+            assert_ne!(okno_client::advice::of(row.runbook).title_en, generic, "{}", row.kind);
+        }
     }
 
     #[test]

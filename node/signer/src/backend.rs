@@ -1,11 +1,12 @@
 //! The signer's backend: the keys and trust store loaded from files, and the handling of each call.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt as _;
+use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use okno_signing::contract::{Base64, Call, Hello, MAX_SIGNATURE, VERSION, Value};
+use okno_signing::contract::{Base64, Call, Hello, MAX_SIGNATURE, Problem, Status, VERSION, Value};
 use okno_signing::{Reason, Refusal, Verified};
 use openssl::pkey::PKey;
 use serde::Serialize;
@@ -17,17 +18,24 @@ use crate::trust::{Crl, Trust, certificates_in, moment};
 
 /// How long before a certificate expires warnings begin, in seconds.
 const EXPIRY_WARNING: i64 = 30 * 86_400;
+/// The longest time before a revocation list expires at which warnings begin, in seconds.
+const LIST_WARNING_MAX: i64 = 7 * 86_400;
+/// The maximum number of reported problems. A signer may have the lists of hundreds of authorities.
+const PROBLEMS_MAX: usize = 1_000;
 
 pub struct Backend {
     keys: BTreeMap<String, Key>,
+    unwatched: BTreeSet<String>,
     trust: Trust,
+    /// The reason why the files could not be loaded after their latest change.
+    rejected_files: Mutex<Option<String>>,
 }
 
 /// The payload of a successful response, sent under the JSON key `ok`.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 pub enum Success {
-    Hello(Hello),
+    Hello(Status),
     Value(Value),
     Verified(Box<Verified>),
 }
@@ -49,29 +57,52 @@ impl Backend {
         });
         Ok(Self {
             keys: keys.collect::<Result<_>>()?,
+            unwatched: settings
+                .keys
+                .iter()
+                .filter(|(_, files)| files.unwatched)
+                .map(|(name, _)| name.clone())
+                .collect(),
+            rejected_files: Mutex::default(),
             trust: Trust::new(trusted, lists.into_iter().flatten().collect(), settings.without_list)?,
         })
     }
 
+    /// Records that changed files could not be loaded, so that this backend stays in use.
+    pub fn note_rejected_files(&self, error: String) {
+        *self.rejected_files.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
+    }
+
     /// Returns the problems that an administrator should fix, one sentence each. None stops the signer,
     /// because recipients validate its signatures.
-    pub fn warnings(&self) -> Vec<String> {
+    pub fn problems(&self) -> Vec<Problem> {
         let now = jiff::Timestamp::now().as_second();
-        let keys = self.keys.iter().filter_map(|(name, key)| {
+        let warning = |text| Problem { urgent: false, text };
+        let watched = self.keys.iter().filter(|(name, _)| !self.unwatched.contains(*name));
+        let keys = watched.filter_map(|(name, key)| {
             match self.trust.validate(&key.certificate, &key.issuers, now) {
                 Ok(own) if own.not_after < now + EXPIRY_WARNING => {
-                    Some(format!("key `{name}`: its certificate runs out {}", moment(own.not_after)))
+                    Some(warning(format!("key `{name}`: its certificate runs out {}", moment(own.not_after))))
                 }
                 Ok(_) => None,
-                Err(refusal) => Some(format!("key `{name}`: {refusal}")),
+                Err(refusal) => Some(Problem {
+                    urgent: matches!(refusal.reason, Reason::Expired | Reason::Revoked),
+                    text: format!("key `{name}`: {refusal}"),
+                }),
             }
         });
-        let lists = self.trust.lists.iter().filter_map(|list| {
-            list.until.filter(|until| *until < now).map(|until| {
-                format!("a revocation list of {} is outdated since {}", list.issuer, moment(until))
-            })
-        });
-        keys.chain(lists).collect()
+        let rejected = self.rejected_files.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let rejected = rejected.map(|error| format!("changed files are not taken: {error}"));
+        // An older list of the same issuer does no harm, so only the one that lasts longest counts.
+        let mut newest = BTreeMap::new();
+        for list in self.trust.lists.iter().filter(|list| list.whole) {
+            let period = (list.until.unwrap_or(i64::MAX), list.from);
+            let known = newest.entry(list.issuer.as_str()).or_insert(period);
+            *known = period.max(*known);
+        }
+        let lists =
+            newest.into_iter().filter_map(|(issuer, (until, from))| list_problem(issuer, from, until, now));
+        keys.chain(rejected.into_iter().chain(lists).map(warning)).take(PROBLEMS_MAX).collect()
     }
 
     /// Answers a call. A refusal may leave content unread.
@@ -85,7 +116,7 @@ impl Backend {
                     env!("CARGO_PKG_VERSION"),
                     openssl::version::version()
                 );
-                Success::Hello(Hello { version: VERSION, means })
+                Success::Hello(Status { hello: Hello { version: VERSION, means }, problems: self.problems() })
             }
             Call::Certificate { key } => value(self.key(key)?.certificate.to_der().map_err(failure)?),
             Call::Digest { algorithm } => value(gost::digest(*algorithm, content)?),
@@ -129,6 +160,16 @@ impl Backend {
     }
 }
 
+/// Lists last from hours to months, so the warning begins when a fifth of a list's period is left.
+fn list_problem(issuer: &str, from: i64, until: i64, now: i64) -> Option<String> {
+    let notice = (until.saturating_sub(from) / 5).min(LIST_WARNING_MAX);
+    if until < now {
+        Some(format!("a revocation list of {issuer} is outdated since {}", moment(until)))
+    } else {
+        (until - now < notice).then(|| format!("the revocation list of {issuer} expires {}", moment(until)))
+    }
+}
+
 pub(crate) fn load_key(files: &KeyFiles) -> Result<Key> {
     let path = files.key.display();
     let pem = std::fs::read(&files.key).with_context(|| format!("cannot read {path}"))?;
@@ -146,4 +187,17 @@ pub(crate) fn load_key(files: &KeyFiles) -> Result<Key> {
     let fits = gost::verify(&certificate, &gost::digest(algorithm, &mut std::io::empty())?, &probe).is_ok();
     ensure!(fits, "{} is not the certificate of {path}", files.certificate.display());
     Ok(Key { private, certificate, issuers })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::list_problem;
+
+    #[test]
+    fn the_warning_about_a_list_depends_on_its_period() {
+        let warns =
+            |hours: i64, left: i64| list_problem("УЦ", 0, hours * 3_600, (hours - left) * 3_600).is_some();
+        assert!(!warns(24, 5) && warns(24, 4) && warns(24, -1));
+        assert!(!warns(24 * 365, 24 * 8) && warns(24 * 365, 24 * 6));
+    }
 }

@@ -27,6 +27,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
+    /// Load the GOST engine and print the version of OpenSSL. Exits with 1 if the engine is missing.
+    Engine,
     /// Create a trial certificate authority with keys, valid and invalid certificates and a signer.toml.
     Trial {
         /// The folder of the authority. An existing authority is left unchanged.
@@ -64,6 +66,9 @@ fn main() -> ExitCode {
 fn run(arguments: Arguments) -> Result<ExitCode> {
     engine::enter()?;
     match arguments.command {
+        Some(Command::Engine) => {
+            println!("{} with the GOST engine", openssl::version::version());
+        }
         Some(Command::Trial { dir, revoke, list_days }) => {
             let made = trial::make(&dir)?;
             if revoke.is_some() || list_days.is_some() {
@@ -99,7 +104,10 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         }
         None if arguments.check => {
             let settings = Settings::load(&arguments.config)?;
-            Backend::load(&settings)?.warnings().iter().for_each(|warning| println!("warning: {warning}"));
+            Backend::load(&settings)?
+                .problems()
+                .iter()
+                .for_each(|problem| println!("warning: {}", problem.text));
             println!("{} can be served; keys: {}.", arguments.config.display(), settings.keys.len());
         }
         None => {

@@ -157,7 +157,7 @@ fn watch(settings: &Settings, current: &Current, mut seen: Stamps) {
     let mut warned: Option<Instant> = None;
     loop {
         if warned.is_none_or(|at| at.elapsed() > REPEAT_WARNINGS) {
-            backend(current).warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+            backend(current).problems().iter().for_each(|problem| tracing::warn!("{}", problem.text));
             warned = Some(Instant::now());
         }
         std::thread::sleep(POLL_EVERY);
@@ -173,7 +173,8 @@ fn watch(settings: &Settings, current: &Current, mut seen: Stamps) {
                 warned = None;
             }
             Err(error) => {
-                tracing::error!("changed files are not taken, what was read before stays: {error:#}")
+                tracing::error!("changed files are not taken, what was read before stays: {error:#}");
+                backend(current).note_rejected_files(format!("{error:#}"));
             }
         }
     }

@@ -45,6 +45,9 @@ pub struct KeyFiles {
     /// The file with the key's certificate, optionally followed by issuers' certificates to include in CMS
     /// signatures.
     pub certificate: PathBuf,
+    /// If true, the state of the certificate is not reported. It is for keys that are invalid on purpose.
+    #[serde(default)]
+    pub unwatched: bool,
 }
 
 impl Settings {
@@ -52,7 +55,7 @@ impl Settings {
         let text = okno_settings::read_text(path, FILE_BYTES_MAX)
             .with_context(|| format!("cannot read {}", path.display()))?;
         let mut settings: Self =
-            toml::from_str(&text).with_context(|| format!("{} is wrong", path.display()))?;
+            okno_settings::from_toml(&text).with_context(|| format!("{} is wrong", path.display()))?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let keys = settings.keys.values_mut().flat_map(|files| [&mut files.key, &mut files.certificate]);
         for path in settings

@@ -82,7 +82,10 @@ pub fn make(folder: &Path) -> Result<bool> {
                 if name == "expired" { EXPIRED } else { GOOD },
             )?,
         )?;
-        settings += &format!("{name} = {{ key = \"{name}.key\", certificate = \"{name}.pem\" }}\n");
+        let unwatched =
+            if ["expired", "revoked", "foreign"].contains(&name) { ", unwatched = true" } else { "" };
+        settings +=
+            &format!("{name} = {{ key = \"{name}.key\", certificate = \"{name}.pem\"{unwatched} }}\n");
     }
     let now = Timestamp::now().as_second();
     list(folder, vec![(serial_of(folder, "revoked")?, now - DAY)], now + GOOD.1 * DAY)?;
@@ -109,6 +112,7 @@ pub(crate) fn key(folder: &Path, name: &str) -> Result<Key> {
     load_key(&KeyFiles {
         key: folder.join(format!("{name}.key")),
         certificate: folder.join(format!("{name}.pem")),
+        unwatched: false,
     })
 }
 

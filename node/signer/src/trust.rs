@@ -35,10 +35,12 @@ pub struct Trust {
 pub struct Crl {
     signed: X509Crl,
     pub issuer: String,
+    /// The list's `thisUpdate`, in seconds since 1970.
+    pub from: i64,
     /// The list's `nextUpdate`, in seconds since 1970.
     pub until: Option<i64>,
     /// False for a delta list, which cannot prove that a certificate is not revoked.
-    whole: bool,
+    pub whole: bool,
     revoked: HashMap<Vec<u8>, i64>,
     /// Whether an issuer's key signed this list, cached by the issuer's DER, because lists have megabytes.
     signed_by: Mutex<HashMap<Vec<u8>, bool>>,
@@ -76,6 +78,7 @@ impl Crl {
         Some(Self {
             issuer: display_name(signed.issuer_name()),
             signed,
+            from: list.last_update().timestamp(),
             until: list.next_update().map(|due| due.timestamp()),
             whole: list.extensions().iter().all(|extension| extension.oid.to_id_string() != "2.5.29.27"),
             revoked: list

@@ -316,14 +316,23 @@ async fn revocation_lists_are_reloaded_and_stale_or_foreign_ones_decide_nothing(
     let says = async |signature: &[u8], words: &str| {
         signer.verify_cms(TEXT, signature).await.is_err_and(|error| error.to_string().contains(words))
     };
+    let reports = async |urgent: bool, words: &str| {
+        let problems = signer.status().await.unwrap().problems;
+        problems.iter().any(|problem| problem.urgent == urgent && problem.text.contains(words))
+    };
+    assert_eq!(signer.status().await.unwrap().problems, []);
     trial.good("trial --dir . --revoke officer");
     until(async || says(&officer, "was revoked").await).await;
+    assert!(reports(true, "key `officer`: revoked").await);
 
     trial.good("trial --dir . --list-days -1");
     until(async || says(&system, "outdated").await).await;
     assert!(signer.verify_cms(TEXT, &system).await.unwrap_err().is_away());
     assert!(says(&officer, "was revoked").await);
     assert!(trial.good("--config signer.toml --check").contains("is outdated since"));
+    assert!(reports(false, "is outdated since").await);
+    trial.write("crl.pem", b"half a download");
+    until(async || reports(false, "changed files are not taken").await).await;
 
     // Install a list from an authority with the same name but another key.
     trial.write("crl.pem", &Trial::new().read("crl.pem"));
@@ -364,6 +373,22 @@ async fn a_client_outlives_its_signer() {
     assert_eq!(trial.signer.sign_raw("system", TEXT).await.unwrap().len(), 64);
 }
 
+/// Astra Linux has its engine under another name, and loads it in the system's settings.
+#[test]
+fn an_engine_that_the_system_loads_is_used() {
+    let trial = Trial::new();
+    let said = Command::new("openssl").args(["version", "-e"]).output().unwrap().stdout;
+    let engines = String::from_utf8(said).unwrap().split('"').nth(1).unwrap().to_owned();
+    let settings = format!(
+        "openssl_conf = a\n[a]\nengines = b\n[b]\ngost = c\n[c]\ndynamic_path = {engines}/gost.so\ndefault_algorithms = ALL\n"
+    );
+    std::fs::write(trial.path("system.cnf"), settings).unwrap();
+    let mut signer = Command::new(PROGRAM);
+    signer.env("OPENSSL_ENGINES", trial.folder.path()).env("OPENSSL_CONF", trial.path("system.cnf"));
+    let (good, output) = trial.run(&mut signer, "--config signer.toml --check");
+    assert!(good, "{output}");
+}
+
 #[test]
 fn setup_errors_are_reported() {
     let trial = Trial::new();
@@ -371,6 +396,8 @@ fn setup_errors_are_reported() {
     assert!(trial.good(check).contains("warning: key `expired`: expired"));
     let (good, output) = trial.run(Command::new(PROGRAM).env("OPENSSL_ENGINES", trial.folder.path()), check);
     assert!(!good && output.contains("apt install libengine-gost-openssl"), "{output}");
+    assert!(trial.good("engine").contains("with the GOST engine"));
+    assert!(!trial.run(Command::new(PROGRAM).env("OPENSSL_ENGINES", trial.folder.path()), "engine").0);
     trial.set("certificate = \"system.pem\"", "certificate = \"smev.pem\"");
     assert!(trial.bad(check).contains("smev.pem is not the certificate of system.key"));
     std::fs::set_permissions(trial.path("esia.key"), std::fs::Permissions::from_mode(0o644)).unwrap();

@@ -5,6 +5,9 @@
 const $ = (selector, within = document) => within.querySelector(selector);
 const quiet = { 'okno-quiet': '1' };
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+/** A node that is not serving returns 503, and a proxy returns 502 or 504 for one that is down. */
+const unavailable = (answer) => [502, 503, 504].includes(answer.status);
+const isShown = (one) => one.getClientRects().length > 0 && !one.closest('details:not([open]) > :not(summary)');
 
 // ---- Navigation that preserves the open connection ----
 
@@ -22,6 +25,7 @@ function show(html, path, push, search = null) {
   if (push) history.pushState(search, '', path); else history.replaceState(search, '', path);
   document.title = page.title;
   document.documentElement.lang = page.documentElement.lang;
+  document.documentElement.toggleAttribute('data-figures', page.documentElement.hasAttribute('data-figures'));
   $('main').replaceWith(main);
   const places = $('header nav', page);
   if (places) $('header nav').replaceWith(places);
@@ -35,14 +39,14 @@ function show(html, path, push, search = null) {
 }
 
 /** `data-start`: the form whose first visible field gets the focus. */
-const start = (main) => [...main.querySelectorAll('[data-start] :is(input, select, textarea, summary)')].find((one) => one.checkVisibility());
+const start = (main) => [...main.querySelectorAll('[data-start] :is(input, select, textarea, summary)')].find(isShown);
 
 /** Retries a request: the worker tries other nodes, and a new leader is elected within a second or two. */
 async function ask(path, options = {}) {
   for (let tries = 0; ; tries++) {
     try {
       const answer = await fetch(path, { ...options, headers: { ...quiet, ...options.headers }, credentials: 'same-origin' });
-      if (answer.status !== 503 || tries > 20) return answer;
+      if (!unavailable(answer) || tries > 20) return answer;
     } catch (error) {
       if (tries > 20) throw error;
     }
@@ -89,6 +93,7 @@ function trouble(form, words) {
   $('#trouble')?.remove();
   form.querySelectorAll('[aria-invalid]').forEach((field) => field.removeAttribute('aria-invalid'));
   form.querySelectorAll('.wrong').forEach((note) => note.remove());
+  form.querySelectorAll('.faulty').forEach((field) => field.classList.remove('faulty'));
   if (!words) return;
   for (const note of words.querySelectorAll('[data-field]')) {
     const field = form.elements[note.dataset.field];
@@ -98,6 +103,7 @@ function trouble(form, words) {
     beside.className = 'wrong';
     beside.textContent = note.textContent;
     field.after(beside);
+    field.closest('.field')?.classList.add('faulty');
     note.remove();
   }
   // A form in the strip can be redrawn at any time, so its errors go above the page.
@@ -122,18 +128,32 @@ function tap(form, fields) {
   sessionStorage.setItem('taps', JSON.stringify(taps));
 }
 
+/** Returns a form's fields with the pressed button's value, which `FormData` omits before Chromium 112 and Firefox 111. */
+function fieldsOf(form, button) {
+  if (!button?.name) return new FormData(form);
+  const pressed = Object.assign(document.createElement('input'), { type: 'hidden', name: button.name, value: button.value });
+  if (button.hasAttribute('form')) pressed.setAttribute('form', button.getAttribute('form'));
+  // The value takes the button's place among the fields, unless a live update has removed the button.
+  if (button.form === form) button.before(pressed); else form.append(pressed);
+  const fields = new FormData(form);
+  pressed.remove();
+  return fields;
+}
+
 async function send(form, button) {
   // A second click, or Enter held down, sends nothing more.
   if (form.dataset.busy) return;
   form.dataset.busy = '1';
   turn++;
   form.setAttribute('aria-busy', 'true');
+  const main = form.closest('main');
+  main?.classList.add('sending');
   // A draft form submits all its input, so no earlier autosave may arrive after it.
   if (form.dataset.draft) forget(form);
   await keepNow();
   let done = false;
   try {
-    const data = new FormData(form, button);
+    const data = fieldsOf(form, button);
     const fields = form.enctype === 'multipart/form-data' ? data : new URLSearchParams(data);
     if ('personal' in form.dataset) return await go(form.getAttribute('action'), true, `${fields}`);
     if (form.method === 'get') return await go(`${form.getAttribute('action') || location.pathname}?${fields}`);
@@ -164,6 +184,7 @@ async function send(form, button) {
     if (answer.status === 422 && request) request.value = newId();
   } finally {
     form.removeAttribute('aria-busy');
+    main?.classList.remove('sending');
     if (done && form.closest('#strip')) {
       // The strip is about to be redrawn: a second key press must not hit the old buttons.
       later.delete('strip');
@@ -253,7 +274,7 @@ document.addEventListener('keydown', (event) => {
   event.preventDefault();
   if (event.ctrlKey) return form.requestSubmit($('[data-next]', form));
   // It skips the buttons that add and remove rows, which one more Enter would press.
-  const fields = [...form.elements].filter((field) => !field.matches(':disabled, fieldset, [type=hidden], [data-focus], [data-parts]') && field.checkVisibility());
+  const fields = [...form.elements].filter((field) => !field.matches(':disabled, fieldset, [type=hidden], [data-focus], [data-parts]') && isShown(field));
   fields[fields.indexOf(event.target) + 1]?.focus();
 });
 
@@ -278,7 +299,8 @@ document.addEventListener('click', (event) => {
 function applyConditions(within) {
   for (const part of within.querySelectorAll('[data-when]')) {
     const { when, equals } = part.dataset;
-    const sources = part.parentNode.querySelectorAll(`[name="${when}"], [name^="${when}."]:checked`);
+    const named = `[name="${when}"], [name^="${when}."]:checked`;
+    const sources = ($(named, part.parentNode) ? part.parentNode : part.closest('form') ?? within).querySelectorAll(named);
     part.hidden = ![...sources].some((field) => (field.type !== 'radio' || field.checked)
       && !field.closest('[data-when][hidden]') && JSON.parse(equals).includes(field.value.trim()));
   }
@@ -319,9 +341,10 @@ function save(form) {
   forget(form);
   const fields = new URLSearchParams(new FormData(form));
   const again = () => keep(form);
+  // compat: before version 133, Firefox may lose the last 0.7 s of input when its tab is closed.
   saving = fetch(form.dataset.draft, { method: 'POST', body: fields, headers: quiet, keepalive: true })
     .then((answer) => {
-      if (answer.status === 503) again();
+      if (unavailable(answer)) again();
       // The session ended elsewhere: input must not be lost silently.
       if (answer.status === 401) signIn(again);
     }, again);
@@ -440,6 +463,7 @@ async function lay(frame) {
         picture.setAttribute('src', picture.getAttribute('src'));
       }
     }
+    numberSheets(frame);
     fit();
     return true;
   }
@@ -469,6 +493,7 @@ function tell(place, html) {
   for (const [field, value] of told()) if (field?.value === value) fill(field, '');
   place.innerHTML = html;
   for (const [field, value] of told()) if (field?.value === '') fill(field, value);
+  if (form) applyConditions(form);
   if (form?.dataset.draft) keep(form);
 }
 
@@ -513,6 +538,7 @@ let heard = 0;
 function online(yes) {
   const words = $('#offline');
   if (words) words.hidden = yes;
+  document.body.toggleAttribute('data-offline', !yes);
 }
 
 /** Deferred content for parts that are in use, by id. */
@@ -535,6 +561,7 @@ function put(place, html) {
   const name = (one) => (one.closest('tr')?.id || '') + one.textContent;
   const open = all().filter((one) => one.parentNode.open).map(name);
   part.innerHTML = html;
+  part.closest('[data-unless-empty]')?.toggleAttribute('hidden', !html);
   for (const one of all()) {
     if (one.tagName === 'SUMMARY' && open.includes(name(one))) one.parentNode.open = true;
     if (at && name(one) === name(at)) one.focus({ preventScroll: true });

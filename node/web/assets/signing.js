@@ -113,9 +113,9 @@ async function bytesToSign(form) {
 
 document.addEventListener('click', async (event) => {
   const button = event.target.closest('[data-plug-in]');
-  if (!button || button.ariaBusy) return;
+  if (!button || button.hasAttribute('aria-busy')) return;
   const { form } = button;
-  button.ariaBusy = 'true';
+  button.setAttribute('aria-busy', 'true');
   trouble(form);
   try {
     cades ??= await findPlugIn();
@@ -130,8 +130,8 @@ document.addEventListener('click', async (event) => {
   } catch (error) {
     // The plug-in throws plain objects or strings, in its host's language.
     const text = error instanceof Error ? error.message : `${words('КриптоПро сообщает', 'CryptoPro says')}: ${error?.message ?? error}`;
-    trouble(form, Object.assign(element('p', text), { id: 'trouble', role: 'alert', tabIndex: -1 }));
+    trouble(form, element('p', text, { id: 'trouble', role: 'alert', tabindex: -1 }));
   } finally {
-    button.ariaBusy = null;
+    button.removeAttribute('aria-busy');
   }
 });

@@ -15,7 +15,13 @@ const SILENT_MS = 5000;
 /** The most files in one selection. */
 const CHOSEN_MAX = 100;
 const words = (russian, english) => (document.documentElement.lang === 'en' ? english : russian);
-const element = (tag, text = '') => Object.assign(document.createElement(tag), { textContent: text });
+
+/** Roles and labels are set as attributes, because Firefox has no such properties before version 119. */
+function element(tag, text = '', attributes = {}) {
+  const made = Object.assign(document.createElement(tag), { textContent: text });
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
+  return made;
+}
 
 /** Unfinished selections: `{ of, done }`. */
 const choices = new Set();
@@ -27,12 +33,12 @@ let queue = Promise.resolve();
 function uploadLine(name) {
   let tray = $('#uploads');
   if (!tray) {
-    tray = Object.assign(element('section'), { id: 'uploads', ariaLabel: words('Загрузки', 'Uploads') });
+    tray = element('section', '', { id: 'uploads', 'aria-label': words('Загрузки', 'Uploads') });
     document.body.append(tray);
   }
   const [row, close] = [element('div'), element('button', words('Отменить', 'Cancel'))];
-  const bar = Object.assign(element('progress'), { value: 0, ariaLabel: name });
-  const why = Object.assign(element('p'), { role: 'status' });
+  const bar = element('progress', '', { value: 0, 'aria-label': name });
+  const why = element('p', '', { role: 'status' });
   const line = {
     bar,
     /** Bytes of the files that are done. */
@@ -44,7 +50,7 @@ function uploadLine(name) {
     refuse(text) {
       row.className = 'refused';
       close.textContent = words('Закрыть', 'Close');
-      bar.replaceWith(Object.assign(element('p', text), { role: 'alert' }));
+      bar.replaceWith(element('p', text, { role: 'alert' }));
       tray.prepend(row);
     },
   };
@@ -73,7 +79,7 @@ async function post(path, body, line) {
       return answer;
     } else {
       const said = $('#trouble', new DOMParser().parseFromString((await answer?.text().catch(() => {})) ?? '', 'text/html'));
-      if (!answer || answer.status === 503 || answer.status === 202) {
+      if (!answer || unavailable(answer) || answer.status === 202) {
         if (Date.now() - began > SILENT_MS) line.waits(whyItWaits(answer, said?.dataset.reason));
         await pause(Math.min(250 * 2 ** tries, 4000));
         continue;
@@ -206,7 +212,7 @@ document.addEventListener('submit', async (event) => {
   event.preventDefault();
   if (form.dataset.waits) return;
   form.dataset.waits = '1';
-  const say = (text) => Object.assign(element('p', text), { id: 'trouble', role: 'status', tabIndex: -1 });
+  const say = (text) => element('p', text, { id: 'trouble', role: 'status', tabindex: -1 });
   const note = say(words('Файлы ещё загружаются. Останьтесь на странице: всё продолжится само.', 'Files are still being uploaded. Stay on this page: it goes on by itself.'));
   note.className = 'waits';
   if (awaited.some((choice) => !choice.outcome)) trouble(form, note);
@@ -221,4 +227,9 @@ document.addEventListener('submit', async (event) => {
   else trouble(form, say(words('Не все файлы загружены. Выберите их ещё раз или нажмите кнопку снова, чтобы продолжить без них.', 'Not all files were uploaded. Choose them again, or press the button once more to go on without them.')));
 }, true);
 
-addEventListener('beforeunload', (event) => { if (choices.size) event.preventDefault(); });
+addEventListener('beforeunload', (event) => {
+  if (!choices.size) return;
+  event.preventDefault();
+  // Chromium asks the user without this value only since version 119.
+  event.returnValue = true;
+});

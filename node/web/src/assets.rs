@@ -48,7 +48,10 @@ const STYLES: &str = concat!(
 );
 const SCRIPTS: &str = concat!(
     include_str!("../assets/page.js"),
+    include_str!("../assets/sheets.js"),
     include_str!("../assets/uploads.js"),
+    include_str!("../assets/downloads.js"),
+    include_str!("../assets/scanner.js"),
     include_str!("../assets/blanks.js"),
     include_str!("../assets/signing.js")
 );

@@ -7,6 +7,8 @@
 //! Code map:
 //! - `listener`: connections, TLS, and their limits.
 //! - `server`: headers and routes.
+//! - `site`: the browser's address, host name and scheme behind proxies, and the origin check.
+//! - `browsers`: the oldest supported browsers.
 //! - `assets`: the script, the service worker and the style sheet.
 //! - `visit`: identifies the person or device behind a request.
 //! - `error`: displays failed calls.
@@ -24,6 +26,7 @@
 //! - Pages work without JavaScript. With it, they fail over to another node when theirs dies.
 
 mod assets;
+mod browsers;
 mod error;
 mod forms;
 mod hall;
@@ -32,12 +35,14 @@ mod live;
 mod office;
 mod screens;
 mod server;
+mod site;
 mod tls;
 mod ui;
 mod visit;
 
 pub use listener::{Limits, Listening, listen, network_of};
-pub use office::OfficeStatus;
+pub use office::{OfficeClock, OfficeStatus};
 pub use okno_data_kinds::gar::Register as AddressRegister;
+pub use screens::board::voice::{check_voice, recorded_words};
 pub use server::{Remote, Settings, serve};
 pub use tls::TlsFiles;

@@ -30,6 +30,21 @@ pub struct OfficeStatus {
     /// True if the server has been offline for longer than allowed. It then serves nothing until the link
     /// returns.
     pub offline_too_long: bool,
+    pub clock: OfficeClock,
+}
+
+/// How far an office server's time can be trusted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OfficeClock {
+    #[default]
+    Right,
+    /// The host's clock is wrong, and the server counts the time without it.
+    Ignored,
+    /// The host has restarted without the link, so the time comes from its clock alone.
+    Unconfirmed,
+    /// The host has restarted with a wrong clock, so the time is probably wrong.
+    Lost,
 }
 
 /// Watches the office server's status for switches between online and offline operation. On a node it never

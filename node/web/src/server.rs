@@ -1,30 +1,34 @@
 //! The middleware and the routes.
 //!
-//! A request passes through these layers in order: client address behind a proxy → compression → security
-//! headers → CORS for the pages of other nodes → origin check for state-changing requests → the screen.
+//! A request passes through these layers in order: the browser's address and site behind a proxy →
+//! compression → security headers → CORS for the pages of other nodes → origin check for state-changing
+//! requests → the warning for outdated browsers → the screen.
 
 use crate::{
-    assets,
+    assets, browsers,
     hall::Halls,
     listener::{Limits, Listening, listen},
     live,
     office::OfficeStatus,
     screens,
+    site::{self, Site},
     tls::TlsFiles,
+    visit::Visit,
 };
 use axum::{
     Router,
     body::Body,
     extract::{ConnectInfo, DefaultBodyLimit, Request, State},
     middleware::{self, Next},
-    response::{IntoResponse, Response},
+    response::Response,
     routing::get,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use okno_client::Client;
+use okno_client::{Client, v1};
 use std::{
     io,
     net::{IpAddr, SocketAddr},
+    path::PathBuf,
     sync::Arc,
     time::Duration,
 };
@@ -41,7 +45,8 @@ const FORM_BYTES_MAX: usize = 256 * 1024;
 /// header.
 pub const SCRIPT_HEADER: HeaderName = HeaderName::from_static("okno-quiet");
 pub const LOCATION: HeaderName = HeaderName::from_static("okno-location");
-const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
+/// How long the liveness probe waits for the cluster.
+const ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The configuration of the web server.
 #[derive(Debug, Clone, Default)]
@@ -50,7 +55,9 @@ pub struct Settings {
     pub addresses: Vec<String>,
     /// The cookie domain, such as "mfc.example". If empty, cookies apply to one host only.
     pub domain: String,
-    /// The proxies whose `X-Forwarded-For` header is trusted.
+    /// The web address at which applicants reach the pages, or an empty string.
+    pub public_address: String,
+    /// The proxies whose `X-Forwarded-For`, `X-Forwarded-Host` and `X-Forwarded-Proto` headers are trusted.
     pub proxies: Vec<IpAddr>,
     /// The TLS certificate and key. `None` serves plain HTTP, which is meant for loopback addresses.
     pub tls: Option<TlsFiles>,
@@ -58,6 +65,8 @@ pub struct Settings {
     pub esia: bool,
     /// The register from which addresses are suggested, if one is installed.
     pub address_register: Option<Arc<crate::AddressRegister>>,
+    /// The folder with the region's own recordings for hall boards, if it has any.
+    pub board_voice: Option<PathBuf>,
     /// The office server's status, if an office server serves the pages. They then display it and never fail
     /// over, regardless of `addresses`.
     pub office: Option<watch::Receiver<OfficeStatus>>,
@@ -84,6 +93,7 @@ pub struct App {
     /// A cluster client without a session. `visit` derives a client for each browser from it.
     pub client: Client,
     pub halls: Halls,
+    pub scanners: screens::scanner::Scanners,
     pub services: crate::screens::names::ServiceCache,
     /// The precomputed `Content-Security-Policy` header.
     policy: HeaderValue,
@@ -91,15 +101,24 @@ pub struct App {
 
 /// Serves the pages until `stop` completes, then waits for requests in flight.
 pub async fn serve(
-    settings: Settings,
+    mut settings: Settings,
     client: Client,
     socket: TcpListener,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
+    for address in settings.addresses.iter_mut().chain([&mut settings.public_address]) {
+        *address = site::origin_of(address);
+    }
     let listening = settings.listening();
     let policy = policy(settings.failover_addresses());
-    let app =
-        Arc::new(App { settings, client, halls: Halls::default(), services: Default::default(), policy });
+    let app = Arc::new(App {
+        settings,
+        client,
+        halls: Halls::default(),
+        scanners: Default::default(),
+        services: Default::default(),
+        policy,
+    });
     let (stopping, stopped) = tokio::sync::watch::channel(false);
     let live = live::Stop(stopped);
     let router = router(app, live);
@@ -118,23 +137,25 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .allow_origin(AllowOrigin::list(addresses))
         .allow_credentials(true)
         .allow_methods([Method::GET, Method::POST])
-        .allow_headers([header::CONTENT_TYPE, SCRIPT_HEADER])
+        .allow_headers([header::CONTENT_TYPE, header::RANGE, SCRIPT_HEADER])
         // These headers must survive when the service worker fetches a page from another node.
         .expose_headers([
             LOCATION,
+            header::CONTENT_DISPOSITION,
             header::CONTENT_SECURITY_POLICY,
             header::X_CONTENT_TYPE_OPTIONS,
             header::REFERRER_POLICY,
             header::REFRESH,
         ])
         .max_age(Duration::from_secs(3_600));
-    let (pages, sockets) = match app.settings.public {
+    let (pages, live_routes) = match app.settings.public {
         true => (screens::public_routes(), Router::new()),
         false => (screens::routes(), Router::new().route("/live", get(live::serve))),
     };
     Router::new()
         .merge(pages.layer(middleware::from_fn_with_state(app.clone(), screens::office::offline_fallback)))
-        .merge(sockets)
+        .merge(live_routes)
+        .route("/alive", get(alive))
         .route("/assets/{name}", get(assets::serve))
         .route("/worker.js", get(assets::worker))
         .route(
@@ -146,43 +167,25 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .fallback(screens::not_found)
         .layer(axum::Extension(live))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
-        .layer(middleware::from_fn_with_state(app.clone(), check_origin))
+        .layer(middleware::from_fn(browsers::warn_outdated))
+        .layer(middleware::from_fn_with_state(app.clone(), site::check_origin))
         .layer(cors)
         .layer(middleware::from_fn_with_state(app.clone(), headers))
         .layer(CompressionLayer::new())
-        .layer(middleware::from_fn_with_state(app.clone(), behind_proxies))
+        .layer(middleware::from_fn_with_state(app.clone(), site::identify))
         .with_state(app)
 }
 
-/// Middleware that replaces a trusted proxy's address in [`Remote`] with the browser's address.
-async fn behind_proxies(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
-    if let Some(&ConnectInfo(Remote(peer))) = request.extensions().get::<ConnectInfo<Remote>>()
-        && let Some(browser) = forwarded_for(&app.settings.proxies, peer.ip(), request.headers())
-    {
-        request.extensions_mut().insert(ConnectInfo(Remote(SocketAddr::new(browser, 0))));
+/// Responds with 204 if this server can serve requests, which for a node includes reaching a quorum. The
+/// service worker uses it to tell a slow request from a lost node, and a load balancer to pass by a fenced site.
+async fn alive(visit: Visit) -> StatusCode {
+    // This is the cheapest linearizable read that needs no session.
+    let read = tokio::time::timeout(ALIVE_TIMEOUT, visit.call(v1::ListRegistersRequest::default()));
+    if visit.app.settings.office.is_some() || matches!(read.await, Ok(Ok(_))) {
+        StatusCode::NO_CONTENT
+    } else {
+        StatusCode::SERVICE_UNAVAILABLE
     }
-    next.run(request).await
-}
-
-/// Returns the browser's address from `X-Forwarded-For`. Each proxy appends the address of its own client, so
-/// the last entry that is not a trusted proxy is the browser, and earlier entries may be forged. Returns
-/// `None` if the peer is not a trusted proxy or the header names no browser.
-fn forwarded_for(proxies: &[IpAddr], peer: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
-    let trusted = |address: IpAddr| proxies.iter().any(|own| own.to_canonical() == address.to_canonical());
-    if !trusted(peer) {
-        return None;
-    }
-    let lines = headers.get_all(FORWARDED_FOR).into_iter().rev();
-    for entry in lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b',')) {
-        let entry = std::str::from_utf8(entry).ok()?.trim();
-        // Some proxies add the port.
-        let address =
-            entry.parse::<IpAddr>().or_else(|_| entry.parse::<SocketAddr>().map(|both| both.ip())).ok()?;
-        if !trusted(address) {
-            return Some(address.to_canonical());
-        }
-    }
-    None
 }
 
 /// Builds the content security policy. Pages may run and load only our own assets and cannot be framed, but
@@ -202,6 +205,7 @@ fn policy(addresses: &[String]) -> HeaderValue {
 
 async fn headers(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let from_script = request.headers().contains_key(SCRIPT_HEADER);
+    let secure = request.extensions().get::<Site>().is_some_and(|site| site.secure);
     let mut response = next.run(request).await;
     if from_script
         && response.status().is_redirection()
@@ -217,31 +221,11 @@ async fn headers(State(app): State<Arc<App>>, request: Request, next: Next) -> R
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     // The next user must not see the previous user's data through the Back button.
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
-    if app.settings.tls.is_some() {
+    if secure {
         let year = HeaderValue::from_static("max-age=31536000");
         headers.insert(header::STRICT_TRANSPORT_SECURITY, year);
     }
     response
-}
-
-/// Middleware that prevents cross-site request forgery: state-changing requests and WebSocket upgrades must
-/// come from one of our own pages. It checks the `Origin` header, which browsers set and a foreign page
-/// cannot forge.
-async fn check_origin(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
-    let safe = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
-    let socket = request.headers().contains_key(header::UPGRADE);
-    if (safe && !socket) || is_own_origin(&app.settings.addresses, request.headers()) {
-        return next.run(request).await;
-    }
-    let text = "Запрос пришёл не со страницы «Окна». / The request does not come from a page of Okno.";
-    (StatusCode::FORBIDDEN, text).into_response()
-}
-
-fn is_own_origin(addresses: &[String], headers: &HeaderMap) -> bool {
-    let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-    let Some(origin) = text(header::ORIGIN) else { return false };
-    let host = origin.split_once("://").map(|(_, host)| host);
-    (host.is_some() && host == text(header::HOST)) || addresses.iter().any(|address| address == origin)
 }
 
 /// The browser's address.
@@ -257,24 +241,4 @@ pub fn remote_ip(info: Option<ConnectInfo<Remote>>) -> String {
 /// Returns true if the request comes from the page's script, which needs only the main content of the page.
 pub fn is_from_script(headers: &HeaderMap) -> bool {
     headers.contains_key(SCRIPT_HEADER)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn mutating_requests_must_come_from_our_own_origin() {
-        let addresses = ["https://n1.mfc.example".to_owned(), "https://n2.mfc.example".to_owned()];
-        let check = |pairs: &[(HeaderName, &str)]| {
-            let headers =
-                pairs.iter().map(|(name, value)| (name.clone(), value.parse().expect("ascii"))).collect();
-            is_own_origin(&addresses, &headers)
-        };
-        assert!(check(&[(header::ORIGIN, "https://n2.mfc.example"), (header::HOST, "n1.mfc.example")]));
-        assert!(check(&[(header::ORIGIN, "http://127.0.0.1:8080"), (header::HOST, "127.0.0.1:8080")]));
-        assert!(!check(&[(header::ORIGIN, "https://evil.example"), (header::HOST, "n1.mfc.example")]));
-        assert!(!check(&[(header::ORIGIN, "null"), (header::HOST, "n1.mfc.example")]));
-        assert!(!check(&[(header::HOST, "n1.mfc.example")]), "a browser always says it");
-    }
 }

@@ -5,6 +5,7 @@
 use crate::{
     error::{PageError, PageResult},
     server::{App, Remote, remote_ip},
+    site::Site,
     ui::Language,
 };
 use axum::{
@@ -49,6 +50,7 @@ pub struct Visit {
     pub address: String,
     /// The requested path and query, to return to after signing in.
     pub path: String,
+    site: Site,
 }
 
 impl Visit {
@@ -63,7 +65,8 @@ impl Visit {
         let (session, device, setup) = (cookie(SESSION), cookie(DEVICE), cookie(SETUP));
         let browser =
             Some(cookie(BROWSER)).filter(|secret| hex::decode(secret).is_ok_and(|bytes| bytes.len() == 32));
-        Self { app, l, session, device, browser, setup, esia: cookie(ESIA), address, path }
+        let site = parts.extensions.get::<Site>().cloned().unwrap_or_default();
+        Self { app, l, session, device, browser, setup, esia: cookie(ESIA), address, path, site }
     }
 
     fn client_of(&self, session: &str, workstation: &str) -> Client {
@@ -122,14 +125,15 @@ impl Visit {
         self.set_cookie(response, LANGUAGE, language.tag(), Some(DEVICE_MAX_AGE));
     }
 
-    /// Sets a cookie for the common domain, so that every node receives it. An empty value removes the
-    /// cookie.
+    /// Sets a cookie for the common domain, so that every node receives it, or else for the site's own host.
+    /// An empty value removes the cookie.
     fn set_cookie(&self, response: &mut Response, name: &str, value: &str, age: Option<Duration>) {
         let age = if value.is_empty() { Some(Duration::ZERO) } else { age };
         let age = age.map(|age| format!("; Max-Age={}", age.as_secs())).unwrap_or_default();
         let domain = &self.app.settings.domain;
-        let domain = if domain.is_empty() { String::new() } else { format!("; Domain={domain}") };
-        let secure = if self.app.settings.tls.is_some() { "; Secure" } else { "" };
+        let shared = !domain.is_empty() && self.site.is_under(domain);
+        let domain = if shared { format!("; Domain={domain}") } else { String::new() };
+        let secure = if self.site.secure { "; Secure" } else { "" };
         let text = format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{domain}{age}");
         // Sessions, keys and language tags contain only letters, digits and dots, so they are valid in a
         // header.

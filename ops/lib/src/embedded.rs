@@ -1,9 +1,11 @@
 //! The built-in catalogue, embedded from `ops/catalogue`: services with their time limits, and the production
-//! calendars.
+//! calendars. The modules of `ops/modules` are embedded too.
 
 use okno_proto::v1::CatalogueFile;
+use std::{fs, io, path::Path};
 
 include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
+include!(concat!(env!("OUT_DIR"), "/modules.rs"));
 
 /// The feature level that the built-in services need.
 pub const CATALOGUE_LEVEL: u32 = 9;
@@ -26,9 +28,29 @@ pub fn catalogue_files_at(level: u32) -> Vec<CatalogueFile> {
     FILES.iter().filter(|(path, _)| !path.starts_with("services/")).chain(PLAIN).map(file).collect()
 }
 
+/// Writes the built-in modules into a folder. Other files in it stay.
+pub fn write_modules(folder: &Path) -> io::Result<()> {
+    for (name, content) in MODULES {
+        let file = folder.join(name);
+        fs::create_dir_all(file.parent().unwrap_or(folder))?;
+        fs::write(file, content)?;
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_modules_are_written_as_the_repository_has_them() {
+        let folder = tempfile::tempdir().expect("a folder");
+        write_modules(folder.path()).expect("written");
+        let mut diff = std::process::Command::new("diff");
+        diff.arg("-r").arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../modules")).arg(folder.path());
+        let diff = diff.output().expect("diff starts");
+        assert!(diff.status.success(), "{diff:?}");
+    }
 
     #[test]
     fn services_and_calendars_are_embedded() {

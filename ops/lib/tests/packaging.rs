@@ -27,6 +27,55 @@ fn the_unit_lets_compactions_and_backups_lower_their_priority() {
     );
 }
 
+/// FSTEC's recommendations set `user.max_user_namespaces = 0`, and a unit with `PrivateUsers=` then never starts.
+#[test]
+fn no_unit_needs_a_user_namespace() {
+    let others = [
+        include_str!("../../packaging/okno-signer.service"),
+        include_str!("../../packaging/okno-poweroff.service"),
+        include_str!("../../packaging/office/okno-office.service"),
+        include_str!("../../telephone/okno-phone@.service"),
+    ];
+    for line in others.into_iter().chain([UNIT]).flat_map(str::lines) {
+        assert!(!line.starts_with("PrivateUsers"), "{line}");
+    }
+}
+
+/// Runs `select-openssl` beside stand-ins for the builds for OpenSSL 3 and 1.1. Returns the target of its link.
+fn selected(builds: [&str; 2]) -> Option<String> {
+    let folder = tempfile::tempdir().expect("a folder");
+    // Another test's child could inherit a script that this process has open for writing, so a shell writes them.
+    let prepare = r#"cp "$1" . && mkdir openssl-3 openssl-1.1 && echo "$2" >openssl-3/okno-signer &&
+        echo "$3" >openssl-1.1/okno-signer && chmod +x */okno-signer && ./select-openssl"#;
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/select-openssl");
+    let mut run = Command::new("/bin/sh");
+    run.args(["-c", prepare, "sh", script]).args(builds).current_dir(folder.path());
+    let output = run.output().expect("a shell");
+    let link = std::fs::read_link(folder.path().join("openssl")).ok();
+    assert_eq!(output.status.success(), link.is_some(), "{output:?}");
+    link.map(|target| target.display().to_string())
+}
+
+#[test]
+fn the_signer_build_that_fits_the_system_is_selected() {
+    let (works, no_engine, no_library) = ("exit 0", "[ \"$1\" = --version ]", "exit 127");
+    for (builds, expected) in [
+        ([works, works], Some("openssl-3")),
+        ([no_library, works], Some("openssl-1.1")),
+        ([no_engine, works], Some("openssl-1.1")),
+        ([no_engine, no_engine], Some("openssl-3")),
+        ([no_library, no_engine], Some("openssl-1.1")),
+        ([no_library, no_library], None),
+    ] {
+        assert_eq!(selected(builds).as_deref(), expected, "{builds:?}");
+    }
+}
+
+#[test]
+fn the_unit_dumps_no_memory() {
+    assert_eq!(values("LimitCORE"), ["0"]);
+}
+
 #[test]
 fn the_unit_lets_backups_go_where_the_manual_puts_them() {
     let manual = include_str!("../../../docs/operator/operations.md");

@@ -19,7 +19,7 @@ use okno_proto::{
 };
 use std::{
     error::Error as _,
-    sync::Arc,
+    sync::{Arc, PoisonError, RwLock},
     time::{Duration, Instant},
 };
 use tonic::{
@@ -115,6 +115,8 @@ struct Inner {
     endpoints: Vec<Endpoint>,
     /// Health and leadership of the endpoints, indexed like `endpoints`.
     health: Endpoints,
+    /// The id of the cluster that a promoted standby has replaced, once such a node has responded.
+    replaced: RwLock<String>,
     began: Instant,
 }
 
@@ -189,7 +191,13 @@ impl Client {
 
     fn of(settings: Settings, endpoints: Vec<Endpoint>) -> Self {
         let health = Endpoints::new(endpoints.len(), settings.start, settings.route);
-        let inner = Arc::new(Inner { settings, endpoints, health, began: Instant::now() });
+        let inner = Arc::new(Inner {
+            settings,
+            endpoints,
+            health,
+            replaced: RwLock::default(),
+            began: Instant::now(),
+        });
         Self { inner, on_behalf: None }
     }
 
@@ -358,6 +366,7 @@ impl Client {
             }
         };
         put("accept-language", self.inner.settings.language.as_deref().unwrap_or_default());
+        put(metadata::REPLACES, &self.inner.replaced.read().unwrap_or_else(PoisonError::into_inner));
         if let Some(of) = &self.on_behalf {
             put("accept-language", &of.language);
             put(metadata::SESSION, &of.session);
@@ -530,6 +539,9 @@ impl Client {
         let node = number(metadata::SERVED_BY).unwrap_or(hints.served_by);
         let leader = number(metadata::LEADER).unwrap_or(hints.leader);
         self.inner.health.learn(index, node, leader);
+        if let Some(replaced) = metadata.get(metadata::REPLACES).and_then(|value| value.to_str().ok()) {
+            replaced.clone_into(&mut self.inner.replaced.write().unwrap_or_else(PoisonError::into_inner));
+        }
     }
 }
 

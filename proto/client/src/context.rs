@@ -66,8 +66,7 @@ impl Context {
     pub fn load(path: &Path) -> Result<Self, SetupError> {
         let fail = |cause: String| SetupError::File { path: path.to_owned(), cause };
         let text = read_text(path, FILE_MAX).map_err(|error| fail(error.to_string()))?;
-        let mut context: Self =
-            toml::from_str(&text).map_err(|error| fail(error.to_string().trim_end().to_owned()))?;
+        let mut context: Self = okno_settings::from_toml(&text).map_err(|error| fail(error.to_string()))?;
         for endpoint in &context.endpoints {
             parse_endpoint(endpoint).map_err(|error| fail(error.to_string()))?;
         }

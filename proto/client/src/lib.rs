@@ -8,9 +8,12 @@
 //! Bounds: attempts per call ([`MAX_ATTEMPTS`]), message size ([`MAX_MESSAGE`]), deadline and time of an attempt
 //! ([`Settings`]); there is no queue besides the one of the connection itself.
 
+#[doc(hidden)]
+pub mod advice;
 mod board;
 pub mod catalogue;
 mod client;
+pub mod clock;
 mod connect;
 mod context;
 mod error;
@@ -36,6 +39,8 @@ pub use watch::{CaseWatch, QueueWatch};
 
 /// Reading of text files as editors save them, for programs that read other files besides their context file.
 pub use okno_settings::text;
+/// Parsing of TOML with errors that name the cause.
+pub use okno_settings::{TomlError, from_toml};
 
 pub use okno_proto::{
     calls::{Call, Effect, Hints, PATHS, WithCall, with_call},
@@ -54,5 +59,5 @@ pub fn new_code(characters: usize) -> String {
 
 /// A fresh request id. It is a UUIDv7, because the cluster reads the id's age from it.
 pub fn new_request_id() -> uuid::Uuid {
-    uuid::Uuid::now_v7()
+    clock::new_id()
 }

@@ -5,13 +5,16 @@
 //! with the family as a key prefix. A crash rolls back to the last durable transaction, which includes all
 //! earlier ones.
 
-use crate::{SealedError, StoreKey, file_ops, sectors::Sectors};
+use crate::{
+    SealedError, StoreKey, file_ops,
+    sectors::{self, Sectors},
+};
 use bytes::Bytes;
 use okno_storage::{
     engine::{Batch, BatchOp, Cf, Engine, Read, Sync, Visit},
     error::{ENGINE, StorageError},
 };
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use redb::{
     Database, Durability, ReadOnlyTable, ReadableDatabase, ReadableTable, StorageBackend, TableDefinition,
     backends::FileBackend,
@@ -19,7 +22,7 @@ use redb::{
 use std::{
     fs::{File, OpenOptions},
     io,
-    path::Path,
+    path::{Path, PathBuf},
     sync::Arc,
 };
 
@@ -47,11 +50,21 @@ struct WriteCounts {
 /// An encrypted storage engine in a single file. Dropping it syncs and closes the file, after which remaining
 /// views fail.
 pub struct SealedEngine {
-    database: Database,
+    store: RwLock<Store>,
+    /// The stores that a purge replaced while views still used them.
+    retired: Mutex<Vec<Store>>,
+    /// The store's path and key, which a purge needs. `None` on any other medium.
+    file: Option<(PathBuf, StoreKey)>,
     /// The write counters. The lock is held throughout a write, so that they follow transaction order.
     counts: Mutex<WriteCounts>,
     /// The file lock, which is released after the database is closed.
     lock: Option<File>,
+}
+
+/// An open database, with a token that each of its views holds.
+struct Store {
+    database: Database,
+    views: Arc<()>,
 }
 
 impl SealedEngine {
@@ -71,6 +84,7 @@ impl SealedEngine {
             Err(why) => return Err(SealedError::io(path)(why)),
         };
         engine.lock = Some(lock);
+        engine.file = Some((path.to_owned(), StoreKey(key.0.clone())));
         Ok(engine)
     }
 
@@ -93,11 +107,12 @@ impl SealedEngine {
             .set_check_integrity_on_open(true)
             .create_with_backend(sectors)
             .map_err(open_error)?;
-        Ok(Self { database, counts: Mutex::default(), lock: None })
+        let store = RwLock::new(Store { database, views: Arc::default() });
+        Ok(Self { store, retired: Mutex::default(), file: None, counts: Mutex::default(), lock: None })
     }
 
     fn commit(&self, batch: Batch, durability: Durability) -> Result<(), redb::Error> {
-        let mut transaction = self.database.begin_write()?;
+        let mut transaction = self.store.read().database.begin_write()?;
         transaction.set_durability(durability)?;
         let mut table = transaction.open_table(TABLE)?;
         for op in batch.ops {
@@ -115,8 +130,26 @@ impl SealedEngine {
     }
 
     fn read_view(&self) -> View {
-        let table = || -> Result<_, redb::Error> { Ok(self.database.begin_read()?.open_table(TABLE)?) };
-        View(table().map_err(|why| why.to_string()))
+        let store = self.store.read();
+        let table = || -> Result<_, redb::Error> { Ok(store.database.begin_read()?.open_table(TABLE)?) };
+        View { table: table().map_err(|why| why.to_string()), _token: Arc::clone(&store.views) }
+    }
+
+    /// Copies every row into `other`, and syncs it.
+    fn copy_to(&self, other: &Self) -> Result<(), redb::Error> {
+        let from = self.store.read().database.begin_read()?.open_table(TABLE)?;
+        let transaction = other.store.read().database.begin_write()?;
+        let mut to = transaction.open_table(TABLE)?;
+        for row in from.iter()? {
+            let (key, value) = row?;
+            to.insert(key.value(), value.value())?;
+        }
+        drop(to);
+        Ok(transaction.commit()?)
+    }
+
+    fn close_retired(&self) {
+        self.retired.lock().retain(|store| Arc::strong_count(&store.views) > 1);
     }
 }
 
@@ -153,6 +186,7 @@ impl Read for SealedEngine {
 impl Engine for SealedEngine {
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError> {
         let mut counts = self.counts.lock();
+        self.close_retired();
         counts.batches += 1;
         counts.unsynced_batches += 1;
         counts.unsynced_bytes += batch.bytes;
@@ -170,6 +204,21 @@ impl Engine for SealedEngine {
         Arc::new(self.read_view())
     }
 
+    /// redb leaves old rows in its free pages, so this replaces the file with a copy of the current rows.
+    fn purge(&self) -> Result<(), StorageError> {
+        let Some((path, key)) = &self.file else { return Ok(()) };
+        let failed = |why: SealedError| StorageError::Engine(why.to_string());
+        let _no_writes = self.counts.lock();
+        let medium = FileBackend::new(file_ops::create_temp(path).map_err(failed)?);
+        let copy = Self::create_on(medium, key).map_err(failed)?;
+        self.copy_to(&copy).map_err(storage_error)?;
+        file_ops::publish(path).map_err(failed)?;
+        let old = std::mem::replace(&mut *self.store.write(), copy.store.into_inner());
+        self.retired.lock().push(old);
+        self.close_retired();
+        Ok(())
+    }
+
     fn stats(&self) -> Vec<(&'static str, u64)> {
         let counts = self.counts.lock();
         vec![
@@ -182,11 +231,14 @@ impl Engine for SealedEngine {
 
 /// A read transaction, kept alive by its table. The engine contract makes taking a view infallible, so a
 /// failure is stored and returned by its reads.
-struct View(Result<ReadOnlyTable<Raw, Raw>, String>);
+struct View {
+    table: Result<ReadOnlyTable<Raw, Raw>, String>,
+    _token: Arc<()>,
+}
 
 impl View {
     fn table(&self) -> Result<&ReadOnlyTable<Raw, Raw>, StorageError> {
-        self.0.as_ref().map_err(|why| StorageError::Engine(why.clone()))
+        self.table.as_ref().map_err(|why| StorageError::Engine(why.clone()))
     }
 
     fn scan_range(
@@ -222,5 +274,53 @@ impl Read for View {
     }
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
         self.scan_range(cf, from, to, true, visit)
+    }
+}
+
+/// Returns a store's whole file after decryption, including its free pages, so that an erasure can be checked.
+pub fn decrypt(path: &Path, key: &StoreKey) -> Result<Vec<u8>, SealedError> {
+    let sectors = Sectors::open(FileBackend::new(File::open(path).map_err(SealedError::io(path))?), key)?;
+    let mut bytes = vec![0; sectors.len().map_err(sectors::failed)? as usize];
+    sectors.read(0, &mut bytes).map_err(sectors::failed)?;
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_purge_leaves_no_deleted_row_in_the_decrypted_file() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (path, key) = (folder.path().join(STORE_NAME), StoreKey::of([7; 32]));
+        let holds = |text: &[u8]| {
+            decrypt(&path, &key).expect("reads").windows(text.len()).any(|window| window == text)
+        };
+        let engine = SealedEngine::open(&path, &key).expect("creates");
+        let write = |key: &[u8], value: Option<&[u8]>, sync| {
+            let mut batch = Batch::default();
+            match value {
+                Some(value) => batch.put(Cf::Entity, key.to_vec(), value.to_vec()),
+                None => batch.delete(Cf::Entity, key.to_vec()),
+            }
+            engine.write(batch, sync).expect("writes");
+        };
+        write(b"gone", Some(b"Erasable Example"), Sync::Yes);
+        let earlier = engine.view();
+        write(b"gone", None, Sync::Yes);
+        write(b"kept", Some(b"Lasting Example"), Sync::No);
+        assert!(holds(b"Erasable Example"), "the search finds a deleted row");
+
+        engine.purge().expect("purges");
+        assert!(!holds(b"Erasable Example") && holds(b"Lasting Example"));
+        assert!(earlier.get(Cf::Entity, b"gone").expect("an earlier view still reads").is_some());
+        drop(earlier);
+        write(b"later", Some(b"written afterwards"), Sync::Yes);
+        assert!(engine.retired.lock().is_empty());
+
+        drop(engine);
+        let engine = SealedEngine::open(&path, &key).expect("opens");
+        let has = |key: &[u8]| engine.get(Cf::Entity, key).expect("reads").is_some();
+        assert_eq!((has(b"gone"), has(b"kept"), has(b"later")), (false, true, true));
     }
 }

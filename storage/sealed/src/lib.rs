@@ -20,7 +20,7 @@ mod keys;
 mod sectors;
 
 pub use code::RecoveryCode;
-pub use engine::{STORE_NAME, SealedEngine};
+pub use engine::{STORE_NAME, SealedEngine, decrypt};
 pub use error::SealedError;
 pub use identity::{IDENTITY_NAME, ServerIdentity};
 pub use keys::{Keys, Secret, StoreKey};

@@ -38,7 +38,7 @@ fn key_check(salt: &[u8], key: &StoreKey) -> [u8; 32] {
     *derive(salt, key.0.as_slice(), "okno store: fit")
 }
 
-fn failed(why: BackendError) -> SealedError {
+pub(crate) fn failed(why: BackendError) -> SealedError {
     SealedError::Store(why.to_string())
 }
 

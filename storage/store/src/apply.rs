@@ -9,9 +9,10 @@ use crate::{
     cache::{ApplyCaches, RequestFilter},
     codec::corrupt,
     commit::{
-        Commit, EntityKey, FenceReason, MessageKey, Outcome, Record, RequestKey, SystemOp, TimerChange, Value,
+        Commit, EntityKey, FenceReason, MessageKey, Outcome, Record, Redaction, RequestKey, SystemOp,
+        TimerChange, Value,
     },
-    engine::{Batch, Cf, Read},
+    engine::{Batch, BatchOp, Cf, Read},
     error::StorageError,
     keys,
     log::{self, EntryKind, LogEntry},
@@ -329,11 +330,43 @@ impl<'a> Step<'a> {
             }
         }
         for change in &commit.rows {
-            let key = keys::row(change.table, &change.key, &commit.entity);
+            let key = if change.table == keys::TABLE_BY_INDEX {
+                keys::row(change.table, &[&keys::journal(index)[..], &change.key].concat(), &commit.entity)
+            } else {
+                keys::row(change.table, &change.key, &commit.entity)
+            };
             match &change.value {
                 Some(Some(value)) => self.batch.put(Cf::Row, key, stored(value, &commit.events)?),
                 Some(None) => self.batch.put(Cf::Row, key, Vec::new()),
                 None => self.batch.delete(Cf::Row, key),
+            }
+        }
+        Ok(())
+    }
+
+    fn redact(&mut self, redactions: &[Redaction]) -> Result<(), StorageError> {
+        // Redactions are rare, so the rows of this batch are looked up in it rather than kept in the overlay.
+        let mut staged = BTreeMap::new();
+        for (place, op) in self.batch.ops.iter().enumerate() {
+            if let BatchOp::Put(Cf::Journal, key, _) = op {
+                staged.insert(keys::journal_index(key)?, place);
+            }
+        }
+        for Redaction { index, events, reply } in redactions {
+            let key = keys::journal(*index);
+            let stored = match staged.get(index).map(|place| &self.batch.ops[*place]) {
+                Some(BatchOp::Put(_, _, row)) => Some(keys::owned(row)),
+                _ => self.read.get(Cf::Journal, &key)?,
+            };
+            let row = stored.map(|bytes| rows::parse_journal(*index, &bytes)).transpose()?;
+            let Some(row) = row.filter(|row| row.redacted || !row.events.is_empty()) else { continue };
+            self.batch.put(Cf::Journal, key.to_vec(), rows::redacted_journal(&row, events)?);
+            let (Some(reply), Some(id)) = (reply, row.request) else { continue };
+            let request = RequestKey { id, principal: row.principal };
+            if let Some(known) = self.request(&request)?.filter(|known| known.index == *index) {
+                let (key, row) = (keys::request(&request), rows::request(&known.hash, *index, reply)?);
+                self.overlay.requests.insert(key.clone(), Bytes::copy_from_slice(&row));
+                self.batch.put(Cf::Request, key, row);
             }
         }
         Ok(())
@@ -389,6 +422,12 @@ impl<'a> Step<'a> {
                 if *level > current {
                     (self.overlay.level, self.at.level) = (Some(*level), *level);
                     self.batch.put(Cf::Meta, keys::LEVEL.to_vec(), rows::level(*level)?);
+                }
+            }
+            SystemOp::Redact { rows, dead_letters, .. } => {
+                self.redact(rows)?;
+                for message in dead_letters {
+                    self.batch.delete(Cf::Meta, keys::dead_letter(message));
                 }
             }
             // A note's record is the commit's event, which the journal stores like any other.

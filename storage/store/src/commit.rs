@@ -281,6 +281,22 @@ pub enum SystemOp {
     Note {
         record: Record,
     },
+    /// Replaces the events of earlier journal rows, and deletes dead letters. `note` is the commit's event. It
+    /// needs feature level 9.
+    Redact {
+        rows: Vec<Redaction>,
+        dead_letters: Vec<MessageKey>,
+        note: Record,
+    },
+}
+
+/// What replaces the contents of one journal row. A row that never had events is left as it is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Redaction {
+    pub index: u64,
+    pub events: Vec<Record>,
+    /// The replacement for the remembered reply to the row's request, if that must change too.
+    pub reply: Option<Record>,
 }
 
 /// One change to one entity, decided by the leader and replicated as one log entry.

@@ -115,4 +115,9 @@ pub trait Engine: Read + 'static {
     fn view(&self) -> Arc<dyn Read>;
     /// Returns the engine's metrics as (name, value).
     fn stats(&self) -> Vec<(&'static str, u64)>;
+    /// Removes from the engine's files every key and value that was deleted or replaced before the call. It may
+    /// rewrite the whole store, so keep it off the raft and apply threads. An engine without files does nothing.
+    fn purge(&self) -> Result<(), StorageError> {
+        Ok(())
+    }
 }

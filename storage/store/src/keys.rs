@@ -151,6 +151,10 @@ pub fn row_parts(stored: &[u8]) -> Result<(&[u8], EntityKey), StorageError> {
 /// them.
 pub const TABLE_RESERVED: u16 = u16::MAX;
 
+/// The table whose rows are ordered by the log: apply puts the commit's index before each key. A commit does not
+/// know its own index, so it cannot delete such a row.
+pub const TABLE_BY_INDEX: u16 = 0xFF00;
+
 pub fn journal(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }

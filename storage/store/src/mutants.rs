@@ -84,6 +84,10 @@ pub enum Mutant {
     HeedGivenUp,
     /// Every request renews an office's lease, even if its server receives no responses (the runtime's office).
     RenewOnArrival,
+    /// An erased case replays an offline action as if it had never existed (the domain's `case::erase`).
+    ReviveErased,
+    /// The redaction of an erased record skips its first journal row (the runtime's `erasure`).
+    KeepErasedEvents,
 }
 
 impl Mutant {
@@ -122,6 +126,8 @@ impl Mutant {
         Self::ReuniteUnsettled,
         Self::HeedGivenUp,
         Self::RenewOnArrival,
+        Self::ReviveErased,
+        Self::KeepErasedEvents,
     ];
 
     pub const fn name(self) -> &'static str {
@@ -160,6 +166,8 @@ impl Mutant {
             Self::ReuniteUnsettled => "reunite-unsettled",
             Self::HeedGivenUp => "heed-given-up",
             Self::RenewOnArrival => "renew-on-arrival",
+            Self::ReviveErased => "revive-erased",
+            Self::KeepErasedEvents => "keep-erased-events",
         }
     }
 }

@@ -20,8 +20,8 @@ use bytes::Bytes;
 use okno_settings::{ByteSize, section};
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB,
-    DBCompressionType, DBRecoveryMode, ErrorKind, Options, ReadOptions, Snapshot, WriteBatch, WriteOptions,
-    checkpoint::Checkpoint, properties,
+    DBCompressionType, DBRecoveryMode, ErrorKind, LogLevel, Options, ReadOptions, Snapshot, WriteBatch,
+    WriteOptions, checkpoint::Checkpoint, properties,
 };
 use std::{
     fs::File,
@@ -33,7 +33,11 @@ use std::{
 };
 
 mod metrics;
+mod purge;
+mod tables;
 mod threads;
+
+pub use tables::check_table;
 
 const MIB: usize = 1024 * 1024;
 /// Bloom filter bits per key. At about 1 % false positives, looking up a new entity or request rarely reads a
@@ -45,7 +49,8 @@ const L0_TABLES: i32 = 8;
 /// sync.
 const BYTES_PER_SYNC: u64 = MIB as u64;
 /// An option that disables RocksDB's extra rewrite of bottommost tables, which drops versions retained for
-/// snapshots. Log and journal rows are written once and have none. The option has no setter, and its value is
+/// snapshots. Log and journal rows are written once, unless an erasure
+/// redacts them, after which a purge drops the old ones. The option has no setter, and its value is
 /// in seconds.
 const NEVER_REWRITTEN: (&str, &str) = ("bottommost_file_compaction_delay", "4294967295");
 /// The block cache size for preparing a snapshot, which reads little data.
@@ -159,6 +164,9 @@ fn database_options(options: &RocksOptions) -> Options {
     db.set_bytes_per_sync(BYTES_PER_SYNC);
     db.set_keep_log_file_num(INFO_LOGS);
     db.set_max_log_file_size(INFO_LOG_BYTES);
+    // At lower levels RocksDB logs the keys at which a purge's compactions stop, and index keys hold names.
+    db.set_log_level(LogLevel::Warn);
+    db.set_max_manifest_file_size(purge::MANIFEST_BYTES);
     // The two writing threads rarely overlap. Without concurrent inserts a memtable remembers its last insert
     // position, which suits the ascending keys of log, journal and requests.
     db.set_allow_concurrent_memtable_write(false);
@@ -483,6 +491,10 @@ impl Engine for RocksEngine {
 
     fn view(&self) -> Arc<dyn Read> {
         Arc::new(RocksView::new(self.0.clone()))
+    }
+
+    fn purge(&self) -> Result<(), StorageError> {
+        purge::run(&self.0)
     }
 
     fn stats(&self) -> Vec<(&'static str, u64)> {

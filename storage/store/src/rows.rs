@@ -78,7 +78,7 @@ struct JournalV1<'a> {
     workstation: &'a str,
     rest: [u8; 32],
     chain: [u8; 32],
-    /// H(events), stored only if the row omits the events themselves.
+    /// H(events), stored only if the row omits the original events.
     events: Option<[u8; 32]>,
 }
 
@@ -92,6 +92,8 @@ struct JournalV2 {
 }
 
 const JOURNAL_VERSION_2: u16 = 2;
+/// The version of a redacted row. It has the metadata of version 2 with H(events), and the events that stay.
+const JOURNAL_VERSION_REDACTED: u16 = 3;
 
 /// The data from which one log entry's journal row is encoded.
 pub(crate) struct JournalRow<'a> {
@@ -148,19 +150,49 @@ pub(crate) fn journal(facts: &JournalRow<'_>) -> Result<Vec<u8>, StorageError> {
     Ok(out)
 }
 
+/// Encodes `row` with other events, beside the hash of its original ones.
+pub(crate) fn redacted_journal(row: &JournalEntry, events: &[Record]) -> Result<Vec<u8>, StorageError> {
+    let v1 = JournalV1 {
+        term: row.term,
+        outcome: row.outcome_code,
+        time_ms: row.time_ms,
+        entity: row.entity.as_ref().map_or("", EntityKey::as_str),
+        commit: (row.commit.term, row.commit.counter),
+        principal: &row.principal,
+        workstation: &row.workstation,
+        rest: row.rest,
+        chain: row.chain,
+        events: Some(row.events_hash),
+    };
+    let v2 = JournalV2 {
+        earlier_ms: row.time_ms.saturating_sub(row.decided_ms),
+        request: row.request.map(Uuid::into_bytes),
+    };
+    let mut metadata = Vec::new();
+    codec::encode_into(&mut metadata, &(v1, v2))?;
+    let mut out = codec::open_frame(256);
+    out.extend_from_slice(&u32::try_from(metadata.len()).unwrap_or(u32::MAX).to_be_bytes());
+    out.extend_from_slice(&metadata);
+    schema::encode_events(&mut out, events)?;
+    codec::finish_frame(&mut out, RecordTag { kind: kind::JOURNAL, version: JOURNAL_VERSION_REDACTED });
+    Ok(out)
+}
+
 pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, StorageError> {
     const WHAT: &str = "journal row";
-    let (version, payload) = codec::unframe_own(WHAT, bytes, kind::JOURNAL, JOURNAL_VERSION_2)?;
+    let (version, payload) = codec::unframe_own(WHAT, bytes, kind::JOURNAL, JOURNAL_VERSION_REDACTED)?;
     let (length, rest) = payload.split_first_chunk::<4>().ok_or_else(|| corrupt(WHAT, "no length"))?;
     let (facts, section) = rest
         .split_at_checked(u32::from_be_bytes(*length) as usize)
         .ok_or_else(|| corrupt(WHAT, "facts are longer than the row"))?;
-    let (v1, v2): (JournalV1<'_>, JournalV2) = if version == JOURNAL_VERSION_2 {
+    let (v1, v2): (JournalV1<'_>, JournalV2) = if version >= JOURNAL_VERSION_2 {
         codec::decode(WHAT, facts)?
     } else {
         (codec::decode(WHAT, facts)?, JournalV2 { earlier_ms: 0, request: None })
     };
+    let redacted = version == JOURNAL_VERSION_REDACTED;
     let (events, events_hash) = match v1.events {
+        Some(hash) if redacted => (schema::decode_events(WHAT, &bytes.slice_ref(section))?, hash),
         Some(hash) => (Vec::new(), hash),
         None => (schema::decode_events(WHAT, &bytes.slice_ref(section))?, crate::apply::hash(section)),
     };
@@ -182,8 +214,18 @@ pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, S
         events,
         rest: v1.rest,
         events_hash,
+        redacted,
         chain: v1.chain,
     })
+}
+
+/// Returns a journal row's events section, if it is the one that the hash chain covers.
+pub(crate) fn hashed_events(index: u64, bytes: &Bytes) -> Result<Option<Bytes>, StorageError> {
+    let hash = parse_journal(index, bytes)?.events_hash;
+    let (_version, payload) = codec::unframe_own("journal row", bytes, kind::JOURNAL, u16::MAX)?;
+    let split = payload.split_first_chunk::<4>();
+    let section = split.and_then(|(length, rest)| rest.get(u32::from_be_bytes(*length) as usize..));
+    Ok(section.filter(|section| crate::apply::hash(section) == hash).map(|section| bytes.slice_ref(section)))
 }
 
 #[derive(Serialize, Deserialize)]

@@ -14,8 +14,8 @@ use crate::{
     codec::{self, corrupt, kind},
     commit::{
         Body, COMMIT_BYTES_MAX, Commit, CommitId, EntityKey, MemberRecord, Message, MessageKey, Origin,
-        PartChange, Record, RecordTag, RememberedReply, RequestKey, RequestRef, RowChange, SystemOp,
-        TimerChange, TimerKey, Value,
+        PartChange, Record, RecordTag, Redaction, RememberedReply, RequestKey, RequestRef, RowChange,
+        SystemOp, TimerChange, TimerKey, Value,
     },
     error::StorageError,
     level,
@@ -257,6 +257,23 @@ enum SystemV1<'a> {
         level: u32,
     },
     Time,
+    Redact {
+        #[serde(borrow)]
+        rows: Vec<RedactionV1<'a>>,
+        #[serde(borrow)]
+        dead_letters: Vec<MessageKeyV1<'a>>,
+        #[serde(borrow)]
+        note: RecordV1<'a>,
+    },
+}
+
+#[derive(Serialize, Deserialize)]
+struct RedactionV1<'a> {
+    index: u64,
+    #[serde(borrow)]
+    events: Vec<RecordV1<'a>>,
+    #[serde(borrow)]
+    reply: Option<RecordV1<'a>>,
 }
 
 /// The extra fields of the simulated next release's commit format: an unused feature level, and whether the
@@ -302,11 +319,23 @@ fn system_v1(op: &SystemOp) -> Option<SystemV1<'_>> {
         SystemOp::Marker => SystemV1::Marker,
         SystemOp::Level { level } => SystemV1::Level { level: *level },
         SystemOp::Time => SystemV1::Time,
+        SystemOp::Redact { rows, dead_letters, note } => SystemV1::Redact {
+            rows: rows
+                .iter()
+                .map(|row| RedactionV1 {
+                    index: row.index,
+                    events: row.events.iter().map(Into::into).collect(),
+                    reply: row.reply.as_ref().map(Into::into),
+                })
+                .collect(),
+            dead_letters: dead_letters.iter().map(Into::into).collect(),
+            note: note.into(),
+        },
         SystemOp::Note { .. } => return None,
     })
 }
 
-fn system_owned(op: SystemV1<'_>) -> Result<SystemOp, StorageError> {
+fn system_owned(op: SystemV1<'_>, data: &Bytes) -> Result<SystemOp, StorageError> {
     Ok(match op {
         SystemV1::Found { cluster, members } => SystemOp::Found {
             cluster: Uuid::from_bytes(cluster),
@@ -323,6 +352,18 @@ fn system_owned(op: SystemV1<'_>) -> Result<SystemOp, StorageError> {
         SystemV1::Marker => SystemOp::Marker,
         SystemV1::Level { level } => SystemOp::Level { level },
         SystemV1::Time => SystemOp::Time,
+        SystemV1::Redact { rows, dead_letters, note } => SystemOp::Redact {
+            rows: rows
+                .iter()
+                .map(|row| Redaction {
+                    index: row.index,
+                    events: row.events.iter().map(|event| event.owned(data)).collect(),
+                    reply: row.reply.as_ref().map(|reply| reply.owned(data)),
+                })
+                .collect(),
+            dead_letters: dead_letters.iter().map(MessageKeyV1::owned).collect::<Result<_, _>>()?,
+            note: note.owned(data),
+        },
     })
 }
 
@@ -445,7 +486,7 @@ fn too_large(bytes: usize) -> StorageError {
     StorageError::TooLarge(format!("a commit of {bytes} bytes; at most {COMMIT_BYTES_MAX} are taken"))
 }
 
-fn encode_events(out: &mut Vec<u8>, events: &[Record]) -> Result<(), StorageError> {
+pub(crate) fn encode_events(out: &mut Vec<u8>, events: &[Record]) -> Result<(), StorageError> {
     let events: Vec<RecordV1<'_>> = events.iter().map(Into::into).collect();
     codec::encode_into(out, &events)
 }
@@ -588,7 +629,7 @@ fn commit_from_v1(rest: RestV1<'_>, events: Vec<Record>, data: &Bytes) -> Result
         consumed,
         timers,
         replies,
-        system: rest.system.map(system_owned).transpose()?,
+        system: rest.system.map(|op| system_owned(op, data)).transpose()?,
         entity: key,
         origin,
     })

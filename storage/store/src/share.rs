@@ -5,12 +5,13 @@
 
 use crate::{
     commit::{CommitId, EntityKey, Record, RequestKey},
-    engine::{Batch, Cf},
+    engine::{Batch, Cf, Read},
     error::StorageError,
     keys,
     rows::{self, Head, MarkV1},
     state::{AppliedPosition, RememberedRequest},
 };
+use std::ops::ControlFlow;
 
 /// The placeholder head of every replicated entity. Commits decided on the replica never refer to the source
 /// store's commit ids.
@@ -33,6 +34,25 @@ pub fn put_request(
 ) -> Result<(), StorageError> {
     batch.put(Cf::Request, keys::request(key), rows::request(&known.hash, known.index, &known.reply)?);
     Ok(())
+}
+
+/// Replaces every stored reply for which `replace` returns another.
+pub fn replace_replies(
+    read: &dyn Read,
+    batch: &mut Batch,
+    replace: impl Fn(&Record) -> Option<Record>,
+) -> Result<(), StorageError> {
+    let mut result = Ok(());
+    read.scan(Cf::Request, &[], keys::END, &mut |key, row| {
+        result = rows::parse_request(&keys::owned(row)).and_then(|known| {
+            if let Some(reply) = replace(&known.reply) {
+                batch.put(Cf::Request, key.to_vec(), rows::request(&known.hash, known.index, &reply)?);
+            }
+            Ok(())
+        });
+        if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    result
 }
 
 /// Writes the position from which apply continues, and the feature level.

@@ -58,4 +58,7 @@ impl Engine for EngineSlot {
     fn stats(&self) -> Vec<(&'static str, u64)> {
         self.current().stats()
     }
+    fn purge(&self) -> Result<(), StorageError> {
+        self.current().purge()
+    }
 }

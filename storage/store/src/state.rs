@@ -78,6 +78,8 @@ pub struct JournalEntry {
     /// The hash chain's input H(events). It is stored explicitly if the row has no events, because the commit
     /// had none or was not applied.
     pub events_hash: [u8; 32],
+    /// True if an erasure has replaced `events`. `events_hash` is still that of the original ones.
+    pub redacted: bool,
     pub chain: [u8; 32],
 }
 
@@ -395,5 +397,9 @@ impl StateReader {
     /// Looks up a request's stored record, using the request filter to avoid most reads.
     pub fn request(&self, key: &RequestKey) -> Result<Option<RememberedRequest>, StorageError> {
         apply::lookup_request(&*self.shared.engine, &self.shared.requests, &keys::request(key))
+    }
+    /// Removes deleted and replaced values from the engine's files; see [`Engine::purge`].
+    pub fn purge(&self) -> Result<(), StorageError> {
+        self.shared.engine.purge()
     }
 }

@@ -180,6 +180,21 @@ impl StateView {
         })
     }
 
+    /// Returns the key of a table's last row.
+    pub fn last_row(&self, table: u16) -> Result<Option<Bytes>, StorageError> {
+        let mut last = None;
+        self.read.scan_back(
+            Cf::Row,
+            &keys::table_key(table, &[]),
+            &keys::table_end(table),
+            &mut |stored, _| {
+                last = Some(keys::row_parts(stored).map(|(key, _)| keys::owned(key)));
+                ControlFlow::Break(())
+            },
+        )?;
+        last.transpose()
+    }
+
     /// Reads one row. Returns `None` if it does not exist, and `Some(None)` if it has only a key.
     pub fn row(
         &self,
@@ -220,6 +235,17 @@ impl StateView {
         before: u64,
         limit: usize,
     ) -> Result<Vec<JournalEntry>, StorageError> {
+        let indexes = self.history_indexes(key, before, limit)?;
+        indexes.into_iter().map(|index| self.journal_row(key, index)).collect()
+    }
+
+    /// Returns the indexes of an entity's journal rows before the index `before`, newest first.
+    pub fn history_indexes(
+        &self,
+        key: &EntityKey,
+        before: u64,
+        limit: usize,
+    ) -> Result<Vec<u64>, StorageError> {
         let (from, to) = (keys::journal_of_entity(key, 0), keys::journal_of_entity(key, before));
         let mut indexes = Vec::new();
         if limit > 0 {
@@ -228,7 +254,7 @@ impl StateView {
                 if indexes.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             })?;
         }
-        indexes.into_iter().map(|index| self.journal_row(key, index?)).collect()
+        indexes.into_iter().collect()
     }
 
     /// Returns an entity's newest journal row.
@@ -241,6 +267,12 @@ impl StateView {
             Some(bytes) => rows::parse_journal(index, &bytes),
             None => Err(corrupt("journal", format!("row {index} of {key} is missing"))),
         }
+    }
+
+    /// Returns the bytes whose hash is a row's H(events), or `None` if the journal does not hold them.
+    pub fn stored_events(&self, index: u64) -> Result<Option<Bytes>, StorageError> {
+        let row = self.read.get(Cf::Journal, &keys::journal(index))?;
+        row.map_or(Ok(None), |bytes| rows::hashed_events(index, &bytes))
     }
 
     /// Returns the journal rows of all entities after the log index `after`, oldest first.

@@ -2,6 +2,7 @@
 
 mod apply;
 mod common;
+mod erasure;
 mod files;
 mod golden;
 mod identity;

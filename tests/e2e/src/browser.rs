@@ -1,8 +1,13 @@
-//! A real browser for tests of pages: headless Chromium through its driver, both Debian's (`make setup-test`).
+//! A real browser for tests of pages. `driver` chooses and starts it.
 //!
 //! Everything waits for what it names, up to [`SOON`], because pages are drawn when the cluster has answered.
 
-use crate::{cluster::Cluster, process::Process};
+mod driver;
+
+pub use driver::is_firefox;
+
+use self::driver::Driver;
+use crate::{cluster::Cluster, eventually};
 use fantoccini::{
     Client, ClientBuilder, Locator,
     actions::{InputSource, MOUSE_BUTTON_LEFT, MouseActions, PointerAction},
@@ -10,13 +15,10 @@ use fantoccini::{
 };
 use serde_json::{Value, json};
 use std::{
-    io::{BufRead, BufReader, Read},
     path::PathBuf,
-    process::{ChildStderr, ChildStdout, Command, Stdio},
     sync::OnceLock,
     time::{Duration, Instant},
 };
-use tempfile::TempDir;
 
 /// Time limit for a page to update on a slow machine, allowing for an election or a lease expiry.
 pub const SOON: Duration = Duration::from_secs(30);
@@ -25,20 +27,13 @@ pub const SOON: Duration = Duration::from_secs(30);
 const ALL: &str = "[document, document.querySelector('[data-sheet]')?.contentDocument]
     .flatMap(within => [...within?.querySelectorAll(arguments[0]) ?? []])";
 const POLL: Duration = Duration::from_millis(50);
-/// The text in the driver's output that precedes its port number.
-const PORT: &str = "started successfully on port ";
-/// Restricts the browser to this host. Pages need nothing external, and tests must not reach anything else.
-const LOCAL_ONLY: &str = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE *.localhost, EXCLUDE 127.0.0.1";
-/// Makes the browser exit when its pipe to the driver closes, so that it does not outlive a killed test.
-const WITH_DRIVER: &str = "--remote-debugging-pipe";
+/// A JavaScript function that tells whether an element is displayed. Firefox 102 has no `checkVisibility`.
+const SHOWN: &str = "(one => one.checkVisibility?.()
+    ?? (one.getClientRects().length > 0 && !one.closest('details:not([open]) > :not(summary)')))";
 
 pub struct Browser {
     pub client: Client,
-    /// The driver and the browser that it started. Both are killed on drop.
-    _driver: Process,
-    /// The driver's output pipes, held open so that it can still write to them.
-    _output: (BufReader<ChildStdout>, ChildStderr),
-    _profile: TempDir,
+    driver: Driver,
 }
 
 /// Keys as WebDriver writes them.
@@ -61,36 +56,14 @@ impl Browser {
     }
 
     pub async fn sized(width: u32, height: u32) -> Self {
-        let mut command = Command::new("chromedriver");
-        command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::piped());
-        let driver = Process::start(command, "chromedriver");
-        let mut driver = driver.expect("chromedriver is missing: `make setup-test` installs it");
-        let (stdout, errors) = driver.take_output().expect("piped");
-        let mut stdout = BufReader::new(stdout);
-        let port = stdout
-            .by_ref()
-            .lines()
-            .map_while(Result::ok)
-            .find_map(|line| line.split_once(PORT).map(|(_, port)| port.trim_end_matches('.').to_owned()))
-            .expect("the driver says where it listens");
-        let profile = tempfile::Builder::new().prefix("okno-browser-").tempdir().expect("a temporary folder");
-        let size = format!("--window-size={width},{height}");
-        let folder = format!("--user-data-dir={}", profile.path().display());
-        let options = json!({
-            "goog:chromeOptions": {
-                "args": ["--headless=new", WITH_DRIVER, "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", LOCAL_ONLY, size, folder],
-            },
-            // Accept the prompt that appears when leaving a page with unsaved input.
-            "unhandledPromptBehavior": "accept",
-        });
-        let Value::Object(options) = options else { unreachable!("an object") };
+        let (driver, options) = Driver::start(width, height);
         let connector = hyper_util::client::legacy::connect::HttpConnector::new();
         let client = ClientBuilder::new(connector)
             .capabilities(options)
-            .connect(&format!("http://127.0.0.1:{port}"))
+            .connect(&format!("http://127.0.0.1:{}", driver.port))
             .await
             .expect("a browser");
-        Self { client, _driver: driver, _output: (stdout, errors), _profile: profile }
+        Self { client, driver }
     }
 
     pub async fn go(&self, address: &str) {
@@ -106,16 +79,14 @@ impl Browser {
 
     /// Waits for an element, by CSS, that shows this text (empty: any).
     pub async fn see(&self, css: &str, text: &str) {
-        let script = format!(
-            "return {ALL}.some(one => one.checkVisibility() && one.innerText.includes(arguments[1]))"
-        );
+        let script =
+            format!("return {ALL}.some(one => {SHOWN}(one) && one.innerText.includes(arguments[1]))");
         self.until(&format!("{css} with {text:?}"), &script, vec![json!(css), json!(text)]).await;
     }
 
     pub async fn see_not(&self, css: &str) {
-        let script =
-            "return ![...document.querySelectorAll(arguments[0])].some(one => one.checkVisibility())";
-        self.until(&format!("no {css}"), script, vec![json!(css)]).await;
+        let script = format!("return ![...document.querySelectorAll(arguments[0])].some({SHOWN})");
+        self.until(&format!("no {css}"), &script, vec![json!(css)]).await;
     }
 
     /// Waits until a script returns true.
@@ -151,6 +122,19 @@ impl Browser {
     async fn eval_text(&self, script: &str, css: &str) -> String {
         let answer = self.client.execute(script, vec![json!(css)]).await;
         answer.ok().and_then(|text| text.as_str().map(str::to_owned)).unwrap_or_default()
+    }
+
+    /// Waits until the browser has saved a download with this name and content, and then deletes it.
+    pub async fn has_saved(&self, name: &str, content: &[u8]) {
+        let (folder, file) = (self.driver.downloads(), self.driver.downloads().join(name));
+        eventually(&format!("the download of {name}"), SOON, async || {
+            if std::fs::read(&file).is_ok_and(|saved| saved == content) {
+                return Ok(());
+            }
+            Err(std::fs::read_dir(&folder).map(Iterator::collect::<Vec<_>>))
+        })
+        .await;
+        std::fs::remove_file(file).expect("our own folder");
     }
 
     /// Returns the accessibility violations that `axe-core` finds on the current page, such as low contrast

@@ -6,7 +6,8 @@ use base64::engine::general_purpose::STANDARD;
 use openssl::asn1::Asn1Time;
 use openssl::cms::{CMSOptions, CmsContentInfo};
 use openssl::hash::{MessageDigest, hash};
-use openssl::pkey::{PKey, Private, Public};
+use openssl::pkey::{Id, PKey, Private, Public};
+use openssl::pkey_ctx::PkeyCtx;
 use openssl::sign::{Signer, Verifier};
 use openssl::stack::Stack;
 use openssl::x509::store::X509StoreBuilder;
@@ -22,6 +23,13 @@ fn streebog() -> anyhow::Result<MessageDigest> {
     openssl::init();
     MessageDigest::from_name("md_gost12_256")
         .context("OpenSSL has no GOST engine: install libengine-gost-openssl (`make setup` does)")
+}
+
+/// Returns true if OpenSSL has both GOST's digests and its keys.
+pub fn is_loaded() -> bool {
+    /// OpenSSL's `NID_id_GostR3410_2012_256`.
+    const KEY_TYPE: i32 = 979;
+    digest(b"").is_ok() && PkeyCtx::new_id(Id::from_raw(KEY_TYPE)).is_ok()
 }
 
 /// The 256-bit digest.

@@ -25,8 +25,8 @@ fn main() -> ExitCode {
 
 fn run(options: &Options) -> anyhow::Result<()> {
     // OpenSSL finds its engine only through the environment, so re-exec with `OPENSSL_CONF` set for this
-    // process only.
-    if std::env::var_os(REEXEC_ENV).is_none() {
+    // process only, unless the system's own settings load an engine.
+    if std::env::var_os(REEXEC_ENV).is_none() && !gost::is_loaded() {
         let (conf, mut writer) = std::io::pipe()?;
         writer.write_all(gost::OPENSSL_CONF.as_bytes())?;
         drop(writer);

@@ -1,5 +1,6 @@
 //! Checks of the repository itself. They need no cluster and are part of `make check`.
 
+mod alarms;
 mod requirements;
 mod rules;
 mod tidy;

@@ -14,11 +14,11 @@ const HEADINGS: [&str; 5] = ["Meaning", "Impact", "Diagnosis", "Mitigation", "Te
 const HEADINGS_RU: [&str; 5] =
     ["Что произошло", "Последствия", "Диагностика", "Что делать", "Как проверялось"];
 
-fn read(path: &str) -> String {
+pub fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-fn promtool(arguments: &[&str]) {
+pub fn promtool(arguments: &[&str]) {
     let output = Command::new("promtool").args(arguments).current_dir(root().join("ops/prometheus")).output();
     let output =
         output.expect("promtool is there: Debian's package prometheus has it (make setup-test installs it)");
@@ -329,7 +329,17 @@ fn command_lines(page: &str) -> BTreeSet<Vec<String>> {
 /// A Russian page may add commands, because it also covers pages that exist only in English.
 #[test]
 fn russian_operator_pages_have_every_command_of_the_english_ones() {
-    for name in ["install.md", "running.md", "operations.md", "certificates.md", "office.md"] {
+    for name in [
+        "overview.md",
+        "install.md",
+        "topology.md",
+        "running.md",
+        "operations.md",
+        "backups.md",
+        "restore.md",
+        "certificates.md",
+        "office.md",
+    ] {
         let english = command_lines(&read(&format!("docs/operator/{name}")));
         let russian = command_lines(&read(&format!("docs/operator/ru/{name}")));
         assert!(!english.is_empty(), "{name} shows no commands");

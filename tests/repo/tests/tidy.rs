@@ -14,7 +14,8 @@ const FILE_LINES_MAX: usize = 700;
 const ARCHITECTURE_BYTES_MAX: usize = 12_000;
 
 /// Crates that must stay free of I/O, clocks and the network: what they may not depend on, by name.
-const PURE: &[(&str, &[&str])] = &[("okno-application", IMPURE), ("okno-domain", IMPURE)];
+const PURE: &[(&str, &[&str])] =
+    &[("okno-toml-errors", IMPURE), ("okno-application", IMPURE), ("okno-domain", IMPURE)];
 const IMPURE: &[&str] =
     &["tokio", "tonic", "rocksdb", "raft", "actix", "rand", "reqwest", "hyper", "tracing", "prometheus"];
 
@@ -68,6 +69,22 @@ fn every_source_file_starts_with_a_module_comment() {
         .filter(|path| !fs::read_to_string(path).expect("a source").trim_start().starts_with("//!"))
         .collect();
     assert!(silent.is_empty(), "these files do not open with `//!`: {silent:#?}");
+}
+
+/// An installed program has no source tree, so it embeds the files that it needs.
+#[test]
+fn programs_do_not_read_the_source_tree() {
+    // The first is compiled only for tests. The second prefers the packaged modules.
+    let allowed =
+        ["node/server/src/published.rs", "chaos/drills/src/harness/rig.rs"].map(|path| root().join(path));
+    for path in sources().into_iter().filter(|path| !allowed.contains(path)) {
+        let name = format!("/{}", path.strip_prefix(root()).expect("in the tree").display());
+        if name.contains("/src/") && !name.contains("/tests") {
+            let text = fs::read_to_string(&path).expect("a source");
+            let shipped = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+            assert!(!shipped.contains("CARGO_MANIFEST_DIR"), "{name} reads the source tree");
+        }
+    }
 }
 
 #[test]

@@ -493,6 +493,9 @@ impl Entity for Account {
     }
 
     fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
+        if matches!(command, Command::SignOut { .. }) && access::is_restore(context) {
+            return Ok(());
+        }
         command.row().check(context)?;
         match command {
             Command::SetEsiaLink { oid: 0 } if self.own(context).is_ok() => Ok(()),

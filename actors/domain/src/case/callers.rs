@@ -61,6 +61,9 @@ impl Case {
     ) -> Result<(), Refusal> {
         let Some(grant) = access::rights(context) else { return Ok(()) };
         command.row().check(context)?;
+        if matches!(command, Command::Erase(_) | Command::Hold(_)) {
+            return Ok(());
+        }
         let granted = |allowed: bool| if allowed { Ok(()) } else { Err(access::not_granted(context)) };
         if let Command::Open(opening) = command {
             return granted(grant.covers(&opening.office, &opening.service));
@@ -132,6 +135,8 @@ impl Case {
         command.row().check(context)?;
         let office = match command {
             Command::Open(opening) => &opening.office,
+            Command::Erase(order) => return order.authorise(context),
+            Command::Hold(_) => return crate::privacy::expect_responsible(context),
             _ => {
                 known(self)?;
                 &self.root.office

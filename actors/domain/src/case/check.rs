@@ -6,16 +6,18 @@ use super::{parties, types::APPLICANTS_MAX};
 use crate::{
     catalogue::{ReceiverKind, Service},
     entity::{Context, Origin, Refusal},
+    level,
     people::{
-        Applicant, AuthorisedRepresentative, Contact, IdentityDocument, PersonName, PowerOfAttorney,
-        RepresentationBasis,
+        Applicant, AuthorisedRepresentative, BirthDate, Contact, IdentityDocument, PersonName,
+        PowerOfAttorney, RepresentationBasis,
     },
     refusal::{APPLICANT_INVALID, FIELD_INVALID, RECEIVER_NOT_ELIGIBLE, REPRESENTATIVE_NOT_ALLOWED, refuse},
     time::local_date,
     typed,
     validators::{self, Check, expect_len},
 };
-use jiff::{Span, civil::Date};
+use jiff::civil::Date;
+use okno_application::typed::{DateFault, DocumentKind, issuer_code, postcode};
 use std::sync::Arc;
 
 /// The maximum length of names, addresses and references, in characters.
@@ -28,12 +30,6 @@ pub(super) const CODE_MAX: usize = 64;
 pub(super) const SHEETS_MAX: u32 = 10_000;
 /// The maximum number of validation errors reported at once, enough to fix a form in one pass.
 const ERRORS_MAX: usize = 32;
-/// The maximum plausible age of a person or of their documents, in years.
-const LIFE_YEARS: i32 = 130;
-/// The age from which citizens have a passport.
-const PASSPORT_YEARS: i32 = 14;
-/// The age of majority.
-const ADULT_YEARS: i32 = 18;
 /// The kind of a document that the catalogue does not list. The document's note describes it.
 const OTHER: &str = "other";
 /// The maximum number of known document kinds listed in a warning.
@@ -72,13 +68,13 @@ pub(super) fn document_kind(kind: &str, service: Option<&Service>) -> (String, V
 pub(super) fn applicants(
     applicants: &[Arc<Applicant>],
     service: &Service,
-    origin: &Origin,
     today: Date,
+    context: &Context<'_>,
 ) -> Result<Vec<String>, Refusal> {
     if applicants.is_empty() || applicants.len() > APPLICANTS_MAX {
         return Err(refuse(FIELD_INVALID).with("applicants", format!("1 to {APPLICANTS_MAX}")));
     }
-    let mut errors = FieldErrors::on(today);
+    let mut errors = FieldErrors::on(today, context.level);
     for (n, applicant) in applicants.iter().enumerate() {
         let path = format!("applicants[{n}]");
         if let Applicant::AuthorisedRepresentative(representative) = applicant.as_ref() {
@@ -97,7 +93,7 @@ pub(super) fn applicants(
         errors.applicant(&path, applicant)?;
     }
     parties::expect_known_roles(applicants, service)?;
-    errors.finish(origin)
+    errors.finish(context.origin)
 }
 
 /// Refuses an attorney where the service requires the applicant in person. A parent, guardian or director acts
@@ -113,20 +109,14 @@ pub(super) fn expect_represented(applicant: &Applicant, service: &Service) -> Re
     }
 }
 
-/// Returns whether the applicant is under age, or `None` if there is no possible date of birth.
+/// Returns whether the applicant may be under age, or `None` if there is no possible date of birth.
 pub(super) fn is_minor(applicant: &Applicant, today: Date) -> Option<bool> {
-    let born = applicant.birth_date().filter(|born| *born <= today)?;
-    Some(years_after(born, ADULT_YEARS) > today)
+    applicant.birth_date().filter(|born| born.earliest() <= today).map(|born| born.may_be_minor(today))
 }
 
 /// Validates the code of a passport's issuing office.
-fn issuer_code(text: &str) -> Check {
-    let is_three = |part: &str| part.len() == 3 && part.bytes().all(|byte| byte.is_ascii_digit());
-    match text.split_once('-') {
-        Some((region, office)) if is_three(region) && is_three(office) => Ok(()),
-        _ if text.len() == 6 && text.bytes().all(|byte| byte.is_ascii_digit()) => Ok(()),
-        _ => Err("six digits, such as 770-001"),
-    }
+fn office_code(text: &str) -> Check {
+    issuer_code(text).map(drop).ok_or("six digits, such as 770-001")
 }
 
 /// Validates corrected applicants, refusing on errors. An error in an unchanged field that was accepted from
@@ -135,11 +125,13 @@ pub(super) fn corrected(
     before: &[Arc<Applicant>],
     after: &[Arc<Applicant>],
     today: Date,
+    level: u32,
 ) -> Result<Vec<String>, Refusal> {
-    let (mut invalid, mut unchanged) = (FieldErrors::on(today), FieldErrors::on(today));
+    let none = || FieldErrors::on(today, level);
+    let (mut invalid, mut unchanged) = (none(), none());
     for (n, (before, after)) in before.iter().zip(after).enumerate() {
         let path = format!("applicants[{n}]");
-        let (mut known, mut found) = (FieldErrors::on(today), FieldErrors::on(today));
+        let (mut known, mut found) = (none(), none());
         // Collect the errors that the old data already had. The call itself fails only for overlong values,
         // which stored data cannot contain.
         let _ = known.applicant(&path, before);
@@ -159,11 +151,6 @@ pub(super) fn corrected(
     invalid.refuse().map(|()| unchanged.into_warnings())
 }
 
-/// Adds a positive or negative number of years to a date.
-fn years_after(day: Date, years: i32) -> Date {
-    day.saturating_add(Span::new().years(years))
-}
-
 /// Refuses a required text that is blank or longer than `max` characters.
 pub(super) fn required(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
     if text.trim().is_empty() {
@@ -174,12 +161,13 @@ pub(super) fn required(field: &str, text: &str, max: usize) -> Result<(), Refusa
 
 struct FieldErrors {
     today: Date,
+    level: u32,
     all: Vec<FieldError>,
 }
 
 impl FieldErrors {
-    const fn on(today: Date) -> Self {
-        Self { today, all: Vec::new() }
+    const fn on(today: Date, level: u32) -> Self {
+        Self { today, level, all: Vec::new() }
     }
 
     fn finish(self, origin: &Origin) -> Result<Vec<String>, Refusal> {
@@ -313,31 +301,25 @@ impl FieldErrors {
 
     fn name(&mut self, path: &str, field: &str, name: &PersonName) -> Result<(), Refusal> {
         let path = format!("{path}.{field}");
-        // Some people have only one name, which is stored as the last name.
-        self.line(&path, "last_name", &name.last_name, true)?;
+        // Some people have only one name, which their document may give as either of the two.
+        self.line(&path, "last_name", &name.last_name, name.first_name.trim().is_empty())?;
         self.line(&path, "first_name", &name.first_name, false)?;
         self.line(&path, "middle_name", &name.middle_name, false)
     }
 
-    /// Validates that a date is not in the future, is within a lifetime, and is not before `earliest`.
-    fn past(&mut self, path: &str, field: &str, day: Option<Date>, earliest: Option<(Date, &str)>) {
-        let Some(day) = day else { return };
-        if day > self.today {
-            self.add(path, field, "not in the future");
-        } else if day < years_after(self.today, -LIFE_YEARS) {
-            self.add(path, field, &format!("within the last {LIFE_YEARS} years"));
-        } else if let Some((_, expected)) = earliest.filter(|(earliest, _)| day < *earliest) {
-            self.add(path, field, expected);
+    fn date(&mut self, path: &str, field: &str, fault: Option<DateFault>) {
+        if let Some(fault) = fault {
+            self.add(path, field, fault.expected());
         }
     }
 
-    fn birth(&mut self, path: &str, day: Option<Date>) {
-        self.past(path, "birth_date", day, None);
+    fn birth(&mut self, path: &str, born: Option<BirthDate>) {
+        self.date(path, "birth_date", born.and_then(|born| DateFault::of_past(born.earliest(), self.today)));
     }
 
     /// Validates the identity document of a representative, who must not be a child.
     fn adult(&mut self, path: &str, identity: Option<&IdentityDocument>) -> Result<(), Refusal> {
-        if identity.is_some_and(|identity| identity.kind == "birth_certificate") {
+        if identity.is_some_and(|identity| DocumentKind::is_of_child(&identity.kind)) {
             self.add(path, "identity.kind", "the document of somebody of age, not a birth certificate");
         }
         self.identity(path, identity, None)
@@ -347,28 +329,21 @@ impl FieldErrors {
         &mut self,
         path: &str,
         identity: Option<&IdentityDocument>,
-        born: Option<Date>,
+        born: Option<BirthDate>,
     ) -> Result<(), Refusal> {
         let Some(identity) = identity else { return Ok(()) };
         let path = format!("{path}.identity");
         expect_len(&format!("{path}.kind"), &identity.kind, CODE_MAX)?;
-        if !IdentityDocument::KINDS.contains(&identity.kind.as_str()) {
-            let near = typed::nearest(&identity.kind, IdentityDocument::KINDS);
+        let has_all = level::allows(self.level, level::INTAKE);
+        let kinds =
+            || typed::DOCUMENT_KINDS.iter().filter(move |kind| has_all || !kind.recent).map(|kind| kind.code);
+        if kinds().all(|kind| kind != identity.kind) {
+            let near = typed::nearest(&identity.kind, kinds());
             let near = near.map_or_else(String::new, |near| format!("perhaps {near}; "));
-            self.add(&path, "kind", &format!("{near}one of {}", IdentityDocument::KINDS.join(", ")));
+            self.add(&path, "kind", &format!("{near}one of {}", Vec::from_iter(kinds()).join(", ")));
         }
-        let born = born.filter(|born| *born <= self.today);
-        let earliest = match (born, identity.kind.as_str()) {
-            (Some(born), "passport") => {
-                Some((years_after(born, PASSPORT_YEARS), "not before the holder was 14 years old"))
-            }
-            (Some(born), _) => Some((born, "not before the holder was born")),
-            (None, _) => None,
-        };
-        if identity.issued_on.is_none() && earliest.is_some_and(|(earliest, _)| earliest > self.today) {
-            self.add(&path, "kind", "a birth certificate: the holder is under 14");
-        }
-        self.past(&path, "issued_on", identity.issued_on, earliest);
+        let fault = DateFault::of_issue(&identity.kind, identity.issued_on, born, self.today);
+        self.date(&path, if identity.issued_on.is_some() { "issued_on" } else { "kind" }, fault);
         if identity.kind == "passport" {
             self.needed(&path, "series", &identity.series, validators::passport_series)?;
             self.needed(&path, "number", &identity.number, validators::passport_number)?;
@@ -379,7 +354,7 @@ impl FieldErrors {
             self.add(&path, "number", "not empty");
         }
         if identity.kind == "passport" {
-            self.number(&path, "issuer_code", &identity.issuer_code, issuer_code)?;
+            self.number(&path, "issuer_code", &identity.issuer_code, office_code)?;
         }
         expect_len(&format!("{path}.issuer_code"), &identity.issuer_code, CODE_MAX)?;
         self.line(&path, "issued_by", &identity.issued_by, false)
@@ -415,14 +390,10 @@ impl FieldErrors {
     ) -> Result<(), Refusal> {
         let path = format!("{path}.authority");
         self.line(&path, "number", &authority.number, basis != RepresentationBasis::Parent)?;
-        if let (Some(issued), Some(until)) = (authority.issued_on, authority.valid_until)
-            && until < issued
-        {
-            self.add(&path, "valid_until", "not before issued_on");
-        } else if authority.valid_until.is_some_and(|until| until < self.today) {
-            self.add(&path, "valid_until", "not over: this power of attorney has ended");
-        }
-        self.past(&path, "issued_on", authority.issued_on, None);
+        let (issued, today) = (authority.issued_on, self.today);
+        let ended = authority.valid_until.and_then(|until| DateFault::of_validity(issued, until, today));
+        self.date(&path, "valid_until", ended);
+        self.date(&path, "issued_on", issued.and_then(|issued| DateFault::of_past(issued, today)));
         self.line(&path, "certified_by", &authority.certified_by, false)
     }
 
@@ -438,8 +409,8 @@ impl FieldErrors {
         if let Some(address) = &contact.address_parts {
             let path = format!("{path}.address_parts");
             address.parts().into_iter().try_for_each(|(name, text)| self.line(&path, name, text, false))?;
-            let postcode = address.postcode.as_bytes();
-            if !postcode.is_empty() && (postcode.len() != 6 || !postcode.iter().all(u8::is_ascii_digit)) {
+            if !address.postcode.is_empty() && postcode(&address.postcode).as_ref() != Some(&address.postcode)
+            {
                 self.add(&path, "postcode", "six digits");
             }
         }

@@ -1,9 +1,9 @@
-//! Corrects mistakes in the applicants' details, which is possible until the hand-out. The previous values
-//! remain in the case's history.
+//! Corrects mistakes in the applicants' details, which is possible until the hand-out. The list of documents
+//! follows a corrected passport. The previous values remain in the case's history.
 
 use super::{
-    Case, Corrected, Correction, Event, Replaced, Reply, State, check, decide::done, officer::is_done,
-    parties,
+    Case, Corrected, Correction, Document, Event, Replaced, Reply, State, check, decide::done,
+    officer::is_done, parties,
 };
 use crate::{
     catalogue::Service,
@@ -13,7 +13,16 @@ use crate::{
     refusal::{CASE_CLOSED, FIELD_INVALID, SERVICE_UNKNOWN, refuse},
     validators::expect_len,
 };
+use okno_application::typed::corrected_reference;
 use std::sync::Arc;
+
+/// The length from which a number identifies its document in any row. A shorter one, such as that of the power
+/// of attorney № 7, is looked for only in the rows of [`POWER_OF_ATTORNEY`].
+const DISTINCT_NUMBER: usize = 6;
+const POWER_OF_ATTORNEY: &str = "power-of-attorney";
+/// The maximum number of rows that one correction rewrites: one for each document of eight represented parties.
+/// It keeps the commit within its size limit.
+const RECITED_MAX: usize = 24;
 
 impl Case {
     /// Decides a correction. The number and kinds of the applicants can change only in a draft, because the
@@ -42,7 +51,7 @@ impl Case {
         let applicants = &self.with_own_roles(applicants);
         let pairs = || self.applicants.iter().zip(applicants);
         let today = check::today(&self.root.office, context);
-        let mut warnings = check::corrected(&self.applicants, applicants, today)?;
+        let mut warnings = check::corrected(&self.applicants, applicants, today, context.level)?;
         warnings.extend(parties::minor_warnings(applicants, today, context));
         if let Some(service) = service {
             for (before, after) in pairs() {
@@ -70,11 +79,31 @@ impl Case {
             .collect();
         let mut decision = done(Vec::new(), Reply::Corrected { warnings: warnings.clone() });
         if !changed.is_empty() {
-            let corrected = Corrected { applicants: changed, reason: reason.trim().to_owned(), warnings };
+            let documents =
+                if level::allows(context.level, level::INTAKE) { self.recited(&changed) } else { Vec::new() };
+            let corrected =
+                Corrected { applicants: changed, reason: reason.trim().to_owned(), warnings, documents };
             decision.events.push(Event::ApplicantsCorrected(Box::new(corrected)));
             decision.events.extend(self.list_keys(applicants, context));
         }
         Ok(decision)
+    }
+
+    /// Returns the rows of the list of documents that cite a corrected document, with their new references.
+    fn recited(&self, changed: &[Correction]) -> Vec<Arc<Document>> {
+        let pairs =
+            changed.iter().flat_map(|one| one.before.citations().into_iter().zip(one.after.citations()));
+        let pairs: Vec<_> =
+            pairs.filter(|(before, after)| before != after && !after.number.is_empty()).collect();
+        let recite = |document: &Document| {
+            let own = pairs.iter().filter(|(before, _)| {
+                before.number.chars().count() >= DISTINCT_NUMBER || document.kind == POWER_OF_ATTORNEY
+            });
+            let reference = corrected_reference(&document.reference, &Vec::from_iter(own.cloned()));
+            let is_new = reference != document.reference && reference.chars().count() <= check::LINE_MAX;
+            is_new.then(|| Arc::new(Document { reference, ..document.clone() }))
+        };
+        self.documents.iter().filter_map(|(_, document)| recite(document)).take(RECITED_MAX).collect()
     }
 
     /// Keeps the parties' roles if a correction gives none, because released clients do not know them.
@@ -97,7 +126,7 @@ impl Case {
         let service =
             service.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", self.root.service.as_str()))?;
         let today = check::today(&self.root.office, context);
-        let mut warnings = check::applicants(applicants, service, context.origin, today)?;
+        let mut warnings = check::applicants(applicants, service, today, context)?;
         warnings.extend(parties::minor_warnings(applicants, today, context));
         warnings.extend(self.answers_warning(service));
         let replaced = Replaced {
@@ -125,6 +154,7 @@ impl Case {
                 *applicant = Arc::clone(after);
             }
         }
+        corrected.documents.iter().for_each(|document| self.put_document(Arc::clone(document)));
         self.root.applicant_keys = parties::root_keys(&self.applicants);
         // The warnings stored at opening described the old applicant data, so replace them with the
         // correction's.

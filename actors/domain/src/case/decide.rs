@@ -62,7 +62,7 @@ impl Case {
         {
             return Err(refuse(FIELD_INVALID).with("ticket.day", "not in the future"));
         }
-        let mut warnings = check::applicants(applicants, known, context.origin, today)?;
+        let mut warnings = check::applicants(applicants, known, today, context)?;
         warnings.extend(parties::minor_warnings(applicants, today, context));
         let stored =
             answers.as_ref().map(|answers| self.stored_answers(answers, known, context)).transpose()?;

@@ -322,6 +322,7 @@ impl Case {
         if transfer::parse_id(transfer).is_none_or(|(office, _)| office != self.root.office) {
             return Err(refuse(OFFICE_FOREIGN));
         }
+        self.restrictions().expect_unblocked()?;
         let service = self.term_context(context.catalogue, context.directory)?.service;
         if service.authority != authority {
             return Err(refuse(AUTHORITY_OTHER).with("authority", service.authority.clone()));
@@ -342,6 +343,7 @@ impl Case {
         decision: &mut Decision<Self>,
         context: &Context<'_>,
     ) -> Result<LineStatus, Refusal> {
+        self.restrictions().expect_unblocked()?;
         if placement.purpose == Purpose::Sets {
             let step = Step::SendToAuthority { register_number: placement.number.clone() };
             return self.then_step(decision, &step, context).map(|()| LineStatus::Out);

@@ -41,6 +41,9 @@ impl Case {
 
     /// Returns the index rows of a part.
     pub(super) fn part_rows(&self, part: &str) -> Vec<Row> {
+        if part.starts_with("restrictions:") {
+            return self.restrictions().row().into_iter().collect();
+        }
         let (true, Some(opened), Some((kind, number))) =
             (self.listed, &self.root.opened, part.split_once(':'))
         else {

@@ -5,6 +5,7 @@
 //! - `edition`: the service's edition and the answers to its form. `parties`: roles. `fee`: the fee.
 //! - `grounds`: grounds of refusals. `internal`: internal requests. `sequences`: several steps in one commit.
 //! - `callers`: who reaches a case, and who may give which command. `size`: the size limit.
+//! - `restrictions`: legal holds, blocking and withdrawn consent.
 //! - `decide`: opening and documents. `officer`: assignment to an officer. `steps`: deciding steps.
 //! - `deadlines`: terms, suspensions and deadlines under the current calendars. `timers`: their timers.
 //! - `check`: input validation. `correct`: corrections of applicants. `listing`: name, telephone and officer
@@ -14,7 +15,7 @@
 //! - [`inbox`]: electronic applications. [`set`]: the documents for the authority. [`handover`]: their
 //!   delivery.
 //! - [`prints`]: printed forms. [`notices`]: notices to the applicant.
-//! - [`scans`]: the files of documents. [`signatures`]: electronic signatures.
+//! - [`scans`]: the files of documents. [`signatures`]: electronic signatures. `erase`: erasure.
 //! - `replay`: replay of offline actions. `precondition`: their preconditions. `replay_checks`: their validation.
 //!
 //! Invariants:
@@ -34,6 +35,7 @@ mod correct;
 mod deadlines;
 mod decide;
 mod edition;
+mod erase;
 pub mod exchanges;
 mod fee;
 mod feed;
@@ -56,6 +58,7 @@ pub mod printable;
 pub mod prints;
 mod replay;
 mod replay_checks;
+mod restrictions;
 pub mod routes;
 pub mod scans;
 mod sequences;
@@ -90,11 +93,13 @@ use crate::{
         BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
         Serves,
     },
+    erasure::{self, Tombstone},
     level,
     message::Message,
     number::CaseNumber,
     office_sync::{Precondition, Replay, SyncedEntry},
     people::Applicant,
+    privacy::Restrictions,
     rows::{self, ApplicantKey},
 };
 use std::sync::Arc;
@@ -126,6 +131,8 @@ pub struct Case {
     signed: Numbered<signatures::Signed>,
     /// The applicant index keys that do not fit into the root.
     further_keys: Vec<ApplicantKey>,
+    restrictions: Option<Arc<Restrictions>>,
+    erased: Option<Arc<Tombstone>>,
 }
 
 impl Case {
@@ -191,6 +198,9 @@ impl Case {
     /// Decides a command regardless of the size limit.
     fn decide_command(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let decided = match command {
+            Command::Erase(order) => return self.erase(order, context),
+            _ if self.erased.is_some() => return Err(erasure::erased()),
+            Command::Hold(change) => return self.change_hold(change, context),
             Command::ChooseNotices(to) => self.choose(to, context),
             Command::Open(opening) => self.decide_open(opening, context),
             Command::AddDocument { kind, form, sheets, reference, note, handling } => {
@@ -298,26 +308,6 @@ impl Root {
     }
 }
 
-impl Markers {
-    pub const fn get(&self, mark: Marker) -> Option<i64> {
-        match mark {
-            Marker::DeadlineNear => self.deadline_near_ms,
-            Marker::DeadlinePassed => self.deadline_passed_ms,
-            Marker::SuspensionOver => self.suspension_over_ms,
-            Marker::StorageOver => self.storage_over_ms,
-        }
-    }
-
-    pub fn get_mut(&mut self, mark: Marker) -> &mut Option<i64> {
-        match mark {
-            Marker::DeadlineNear => &mut self.deadline_near_ms,
-            Marker::DeadlinePassed => &mut self.deadline_passed_ms,
-            Marker::SuspensionOver => &mut self.suspension_over_ms,
-            Marker::StorageOver => &mut self.storage_over_ms,
-        }
-    }
-}
-
 fn put<T>(numbered: &mut Numbered<T>, number: u32, value: Arc<T>) {
     match numbered.binary_search_by_key(&number, |(number, _)| *number) {
         Ok(at) => numbered[at].1 = value,
@@ -365,14 +355,21 @@ impl Entity for Case {
             scans: Vec::new(),
             signed: Vec::new(),
             further_keys: Vec::new(),
+            restrictions: None,
+            erased: None,
         }
     }
 
     fn exists(&self) -> bool {
-        self.root.opened.is_some()
+        self.root.opened.is_some() || self.erased.is_some()
+    }
+
+    fn tombstone(&self) -> Option<&Tombstone> {
+        self.erased.as_deref()
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        self.expect_unblocked_for(command)?;
         let decision = self.decide_command(command, context)?;
         self.check_size(&decision.events, &context.origin.principal)?;
         Ok(decision)
@@ -384,8 +381,14 @@ impl Entity for Case {
         message: &Message,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
+        if let Some(tombstone) = &self.erased {
+            return self.receive_erased(tombstone, source, message);
+        }
         if let Some(decision) = self.take_notice_message(source, message, context.now_ms) {
             return Ok(decision);
+        }
+        if let Message::Privacy(message) = message {
+            return self.take_restriction(source, *message, context);
         }
         let taken = match source.kind {
             // A register entry only acknowledges that it was created.
@@ -400,7 +403,11 @@ impl Entity for Case {
     }
 
     fn fire(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        self.take_timer(timer, context)
+        if self.erased.is_some() {
+            Ok(self.fire_erased(timer, context))
+        } else {
+            self.take_timer(timer, context)
+        }
     }
 
     fn evolve(&mut self, event: &Event, meta: &EventMeta) {
@@ -444,7 +451,10 @@ impl Entity for Case {
             Event::AnswersPut(stored) => self.apply_answers(stored),
             Event::FeeRecorded(record) => self.root.fee = Some(record.clone()),
             Event::ApplicantsReplaced(replaced) => self.apply_replacement(replaced),
+            Event::Restricted(change) => self.apply_restriction(change),
             Event::KeysListed(keys) => self.further_keys.clone_from(keys),
+            Event::Erased { tombstone, .. } => self.apply_erasure(tombstone),
+            Event::Released { parts } => self.apply_release(parts),
         }
         // An action synced from an office has its original, earlier time.
         self.root.changed_ms = self.root.changed_ms.max(meta.time_ms);
@@ -479,7 +489,10 @@ impl Entity for Case {
             | Event::AnswersPut(_)
             | Event::FeeRecorded(_)
             | Event::TimersSet => Vec::new(),
+            Event::Restricted(_) => vec![part_name("restrictions", 1)],
             Event::KeysListed(_) => parties::key_parts(),
+            Event::Erased { parts, .. } => erase::touched(parts),
+            Event::Released { parts } => parts.clone(),
             Event::ApplicantsReplaced(replaced) => {
                 let most = replaced.before.len().max(replaced.after.len());
                 (1..).take(most).map(|number| part_name("applicant", number)).collect()
@@ -490,7 +503,13 @@ impl Entity for Case {
             Event::LetterTaken(letter) => vec![part_name("letter", letter.number)],
             Event::Listed { applicants, .. } => listing::parts(*applicants),
             Event::ApplicantsCorrected(corrected) => {
-                corrected.applicants.iter().map(|one| part_name("applicant", one.number)).collect()
+                let documents = corrected.documents.iter().map(|one| part_name("document", one.number));
+                corrected
+                    .applicants
+                    .iter()
+                    .map(|one| part_name("applicant", one.number))
+                    .chain(documents)
+                    .collect()
             }
             Event::BodiesForgotten { exchanges, letters: inbound_messages } => {
                 let exchanges = exchanges.iter().map(|exchange| part_name("exchange", exchange.number));
@@ -505,17 +524,21 @@ impl Entity for Case {
         match event {
             Event::NumberGiven(_) | Event::Listed { .. } | Event::ApplicantsCorrected(_) => level::NUMBERS,
             Event::Handover(_) => level::DOCUMENTS,
-            Event::Printed(_) => level::DOCUMENTS,
+            Event::Printed(print) => crate::file::level_of(&print.signed),
             Event::NoticesChosen(_) | Event::Noticed(_) => level::DOCUMENTS,
             Event::TimersSet => level::CALENDARS,
             Event::Signed(_) | Event::SignatureChecked(_) => level::STATE,
-            Event::Scanned { scan, .. } if scan.has_checks() => level::STATE,
-            Event::Scanned { .. } | Event::ScanRemoved { .. } => level::DOCUMENTS,
+            Event::Scanned { scan, .. } if scan.has_checks() => {
+                crate::file::level_of(&scan.files).max(level::STATE)
+            }
+            Event::Scanned { scan, .. } => crate::file::level_of(&scan.files),
+            Event::ScanRemoved { .. } => level::DOCUMENTS,
             Event::Stepped(stepped) => stepped.record.step.level(),
             Event::AnswersPut(_)
             | Event::FeeRecorded(_)
             | Event::ApplicantsReplaced(_)
             | Event::KeysListed(_) => level::SERVICES,
+            Event::Erased { .. } | Event::Released { .. } | Event::Restricted(_) => level::LIFE_CYCLE,
             _ => level::BASE,
         }
     }
@@ -534,7 +557,9 @@ impl Entity for Case {
                 self.applicants.get(index).cloned().map(Part::Applicant)
             }
             "handover" if number == 1 => self.handover.clone().map(Part::Handover),
+            "restrictions" if number == 1 => self.restrictions.clone().map(Part::Restrictions),
             "keys" => self.key_part(number),
+            "erased" if number == 1 => self.erased.clone().map(Part::Erased),
             "choice" | "notice" => self.notice_part(kind, number),
             "request" => get(&self.requests, number).cloned().map(Part::Request),
             "print" => get(&self.prints, number).cloned().map(Part::Print),
@@ -555,7 +580,9 @@ impl Entity for Case {
             match part {
                 Part::Document(document) => case.put_document(document),
                 Part::Applicant(applicant) => case.applicants.push(applicant),
+                Part::Restrictions(restrictions) => case.restrictions = Some(restrictions),
                 Part::Keys(keys) => case.further_keys.extend(keys),
+                Part::Erased(tombstone) => case.erased = Some(tombstone),
                 Part::Handover(handover) => case.handover = Some(handover),
                 Part::Choice(choice) => case.put_choice(&choice),
                 Part::Notice(notice) => case.put_notice(&notice),
@@ -575,6 +602,9 @@ impl Entity for Case {
     }
 
     fn rows(&self, part: Option<&str>) -> Vec<Row> {
+        if let (Some(erasure::PART), Some(tombstone)) = (part, &self.erased) {
+            return tombstone.rows(Kind::Case);
+        }
         if let Some(part) = part {
             return self.part_rows(part);
         }
@@ -613,6 +643,9 @@ impl Entity for Case {
                         command.answers().into_iter().flat_map(|new| self.answers_writes(stored, new)),
                     );
                 }
+                (Event::Erased { .. } | Event::Released { .. }, _) => {
+                    body_writes.extend(self.erased_bodies(event))
+                }
                 (Event::Noticed(noticed), _) => body_writes.extend(noticed.body_writes()),
                 (Event::BodiesForgotten { exchanges, .. }, _) => {
                     let numbers = exchanges.iter().map(|exchange| exchange.body.number);
@@ -629,7 +662,10 @@ impl Entity for Case {
     }
 
     fn replay(&self, told: &SyncedEntry<'_>, context: &Context<'_>) -> Result<Replay<Self>, Refusal> {
-        self.replay_entry(told, context)
+        match &self.erased {
+            Some(tombstone) => self.replay_erased(tombstone, told, context),
+            None => self.replay_entry(told, context),
+        }
     }
 
     fn no_reply() -> Reply {

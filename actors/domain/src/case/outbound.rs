@@ -371,11 +371,14 @@ impl Case {
     /// Returns the effects of a step that ends the case for the applicant: withdrawals of the open requests,
     /// and the timer for the one-year retention of bodies.
     pub(super) fn ending(&self, context: &Context<'_>) -> (Vec<Send>, Option<TimerChange>) {
-        let sent = self.exchange_list().iter().map(|(_, exchange)| exchange);
-        let sent = sent.filter(|exchange| matches!(exchange.state, ExchangeState::Sent { .. }));
-        let sends = sent.map(|exchange| withdraw(exchange)).collect();
         let kept = !self.exchange_list().is_empty() || !self.inbound_list().is_empty();
-        (sends, kept.then(|| self.forget_at(context.now_ms, context)))
+        (self.withdrawals(), kept.then(|| self.forget_at(context.now_ms, context)))
+    }
+
+    /// Returns the messages that withdraw the open requests from their channels.
+    pub(super) fn withdrawals(&self) -> Vec<Send> {
+        let sent = self.exchanges().filter(|exchange| matches!(exchange.state, ExchangeState::Sent { .. }));
+        sent.map(withdraw).collect()
     }
 
     /// Returns the retention timer for a body that arrives after the case has ended. The body is retained as
@@ -444,7 +447,7 @@ impl Case {
 
 impl State {
     /// Returns true if the case has ended and no longer waits for answers.
-    const fn is_over(self) -> bool {
+    pub(super) const fn is_over(self) -> bool {
         matches!(self, Self::Issued | Self::Withdrawn | Self::Unclaimed | Self::Archived)
     }
 }
@@ -538,8 +541,8 @@ impl<'a> UpdateBuilder<'a> {
                 ExchangeState::Closed { .. } => bad += 1,
             }
         }
-        // No further requests are sent for a case that has ended.
-        let stops = self.case.state().is_over();
+        // No further requests are sent for a case that has ended or is blocked.
+        let stops = self.case.state().is_over() || self.case.restrictions().is_blocked();
         let at_ms = self.now_ms;
         let over = match asking.wait {
             Wait::Any if good > 0 => Some(GroupState::Satisfied { at_ms }),

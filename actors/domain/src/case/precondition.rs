@@ -73,6 +73,13 @@ impl Case {
         let mut command = command.clone();
         if let Some((kind, number)) = named(&mut command) {
             let mut alike = self.items(kind);
+            // A correction of the applicants may have changed a document's reference, and so its content.
+            let is_recited = matches!(kind, ItemKind::Document)
+                && alike.iter().all(|one| one.content != precondition.named)
+                && alike.iter().any(|one| (one.number, one.made_ms) == (*number, precondition.named_ms));
+            if is_recited {
+                return Some(command);
+            }
             alike.retain(|one| one.content == precondition.named);
             let mut then = alike.iter().filter(|one| one.made_ms == precondition.named_ms);
             // Identify the item by its creation time if that is unique. It may not be: a request executed on

@@ -97,7 +97,7 @@ impl Case {
         let print = get(&self.prints, number);
         let print = print.ok_or_else(|| refuse(PRINT_UNKNOWN).with("print", number.to_string()))?;
         if !scan.media.has_pages() {
-            return Err(refuse(FIELD_INVALID).with("file", "a scan: PDF, JPEG, PNG or TIFF"));
+            return Err(refuse(FIELD_INVALID).with("file", "a scan: a PDF or a picture"));
         }
         if print.signed.iter().any(|known| known.id == scan.id) {
             return Ok(done(Vec::new(), Reply::Printed(Arc::clone(print))));

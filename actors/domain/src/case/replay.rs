@@ -72,6 +72,8 @@ impl Case {
     ) -> Result<Replay<Self>, Refusal> {
         let OfflineAction::Case(done) = &synced.entry.deed else { return Err(invalid_entry("deed")) };
         match &done.command {
+            // No office serves these, and the exception for an officer's lost permission must not cover them.
+            Some(Command::Erase(_) | Command::Hold(_)) => return Err(invalid_entry("command")),
             Some(Command::Open(opening)) if !self.exists() => own_office(&opening.office, synced.office)?,
             _ => known(self).and_then(|()| own_office(&self.root.office, synced.office))?,
         }

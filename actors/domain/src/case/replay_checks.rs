@@ -3,8 +3,10 @@
 //! access to other cases and offices.
 
 use super::{
-    APPLICANTS_MAX, Case, DOCUMENTS_MAX, Event, Exchange, ExchangeUpdate, INTERAGENCY_MAX,
-    InteragencyRequest, STEPS_MAX, State, StepRecord, get,
+    APPLICANTS_MAX, Case, DOCUMENTS_MAX, Document, Event, Exchange, ExchangeUpdate, INTERAGENCY_MAX,
+    InteragencyRequest, STEPS_MAX, State, StepRecord,
+    check::LINE_MAX,
+    get,
     handover::HandoverEvent,
     parties::further_keys,
     prints::{self, PRINTS_MAX},
@@ -75,10 +77,18 @@ impl Case {
                     && stepped.request.as_ref().is_none_or(|request| self.is_request(request, 1))
             }
             Event::Asked(update) | Event::Exchanged(update) => self.may_exchange(update, context),
-            Event::ApplicantsCorrected(corrected) => corrected
-                .applicants
-                .iter()
-                .all(|one| (1..=self.applicants.len()).contains(&(one.number as usize))),
+            Event::ApplicantsCorrected(corrected) => {
+                let is_recited = |new: &Document| {
+                    let old = get(&self.documents, new.number);
+                    new.reference.chars().count() <= LINE_MAX
+                        && old.is_some_and(|old| (&old.kind, &old.note) == (&new.kind, &new.note))
+                };
+                corrected
+                    .applicants
+                    .iter()
+                    .all(|one| (1..=self.applicants.len()).contains(&(one.number as usize)))
+                    && corrected.documents.iter().all(|document| is_recited(document))
+            }
             Event::Scanned { scan, .. } => {
                 get(&self.documents, scan.document).is_some()
                     && scan.revision < u32::MAX / 2
@@ -120,6 +130,9 @@ impl Case {
             | Event::TimersSet
             | Event::NoticesChosen(_)
             | Event::Noticed(_)
+            | Event::Erased { .. }
+            | Event::Restricted(_)
+            | Event::Released { .. }
             | Event::SignatureChecked(_) => false,
         }
     }

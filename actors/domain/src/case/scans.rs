@@ -7,6 +7,7 @@
 //!   never changes.
 //! - A signature refers to the exact file that it signs, and is removed with that file.
 //! - The officer certifies a single file, [`Scan::whole`]. Changing the pages removes the certification.
+//! - A scan with a file that cannot be drawn is not certified, because nobody could compare that file with the paper.
 //! - A scan holds each file that it refers to once ([`crate::file::held`]).
 
 pub use super::signatures::Check;
@@ -21,7 +22,7 @@ use crate::{
     file::{self, FileId, FileRef, Media},
     refusal::{
         CASE_CLOSED, CASE_FILES_LIMIT, CASE_LIMIT, DOCUMENT_UNKNOWN, FIELD_INVALID, SCAN_CHANGED, SCAN_FIXED,
-        SCAN_MISSING, SCAN_NOT_WHOLE, SIGNATURE_EXPECTED, refuse,
+        SCAN_INCOMPLETE, SCAN_MISSING, SCAN_NOT_WHOLE, SIGNATURE_EXPECTED, refuse,
     },
     since::Since,
 };
@@ -134,6 +135,21 @@ impl Scan {
     pub fn whole(&self) -> Option<&FileRef> {
         let as_it_came = |first: &&FileRef| self.pages.iter().copied().eq(all_pages(first));
         self.files.first().filter(as_it_came).or(self.composed.as_ref())
+    }
+
+    /// Returns the files whose content no page shows. XML beside pages does not count, because authorities send it as the
+    /// machine-readable form of those pages.
+    pub fn undrawn(&self) -> impl Iterator<Item = &FileRef> {
+        self.files
+            .iter()
+            .filter(|file| file.pages == 0 && (file.media != Media::Xml || self.pages.is_empty()))
+    }
+
+    /// Refuses to treat the pages as the complete document if it has a file that they do not show.
+    pub fn expect_complete(&self) -> Result<(), Refusal> {
+        self.undrawn()
+            .next()
+            .map_or(Ok(()), |file| Err(refuse(SCAN_INCOMPLETE).with("file", file.name.clone())))
     }
 
     /// Returns every file that the scan refers to, including signatures. A file may appear more than once.
@@ -372,6 +388,7 @@ fn act(scan: &mut Scan, change: &Change, now: &Stamp, fixed: bool) -> Result<Cha
             Ok(ChangeKind::Signed)
         }
         Action::Certify { signs, signature: file } => {
+            scan.expect_complete()?;
             let whole = scan.whole().ok_or_else(|| refuse(SCAN_NOT_WHOLE))?;
             if whole.id != *signs {
                 return Err(refuse(SCAN_CHANGED).with("whole", whole.id.to_string()));

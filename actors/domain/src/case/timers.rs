@@ -8,7 +8,8 @@
 //! after it, and changes only the difference.
 
 use super::{
-    Case, Event, Lifecycle, Marker, Reply, Root, deadlines::TermContext, decide::done, outbound::BODIES_TIMER,
+    Case, Event, Lifecycle, Marker, Markers, Reply, Root, deadlines::TermContext, decide::done,
+    outbound::BODIES_TIMER,
 };
 use crate::{
     entity::{Context, Decision, Refusal, TimerChange},
@@ -93,6 +94,26 @@ pub(super) fn clear_outdated(root: &mut Root, now_ms: i64, place: &TermContext<'
     let gone: Vec<_> = set.filter(|marker| !holds(*marker)).collect();
     gone.iter().for_each(|marker| *root.marks.get_mut(*marker) = None);
     gone
+}
+
+impl Markers {
+    pub const fn get(&self, mark: Marker) -> Option<i64> {
+        match mark {
+            Marker::DeadlineNear => self.deadline_near_ms,
+            Marker::DeadlinePassed => self.deadline_passed_ms,
+            Marker::SuspensionOver => self.suspension_over_ms,
+            Marker::StorageOver => self.storage_over_ms,
+        }
+    }
+
+    pub fn get_mut(&mut self, mark: Marker) -> &mut Option<i64> {
+        match mark {
+            Marker::DeadlineNear => &mut self.deadline_near_ms,
+            Marker::DeadlinePassed => &mut self.deadline_passed_ms,
+            Marker::SuspensionOver => &mut self.suspension_over_ms,
+            Marker::StorageOver => &mut self.storage_over_ms,
+        }
+    }
 }
 
 impl Case {

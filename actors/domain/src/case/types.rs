@@ -19,10 +19,12 @@ use crate::{
     catalogue::ServiceDeadlines,
     command::{APPLICANT, NODE, OPERATOR, begins, completes, rows},
     entity::Principal,
+    erasure::{self, Tombstone},
     file::FileRef,
     level,
     number::CaseNumber,
     people::Applicant,
+    privacy::{HoldChange, Restriction, Restrictions},
     queue::TicketRef,
     rows::ApplicantKey,
     since::Since,
@@ -126,6 +128,10 @@ pub enum Command {
     PutAnswers(Box<FormAnswers>),
     /// Replaces what was recorded about the fee. The reply is [`Reply::FeeRecorded`].
     RecordFee(Box<FeeRecord>),
+    /// Erases the case. The reply is [`Reply::None`], also if it was already erased.
+    Erase(Box<erasure::Order>),
+    /// Places or releases a legal hold. The reply is [`Reply::None`].
+    Hold(HoldChange),
 }
 
 // The case itself decides which documents and steps a portal or connector may change.
@@ -179,6 +185,8 @@ rows! { Command {
     Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::DOCUMENTS),
     Self::PutAnswers(_) => completes(&["/okno.v1.CaseService/PutAnswers"], APPLICANT).since(level::SERVICES),
     Self::RecordFee(_) => completes(&["/okno.v1.CaseService/RecordFee"], OPERATOR).since(level::SERVICES),
+    Self::Erase(_) => erasure::SPEC,
+    Self::Hold(_) => HoldChange::SPEC,
 } }
 
 impl Command {
@@ -457,6 +465,16 @@ pub enum Event {
     ApplicantsReplaced(Box<Replaced>),
     /// The applicant index keys that do not fit into the root changed.
     KeysListed(Vec<ApplicantKey>),
+    /// The case was erased, and lost its root and these parts.
+    Erased {
+        tombstone: Arc<Tombstone>,
+        parts: Vec<String>,
+    },
+    /// An erased case lost these parts, with their files and bodies.
+    Released {
+        parts: Vec<String>,
+    },
+    Restricted(Box<Restriction>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -466,6 +484,9 @@ pub struct Corrected {
     pub reason: String,
     /// The remaining validation warnings about the applicants, as in [`Opened::warnings`].
     pub warnings: Vec<String>,
+    /// The documents whose references cited a corrected number or date, in their new state.
+    #[serde(with = "Since::<9>", skip_serializing_if = "Since::<9>::is_absent")]
+    pub documents: Vec<Arc<Document>>,
 }
 
 /// A change in the number or kinds of a draft's applicants.
@@ -646,4 +667,8 @@ pub enum Part {
     Signed(Arc<super::signatures::Signed>),
     /// Applicant index keys that do not fit into the root, named e.g. `keys:0001`.
     Keys(Vec<ApplicantKey>),
+    /// The tombstone, named [`erasure::PART`].
+    Erased(Arc<Tombstone>),
+    /// The hold, blocks and withdrawn consent, named `restrictions:0001`.
+    Restrictions(Arc<Restrictions>),
 }

@@ -164,13 +164,14 @@ pub(crate) fn syntax(file: &SourceFile, error: &toml::de::Error) -> Problem {
         .map_or_else(|| "something else".to_owned(), quoted);
     let line = span.as_ref().map(|span| line_at(&file.text, span.start));
     let key = span.and_then(|span| key_at(&file.text, span.start)).unwrap_or_default();
-    Problem {
-        file: file.path.clone(),
-        line,
-        key,
-        expected: error.message().trim().replace('\n', "; "),
-        found,
-    }
+    let cause = okno_toml_errors::TomlError::new(&file.text, error).english;
+    // A problem prints the wrong value itself.
+    let expected = match cause.rsplit_once(", expected ") {
+        Some((start, wanted)) if start.starts_with("invalid ") => wanted.to_owned(),
+        _ if toml::de::DeTable::parse(&file.text).is_err() => format!("valid TOML ({cause})"),
+        _ => cause,
+    };
+    Problem { file: file.path.clone(), line, key, expected, found }
 }
 
 fn line_at(text: &str, offset: usize) -> usize {

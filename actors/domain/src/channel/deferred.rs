@@ -166,6 +166,7 @@ impl Turn<'_> {
         self.expect_room(body.0.len() + weight(&message) + 4 * FRAME_BYTES + 3 * FILE_BYTES)?;
         let mut leaving = message.as_ref().clone();
         self.retire_id(&mut leaving);
+        leaving.outside.doubted = false;
         let ids = &mut leaving.outside.ids;
         ids.retain(|own| own != outside_id);
         if ids.len() >= IDS_MAX {
@@ -181,7 +182,7 @@ impl Turn<'_> {
 
     /// Retires the message's current external id, so its body is not sent again. That body is retained like
     /// the response to a failed attempt.
-    fn retire_id(&mut self, message: &mut Outgoing) {
+    pub(super) fn retire_id(&mut self, message: &mut Outgoing) {
         let Some(left) = message.outside.left.take() else { return };
         if message.received.len() >= RECEIVED_MAX
             && let Some(last) = message.received.pop()

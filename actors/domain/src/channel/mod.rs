@@ -7,7 +7,8 @@
 //! - `turn`: the builder of a decision. `work`: connectors' calls. `requests`: messages from other entities.
 //! - `inbound`: inbound messages. `control`: operator commands and the timer. `policy`: rate limit, back-off
 //!   and circuit breaker.
-//! - [`notes`], `deferred`: external systems that answer asynchronously.
+//! - [`notes`], `deferred`: external systems that answer asynchronously. `erase`: erased cases.
+//! - `restored`: asking again after a restore.
 //!
 //! Invariants:
 //!
@@ -23,12 +24,14 @@
 
 mod control;
 mod deferred;
+mod erase;
 pub mod files;
 mod inbound;
 mod index;
 pub mod notes;
 mod policy;
 mod requests;
+mod restored;
 pub mod settings;
 mod turn;
 pub mod types;
@@ -54,7 +57,7 @@ use crate::{
     rows,
 };
 use index::{Index, Messages};
-use notes::{EndedMessages, Note};
+use notes::{EndedMessages, Note, Review};
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -215,6 +218,7 @@ impl Entity for Channel {
             Command::AssignLetter { letter, case } => self.assign_inbound(*letter, case, context),
             Command::DropLetter { letter, reason } => self.drop_inbound(*letter, reason, context),
             Command::Note { notes } => self.note(notes, context),
+            Command::AskAgain => self.ask_again(context),
         }
     }
 
@@ -245,7 +249,8 @@ impl Entity for Channel {
                     | Move::SubAnswered
                     | Move::Withdrawn
                     | Move::Leaving
-                    | Move::Awaiting => {}
+                    | Move::Awaiting
+                    | Move::Doubted => {}
                 }
             }
             Event::Configured { settings, version } => {
@@ -281,6 +286,7 @@ impl Entity for Channel {
             Event::Accounted(account) => self.root.account = *account,
             Event::Remembered { past, forgotten } => self.pasts.put(past, forgotten),
             Event::Polled(poller) => self.root.poller.clone_from(poller),
+            Event::Reviewed(review) => self.root.review = *review,
         }
         self.root.changed_ms = meta.time_ms;
         self.root.counts = self.count();
@@ -300,7 +306,8 @@ impl Entity for Channel {
             Event::BodiesForgotten { .. }
             | Event::Steered { .. }
             | Event::Accounted(_)
-            | Event::Polled(_) => Vec::new(),
+            | Event::Polled(_)
+            | Event::Reviewed(_) => Vec::new(),
         }
     }
 
@@ -309,6 +316,7 @@ impl Entity for Channel {
             Event::Remembered { .. }
             | Event::Polled(_)
             | Event::Moved { why: Move::Leaving | Move::Awaiting, .. } => level::STATE,
+            Event::Reviewed(_) | Event::Moved { why: Move::Doubted, .. } => level::RECOVERY,
             _ => level::BASE,
         }
     }
@@ -412,7 +420,8 @@ impl Entity for Channel {
                 | Event::Steered { .. }
                 | Event::Accounted(_)
                 | Event::Remembered { .. }
-                | Event::Polled(_) => {}
+                | Event::Polled(_)
+                | Event::Reviewed(_) => {}
             }
         }
         for event in events {
@@ -441,7 +450,7 @@ impl Entity for Channel {
             Command::Exchange { .. } | Command::Receive { .. } | Command::Note { .. } => {
                 self.own_connector(context)
             }
-            Command::Lapse { .. } => Ok(()),
+            Command::Lapse { .. } | Command::AskAgain => Ok(()),
         }
     }
 }

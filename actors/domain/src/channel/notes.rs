@@ -5,6 +5,7 @@ use super::{NewInbound, Token};
 use crate::{
     exchange::{BodyRef, Content},
     file::FileId,
+    since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
@@ -137,6 +138,19 @@ pub struct ExternalState {
     pub heard: Vec<u64>,
     /// The number of consecutive times the message was postponed.
     pub postponed: u32,
+    /// True if the cluster from which this one was restored may have sent the message and consumed its answer. A new
+    /// external id or a redrive clears it.
+    #[serde(with = "Since::<9>")]
+    pub doubted: bool,
+}
+
+/// How far the backlog was marked as doubted after a restore.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Review {
+    /// The generation of the restored cluster, or 0 if there was none.
+    pub generation: u64,
+    /// The sequence of the last marked message, or `u64::MAX` once all are marked.
+    pub sequence: u64,
 }
 
 impl ExternalState {

@@ -25,12 +25,13 @@ impl Channel {
         let unexpected =
             || refuse(MESSAGE_UNEXPECTED).with("message", message.name()).with("source", source.to_string());
         match (message, source.kind) {
+            (Message::Erased(notice), _) => self.erase_case(notice, context),
             (Message::ChannelRequest(request), Kind::Case | Kind::Channel) => {
                 self.accept(source, request, context)
             }
             (Message::ChannelRequest(request), Kind::Mark) => self.accept(source, request, context),
             (Message::ForgetBodies { numbers }, Kind::Mark) => self.forget(source, numbers, context),
-            (Message::RequestWithdrawn { id }, Kind::Case | Kind::Channel) => {
+            (Message::RequestWithdrawn { id }, Kind::Case | Kind::Channel | Kind::Mark) => {
                 self.withdraw(source, id, context)
             }
             (Message::ChannelAnswer(answer), Kind::Channel) => {

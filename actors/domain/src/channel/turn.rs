@@ -178,7 +178,7 @@ impl<'a> Turn<'a> {
     }
 
     /// Requeues a dead letter under a new sequence. Returns false if this commit has no room for it.
-    pub fn redrive(&mut self, message: Outgoing) -> bool {
+    pub fn redrive(&mut self, mut message: Outgoing) -> bool {
         // The message is stored in both the event and the part. Only `Moved` events share their bytes with
         // the part.
         let bytes = 2 * weight(&message);
@@ -186,6 +186,10 @@ impl<'a> Turn<'a> {
             return false;
         }
         self.spend(bytes);
+        // An operator who redrives a doubted message wants it sent again, which takes a new external id.
+        if std::mem::take(&mut message.outside.doubted) {
+            self.retire_id(&mut message);
+        }
         let from = message.sequence;
         let sequence = self.next_sequence();
         let message = Arc::new(Outgoing { sequence, ..message });

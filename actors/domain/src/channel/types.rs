@@ -5,7 +5,7 @@
 //! message part's bytes are contained in its event's bytes.
 
 use super::{
-    notes::{EndedMessage, ExternalState, Note, NoteResult, Poller, Postponed},
+    notes::{EndedMessage, ExternalState, Note, NoteResult, Poller, Postponed, Review},
     settings::Settings,
 };
 use crate::{
@@ -93,6 +93,8 @@ pub enum Command {
     DropLetter { letter: u64, reason: String },
     /// A connector reports on exchanges with an external system that answers asynchronously.
     Note { notes: Vec<Note> },
+    /// A node of a restored cluster asks for the next batch of the backlog to be marked as doubted.
+    AskAgain,
 }
 
 rows! { Command {
@@ -112,6 +114,7 @@ rows! { Command {
     Self::AssignLetter { .. } => completes(&["/okno.v1.ChannelService/AssignLetter"], ADMINS),
     Self::DropLetter { .. } => completes(&["/okno.v1.ChannelService/DropLetter"], ADMINS),
     Self::Note { .. } => completes(&["/okno.v1.Connectors/NoteMessages"], CONNECTOR).since(level::STATE),
+    Self::AskAgain => completes(&[], NODE).since(level::RECOVERY),
 } }
 
 /// The number and size of the messages that a connector wants to take.
@@ -477,6 +480,8 @@ pub enum Move {
     Leaving,
     /// The message was sent and awaits an asynchronous answer.
     Awaiting,
+    /// The cluster was restored, so the message may have been sent and answered.
+    Doubted,
 }
 
 impl Move {
@@ -493,6 +498,7 @@ impl Move {
             Self::Withdrawn => "withdrawn",
             Self::Leaving => "leaving",
             Self::Awaiting => "awaiting",
+            Self::Doubted => "doubted",
         }
     }
 }
@@ -537,6 +543,7 @@ pub enum Event {
         forgotten: Vec<u64>,
     },
     Polled(Option<Poller>),
+    Reviewed(Review),
 }
 
 /// The final outcome of an outgoing message.
@@ -657,6 +664,8 @@ pub struct Root {
     /// The holder of the lease to poll the external system's answer queue.
     #[serde(with = "Since::<7>")]
     pub poller: Option<Poller>,
+    #[serde(with = "Since::<9>")]
+    pub review: Review,
 }
 
 /// A part of a channel: `settings`, or `message:`, `letter:` or `past:` with a twenty-digit number.

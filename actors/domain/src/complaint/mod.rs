@@ -19,18 +19,22 @@ use crate::{
     command::{OPERATOR, completes, rows},
     directory::{Directory, Role},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row},
+    erasure::{self, Category, Summary, Tombstone},
     level,
     message::Message,
     number::CaseNumber,
+    privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions},
     refusal::{COMPLAINT_AGAINST_CALLER, COMPLAINT_CLOSED, COMPLAINT_UNKNOWN, TIMER_UNKNOWN, refuse},
     register::{
         RegisterMessage, allow_line, decision_of, expect_text, invalid_field, number_wanted, unexpected,
     },
     rows as keys,
+    since::Since,
     time::{local_date, plus_days},
 };
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// The maximum length of a name, address or reference, in characters.
 pub const LINE_MAX: usize = 300;
@@ -131,20 +135,34 @@ pub struct Root {
     /// The complaint's number within its office and year, from 1. It is 0 until assigned.
     pub number: u64,
     pub ended: Option<Ended>,
+    #[serde(with = "Since::<9>")]
+    pub restrictions: Restrictions,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Records a complaint. `on` is the registration date, if it is not today.
-    Record { lodged: Box<Lodged>, on: Option<Date> },
+    Record {
+        lodged: Box<Lodged>,
+        on: Option<Date>,
+    },
     /// Ends the complaint. `on` is the date of the decision, if it is not today.
-    End { outcome: Outcome, answer: String, reference: String, on: Option<Date> },
+    End {
+        outcome: Outcome,
+        answer: String,
+        reference: String,
+        on: Option<Date>,
+    },
+    Erase(Box<erasure::Order>),
+    Hold(HoldChange),
 }
 
 // Recording is allowed while new work is blocked, so that a complainant is not turned away.
 rows! { Command {
     Self::Record { .. } => completes(&["/okno.v1.ComplaintService/RecordComplaint"], OPERATOR).since(level::DOCUMENTS),
     Self::End { .. } => completes(&["/okno.v1.ComplaintService/EndComplaint"], OPERATOR).since(level::DOCUMENTS),
+    Self::Erase(_) => erasure::SPEC,
+    Self::Hold(_) => HoldChange::SPEC,
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,14 +170,18 @@ pub enum Event {
     Recorded(Box<Recorded>),
     Numbered { number: u64 },
     Ended(Box<Ended>),
+    Erased(Arc<Tombstone>),
+    Restricted(Restriction),
 }
 
-/// A complaint has no parts.
+/// The only part of a complaint is its tombstone, named [`erasure::PART`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Part {}
+pub enum Part {
+    Erased(Arc<Tombstone>),
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Complaint(Box<Root>);
+pub struct Complaint(Box<Root>, Option<Arc<Tombstone>>);
 
 /// A complaint's deadline and whether it was missed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -177,6 +199,15 @@ fn today(office: &str, directory: &Directory, now_ms: i64) -> Date {
 impl Complaint {
     pub fn head(&self) -> &Root {
         &self.0
+    }
+
+    /// Returns what decides the complaint's retention term, or `None` while it is open.
+    pub fn age(&self) -> Option<Age<'_>> {
+        self.0.ended.as_ref().map(|ended| Age {
+            class: RecordClass::Complaint,
+            scope: "",
+            since_ms: ended.at_ms,
+        })
     }
 
     /// Returns the display number, e.g. `12/2026`, or an empty string until a number is assigned.
@@ -240,6 +271,21 @@ impl Complaint {
         Ok(&recorded.lodged.office)
     }
 
+    fn erase(&self, order: &erasure::Order, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        if self.1.is_some() {
+            return Ok(decision_of(Vec::new(), ()));
+        }
+        order.expect_free(&self.0.restrictions, self.age(), context)?;
+        let summary = self.office().map(|office| Summary {
+            number: self.number(),
+            office: office.to_owned(),
+            service: String::new(),
+            categories: vec![Category::Name, Category::Contacts, Category::Statement],
+        });
+        let tombstone = order.tombstone(summary, self.0.ended.is_none(), context)?;
+        Ok(decision_of(vec![Event::Erased(tombstone)], ()))
+    }
+
     fn record(lodged: &Lodged, on: Option<Date>, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         expect_text("complainant", "Кто жалуется", &lodged.complainant, LINE_MAX)?;
         allow_line("contact", "Куда ответить", &lodged.contact, LINE_MAX)?;
@@ -268,15 +314,25 @@ impl Entity for Complaint {
     type Part = Part;
 
     fn empty(_id: &str) -> Self {
-        Self(Box::default())
+        Self(Box::default(), None)
     }
 
     fn exists(&self) -> bool {
-        self.0.recorded.is_some()
+        self.0.recorded.is_some() || self.1.is_some()
+    }
+
+    fn tombstone(&self) -> Option<&Tombstone> {
+        self.1.as_deref()
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         match command {
+            Command::Erase(order) => self.erase(order, context),
+            _ if self.1.is_some() => Err(erasure::erased()),
+            Command::Hold(change) => {
+                self.office()?;
+                Ok(decision_of(vec![Event::Restricted(self.0.restrictions.decide(change, context)?)], ()))
+            }
             // The id is derived from the request, so this is a retry.
             Command::Record { .. } if self.exists() => Ok(decision_of(Vec::new(), ())),
             Command::Record { lodged, on } => Self::record(lodged, *on, context),
@@ -317,11 +373,14 @@ impl Entity for Complaint {
         &self,
         source: &EntityRef,
         message: &Message,
-        _context: &Context<'_>,
+        context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match message {
+            Message::Privacy(message) if self.0.recorded.is_some() => {
+                self.0.restrictions.receive((source, *message), context.now_ms, Event::Restricted)
+            }
             Message::Register(RegisterMessage::PlaceGiven { number })
-                if self.exists() && self.0.number == 0 =>
+                if self.0.recorded.is_some() && self.0.number == 0 =>
             {
                 Ok(decision_of(vec![Event::Numbered { number: *number }], ()))
             }
@@ -336,37 +395,47 @@ impl Entity for Complaint {
     fn evolve(&mut self, event: &Event, _meta: &EventMeta) {
         match event {
             Event::Recorded(recorded) => self.0.recorded = Some(recorded.as_ref().clone()),
+            Event::Restricted(change) => self.0.restrictions.apply(change),
             Event::Numbered { number } => self.0.number = *number,
             Event::Ended(ended) => self.0.ended = Some(ended.as_ref().clone()),
+            Event::Erased(tombstone) => *self = Self(Box::default(), Some(Arc::clone(tombstone))),
         }
     }
 
-    fn touched(_event: &Event) -> Vec<PartName> {
-        Vec::new()
+    fn touched(event: &Event) -> Vec<PartName> {
+        matches!(event, Event::Erased(_)).then(|| erasure::PART.to_owned()).into_iter().collect()
     }
 
-    fn level(_event: &Event) -> u32 {
-        level::DOCUMENTS
+    fn level(event: &Event) -> u32 {
+        if matches!(event, Event::Erased(_) | Event::Restricted(_)) {
+            level::LIFE_CYCLE
+        } else {
+            level::DOCUMENTS
+        }
     }
 
     fn root(&self) -> Root {
         (*self.0).clone()
     }
 
-    fn part(&self, _name: &str) -> Option<Part> {
-        None
+    fn part(&self, name: &str) -> Option<Part> {
+        self.1.clone().filter(|_| name == erasure::PART).map(Part::Erased)
     }
 
-    fn load(_id: &str, root: Root, _parts: Vec<(PartName, Part)>) -> Self {
-        Self(Box::new(root))
+    fn load(_id: &str, root: Root, mut parts: Vec<(PartName, Part)>) -> Self {
+        Self(Box::new(root), parts.pop().map(|(_, Part::Erased(tombstone))| tombstone))
     }
 
     fn rows(&self, part: Option<&str>) -> Vec<Row> {
+        if let (Some(erasure::PART), Some(tombstone)) = (part, &self.1) {
+            return tombstone.rows(Kind::Complaint);
+        }
         let (None, Some(Recorded { lodged, on, at_ms, .. })) = (part, &self.0.recorded) else {
             return Vec::new();
         };
         let mut rows = vec![keys::complaint_by_day(&lodged.office, *on, *at_ms)];
         rows.extend(self.0.ended.is_none().then(|| keys::complaint_open(&lodged.office, *on, *at_ms)));
+        rows.extend(self.0.restrictions.row());
         rows
     }
 
@@ -377,6 +446,8 @@ impl Entity for Complaint {
         match command {
             Command::Record { lodged, .. } => access::officer_of(context, &lodged.office),
             Command::End { outcome, .. } => self.authorise_end(outcome, context),
+            Command::Erase(order) => order.authorise(context),
+            Command::Hold(_) => privacy::expect_responsible(context),
         }
     }
 }

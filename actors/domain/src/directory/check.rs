@@ -64,7 +64,7 @@ pub(super) fn window(window: &Window) -> Result<(), Refusal> {
     if !window.workstation.is_empty() {
         expect_code("window.workstation", &window.workstation, CODE_MAX)?;
     }
-    Ok(())
+    window.scanner.as_ref().map_or(Ok(()), super::Scanner::check)
 }
 
 pub(super) fn person(person: &Person) -> Result<(), Refusal> {

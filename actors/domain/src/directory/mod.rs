@@ -13,6 +13,8 @@ mod devices;
 mod grants;
 mod opening;
 mod queue_settings;
+mod retention;
+mod scanner;
 mod typed;
 mod types;
 mod zone;
@@ -22,6 +24,7 @@ pub use queue_settings::{
     BookingSettings, CLOSED_DAYS_MAX, DayHours, ExternalSystem, PriorityCategory, QueueSettings,
     SERVICES_MAX, ServiceGroup, ServiceSlots,
 };
+pub use scanner::Scanner;
 
 pub use types::{
     Command, Event, OFFICES_MAX, OFFICES_PER_PERSON_MAX, Office, PEOPLE_MAX, PER_OFFICE_MAX, Part, Person,
@@ -35,6 +38,7 @@ use crate::{
     level,
     message::Message,
     number::{BLOCK, BLOCKS_MAX},
+    privacy::{self, Policy},
     refusal::{
         DIRECTORY_ENTRY_UNKNOWN, DIRECTORY_LIMIT, ENTRY_CHANGED, MESSAGE_UNEXPECTED, OFFICE_IN_USE,
         OFFICE_UNKNOWN, OWN_RIGHTS, TIMER_UNKNOWN, WORKSTATION_TAKEN, refuse,
@@ -65,6 +69,7 @@ pub struct Directory {
     special_days: BTreeMap<String, Arc<SpecialDays>>,
     /// The grants by id, one map for each of [`Grantee::ALL`].
     grants: [BTreeMap<String, Arc<Grant>>; 3],
+    privacy: Policy,
     /// Maps a workstation to its window. Derived from `windows`.
     workstations: BTreeMap<String, (String, String)>,
 }
@@ -262,6 +267,8 @@ impl Directory {
             Command::Resting { seen, change } => self.conditional(seen, change, context)?,
             Command::PutGrant(grant) => self.put_grant(grant, context)?,
             Command::RevokeGrant { kind, id } => self.revoke_grant(*kind, id, context)?,
+            Command::PutRetention { rule, confirmed } => self.put_retention(rule, *confirmed, context)?,
+            Command::PutPrivacySettings(settings) => self.put_privacy_settings(settings)?,
             Command::SetMode { strict } => self.set_mode(*strict, context),
             Command::CasesUpToDate { level } => vec![Event::CasesUpToDate { level: *level }],
             Command::CreateKey(_) if self.key().is_some() => Vec::new(),
@@ -395,6 +402,9 @@ impl Entity for Directory {
                 self.people.remove(id);
             }
             Event::GrantPut(grant) => self.insert_grant(Arc::clone(grant)),
+            Event::TermsConfirmed { generation } => self.privacy.generation = Some(*generation),
+            Event::RetentionPut(rule) => self.privacy.put(rule),
+            Event::PrivacySettingsPut(settings) => self.privacy.settings = Some(Arc::clone(settings)),
             Event::ModeSet { strict } => self.root.strict = *strict,
             Event::StartedStrict => self.root.strict = true,
             Event::NumbersGiven { block, .. } => self.root.blocks = block + 1,
@@ -414,6 +424,9 @@ impl Entity for Directory {
             Event::PersonPut(person) => person_part(&person.id),
             Event::WindowRemoved { office, number } => window_part(office, number),
             Event::PersonRemoved { id } => person_part(id),
+            Event::TermsConfirmed { .. } => retention::GENERATION_PART.to_owned(),
+            Event::RetentionPut(rule) => rule.part_name(),
+            Event::PrivacySettingsPut(_) => retention::SETTINGS_PART.to_owned(),
             Event::GrantPut(grant) => grant_part(grant.kind, &grant.id),
             Event::NumbersGiven { .. }
             | Event::CasesUpToDate { .. }
@@ -428,8 +441,12 @@ impl Entity for Directory {
             Event::NumbersGiven { .. } | Event::CasesUpToDate { .. } => level::NUMBERS,
             Event::SpecialDaysPut(_) => level::CALENDARS,
             Event::KeyCreated(_) => level::ACCESS,
+            Event::RetentionPut(_) | Event::PrivacySettingsPut(_) | Event::TermsConfirmed { .. } => {
+                level::LIFE_CYCLE
+            }
             Event::QueueSettingsPut(settings) if settings.rating_needs_code => level::ACCESS,
             Event::GrantPut(_) | Event::ModeSet { .. } | Event::StartedStrict => level::ACCESS,
+            Event::WindowPut(window) if window.scanner.is_some() => level::INTAKE,
             Event::PersonPut(person) => person.role.level(),
             _ => level::BASE,
         }
@@ -450,6 +467,13 @@ impl Entity for Directory {
             "person" => self.people.get(key).cloned().map(Part::Person),
             "queue-settings" => self.queue_settings.get(key).cloned().map(Part::QueueSettings),
             "special-days" => self.special_days.get(key).cloned().map(Part::SpecialDays),
+            "privacy" if name == retention::GENERATION_PART => {
+                self.privacy.generation.map(|generation| Part::TermsConfirmed { generation })
+            }
+            "retention" => self.retention_part(key),
+            "privacy" if name == retention::SETTINGS_PART => {
+                self.privacy.settings.clone().map(Part::PrivacySettings)
+            }
             "grant" => {
                 let (kind, id) = key.split_once(':')?;
                 self.grants[Grantee::parse(kind)? as usize].get(id).cloned().map(Part::Grant)
@@ -465,6 +489,9 @@ impl Entity for Directory {
                 Part::Office(office) => {
                     directory.offices.insert(office.code.clone(), office);
                 }
+                Part::TermsConfirmed { generation } => directory.privacy.generation = Some(generation),
+                Part::Retention(rule) => directory.privacy.put(&rule),
+                Part::PrivacySettings(settings) => directory.privacy.settings = Some(settings),
                 Part::Grant(grant) => directory.insert_grant(grant),
                 Part::Window(window) => directory.insert_window(window),
                 Part::Person(person) => {
@@ -494,6 +521,9 @@ impl Entity for Directory {
         command.row().check(context)?;
         match command {
             Command::CasesUpToDate { .. } | Command::CreateKey(_) => Ok(()),
+            Command::PutRetention { .. } | Command::PutPrivacySettings(_) => {
+                privacy::expect_responsible(context)
+            }
             Command::Resting { change, .. } => self.authorise(change, context),
             _ => access::administrator(context).and_then(|()| self.expect_same_own_rights(command, context)),
         }

@@ -61,6 +61,8 @@ impl Directory {
             | Command::CreateKey(_)
             | Command::Resting { .. }
             | Command::RevokeGrant { .. }
+            | Command::PutRetention { .. }
+            | Command::PutPrivacySettings(_)
             | Command::SetMode { .. } => {}
         }
         Ok(command)

@@ -1,11 +1,12 @@
 //! The entries, commands, events and replies of the directory.
 
-use super::queue_settings::QueueSettings;
+use super::{queue_settings::QueueSettings, scanner::Scanner};
 use crate::{
     command::{ADMINS, NODE, completes, rows},
     entity::PartName,
     grant::{Grant, Grantee},
     level,
+    privacy::{self, RetentionRule},
     secret::{ClusterKey, KeyBytes},
     since::Since,
 };
@@ -57,6 +58,8 @@ pub struct Window {
     pub ticket_groups: Vec<String>,
     /// The id of the window's workstation. Empty if it has none.
     pub workstation: String,
+    #[serde(with = "Since::<9>")]
+    pub scanner: Option<Scanner>,
 }
 
 /// A day on which an office has special hours that override its weekly hours and the production calendar.
@@ -177,6 +180,12 @@ pub enum Command {
     SetMode {
         strict: bool,
     },
+    /// Sets or removes a retention term. A short one must be `confirmed`.
+    PutRetention {
+        rule: RetentionRule,
+        confirmed: bool,
+    },
+    PutPrivacySettings(Box<privacy::Settings>),
 }
 
 /// The state in which the caller of a conditional change saw the entry.
@@ -205,6 +214,8 @@ impl Command {
             Self::Resting { change, .. } => return change.parts(),
             Self::PutGrant(grant) => grant_part(grant.kind, &grant.id),
             Self::RevokeGrant { kind, id } => grant_part(*kind, id),
+            Self::PutRetention { rule, .. } => rule.part_name(),
+            Self::PutPrivacySettings(_) => super::retention::SETTINGS_PART.to_owned(),
             Self::CasesUpToDate { .. } | Self::CreateKey(_) | Self::SetMode { .. } => return Vec::new(),
         }]
     }
@@ -260,6 +271,11 @@ rows! { Command {
     Self::PutGrant(_) => completes(&["/okno.v1.AccessService/PutGrant"], ADMINS).since(level::ACCESS),
     Self::RevokeGrant { .. } => completes(&["/okno.v1.AccessService/RevokeGrant"], ADMINS).since(level::ACCESS),
     Self::SetMode { .. } => completes(&["/okno.v1.AccessService/SetAccessMode"], ADMINS).since(level::ACCESS),
+    // A term frees space.
+    Self::PutRetention { .. } =>
+        completes(&["/okno.v1.PrivacyService/PutRetentionTerm"], ADMINS).since(level::LIFE_CYCLE),
+    Self::PutPrivacySettings(_) =>
+        completes(&["/okno.v1.PrivacyService/PutPrivacySettings"], ADMINS).since(level::LIFE_CYCLE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -297,6 +313,12 @@ pub enum Event {
     },
     /// A new cluster stored its strict mode, together with the directory's first change.
     StartedStrict,
+    RetentionPut(Arc<RetentionRule>),
+    PrivacySettingsPut(Arc<privacy::Settings>),
+    /// The retention terms apply in this generation of the cluster.
+    TermsConfirmed {
+        generation: u64,
+    },
 }
 
 impl Event {
@@ -347,4 +369,7 @@ pub enum Part {
     QueueSettings(Arc<QueueSettings>),
     SpecialDays(Arc<SpecialDays>),
     Grant(Arc<Grant>),
+    Retention(Arc<RetentionRule>),
+    PrivacySettings(Arc<privacy::Settings>),
+    TermsConfirmed { generation: u64 },
 }

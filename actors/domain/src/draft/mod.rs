@@ -19,6 +19,7 @@ use crate::{
         BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
         TimerChange,
     },
+    erasure,
     exchange::{BODY_BYTES_MAX, BodyRef, Content, sha256},
     level,
     message::Message,
@@ -88,12 +89,15 @@ pub enum Command {
         revision: u64,
     },
     Remove,
+    /// Removes the text, because it is about a person whose case is erased.
+    Erase(Box<erasure::Order>),
 }
 
 // These are allowed while new work is blocked, because typed text is work in progress.
 rows! { Command {
     Self::Put { .. } => completes(&["/okno.v1.DraftService/PutDraft"], OPERATOR).since(level::NUMBERS),
     Self::Remove => completes(&["/okno.v1.DraftService/RemoveDraft"], OPERATOR).since(level::NUMBERS),
+    Self::Erase(_) => erasure::SPEC,
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -177,7 +181,7 @@ impl Entity for Draft {
                     }],
                 })
             }
-            Command::Remove => Ok(self.removed(Reply::None)),
+            Command::Remove | Command::Erase(_) => Ok(self.removed(Reply::None)),
         }
     }
 
@@ -271,6 +275,9 @@ impl Entity for Draft {
 
     fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         command.row().check(context)?;
+        if let Command::Erase(order) = command {
+            return order.authorise(context);
+        }
         if self.office().is_empty() {
             return access::service_editor(context).and_then(|()| level::require(level::SERVICES, context));
         }

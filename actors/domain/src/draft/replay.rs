@@ -27,7 +27,7 @@ impl Draft {
         own_office(self.office(), synced.office)?;
         let command = match &done.command {
             Some(Command::Put { text, .. }) => Command::Put { text: text.clone(), revision: 0 },
-            Some(Command::Remove) | None => Command::Remove,
+            Some(Command::Remove | Command::Erase(_)) | None => Command::Remove,
         };
         // Skip the office's change if a person changed the draft later in the cluster. A removal by the
         // expiry timer does not count.

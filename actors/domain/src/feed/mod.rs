@@ -31,6 +31,7 @@ use crate::{
         BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
         Send, TimerChange,
     },
+    erasure::Notice,
     exchange::{BodyRef, ChannelAnswer, ChannelRequest, LINE_MAX, Outcome},
     level,
     message::Message,
@@ -207,6 +208,23 @@ impl Feed {
         }
     }
 
+    /// Drops the waiting messages of an erased case, and has the channel discard the one that it holds.
+    fn erase_case(&self, notice: &Notice) -> Decision<Self> {
+        let mut decision = decided(Vec::new(), Reply::None);
+        for held in self.held.values().filter(|held| held.case == notice.case) {
+            if held.out {
+                decision
+                    .sends
+                    .extend(self.root.settings.iter().map(|own| notice.to(Kind::Channel, &own.channel)));
+            } else {
+                decision
+                    .events
+                    .push(Event::Ended { number: held.number, given_up: Some("erased".to_owned()) });
+            }
+        }
+        decision
+    }
+
     fn count(&mut self) {
         self.root.held = u32::try_from(self.held.len()).unwrap_or(u32::MAX);
         self.root.oldest_ms = self.held.values().next().map(|held| held.at_ms);
@@ -271,6 +289,7 @@ impl Entity for Feed {
     ) -> Result<Decision<Self>, Refusal> {
         let nothing = || decided(Vec::new(), Reply::None);
         let decision = match message {
+            Message::Erased(notice) => Some(self.erase_case(notice)),
             _ if source.kind != Kind::Channel => None,
             Message::ChannelAnswer(answer) => {
                 self.out(&answer.id).map(|number| self.answered(number, answer, context))
@@ -393,8 +412,13 @@ impl Entity for Feed {
                     .map(|(held, item)| BodyWrite { number: held.number, body: Some(&item.body.0) })
                     .collect()
             }
-            (_, Some(Event::Ended { number, .. })) => vec![BodyWrite { number: *number, body: None }],
-            _ => Vec::new(),
+            _ => {
+                let ended = events.iter().filter_map(|event| match event {
+                    Event::Ended { number, .. } => Some(BodyWrite { number: *number, body: None }),
+                    _ => None,
+                });
+                ended.collect()
+            }
         }
     }
 

@@ -6,11 +6,14 @@
 //! - [`Command::Stored`] is issued only once the bytes are on the disks of a quorum, and lists those members.
 //! - `references` counts the [`held`] messages not yet matched by [`released`]. Neither is ever refused.
 //! - A file is removed only by a commit, at least [`RETENTION_DAYS`] after it was last stored or released, and
-//!   never while it is held.
+//!   never while it is held. An erasure that releases the last reference removes it at once.
 //! - Until then, its set of readers only grows.
+//! - [`Command::Moved`] is issued only once the bytes were read back from the bucket. Only then may the members drop
+//!   their replicas. A new upload or the removal ends the stay in the bucket, and forgets the key.
 
 mod reference;
 
+pub(crate) use reference::level_of;
 pub use reference::{FileId, FileRef, Media, NAME_MAX, held, plain_name, released};
 
 use crate::{
@@ -23,6 +26,8 @@ use crate::{
     message::Message,
     refusal::{MESSAGE_UNEXPECTED, TIMER_UNKNOWN, refuse},
     rows as tables,
+    secret::KeyBytes,
+    since::Since,
     time::DAY_MS,
 };
 use serde::{Deserialize, Serialize};
@@ -56,6 +61,21 @@ pub struct Root {
     /// The metadata of a removed file. A hold that arrives too late, e.g. after a restore, revives it as a
     /// missing file, which nodes then report and backups can restore.
     pub removed: Option<FileInfo>,
+    /// The file's place in the bucket, if it has been moved there.
+    #[serde(with = "Since::<9>")]
+    pub cold: Option<Cold>,
+    /// True if the file was uploaded again while it was held, and the hold for that upload has not arrived.
+    #[serde(with = "Since::<9>")]
+    pub awaited: bool,
+}
+
+/// The object in the bucket that holds a file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cold {
+    /// The part of the object's name that follows the file's id.
+    pub name: String,
+    /// The random key that encrypts only this object.
+    pub key: KeyBytes,
 }
 
 /// The metadata that a node determined when the upload finished.
@@ -96,19 +116,40 @@ impl Reader {
 pub enum Command {
     /// Records that a file was stored. For an existing file, it restarts the retention period.
     Stored { facts: FileInfo, reader: Reader },
+    /// Records that the file is in the bucket. It does nothing unless the file is still as it was stored at
+    /// `stored_ms`, because the object may have been deleted otherwise.
+    Moved { cold: Cold, stored_ms: i64 },
 }
 
 // This is allowed while new work is blocked, because free space was checked before the upload began.
 rows! { Command {
     Self::Stored { .. } => completes(&[], NODE).since(level::DOCUMENTS),
+    Self::Moved { .. } => completes(&[], NODE).since(level::LIFE_CYCLE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
-    Stored { facts: FileInfo, reader: Reader, until_ms: Option<i64> },
-    Held { reader: Reader },
-    Released { until_ms: Option<i64> },
-    Removed { readers: Vec<Reader> },
+    Stored {
+        facts: FileInfo,
+        reader: Reader,
+        until_ms: Option<i64>,
+    },
+    Held {
+        reader: Reader,
+    },
+    Released {
+        until_ms: Option<i64>,
+    },
+    Removed {
+        readers: Vec<Reader>,
+    },
+    /// The file was removed by an erasure, so a late hold must not revive it.
+    Erased,
+    Moved {
+        cold: Cold,
+    },
+    /// The file was uploaded again while it was held, so another hold may follow.
+    Awaited,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -169,13 +210,29 @@ impl Entity for File {
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        let Command::Stored { mut facts, reader } = command.clone();
+        let (mut facts, reader) = match command.clone() {
+            Command::Stored { facts, reader } => (facts, reader),
+            Command::Moved { cold, stored_ms } => {
+                let root = &self.root;
+                let is_current = root.kept.is_some() && root.cold.is_none() && root.changed_ms == stored_ms;
+                let events = is_current.then_some(Event::Moved { cold }).into_iter().collect();
+                return Ok(Decision { events, reply: Reply::None, sends: Vec::new(), timers: Vec::new() });
+            }
+        };
         // A form that a node rendered retains its HTML type even if somebody later uploads the same bytes.
-        if let Some(kept) = self.root.kept.as_ref().filter(|kept| kept.media == Media::Html) {
+        // A TIFF retains its page count, because earlier releases counted thumbnails and cases refer to pages by number.
+        let is_settled = |kept: &&FileInfo| {
+            kept.media == Media::Html || (kept.media == Media::Tiff && facts.media == Media::Tiff)
+        };
+        if let Some(kept) = self.root.kept.as_ref().filter(is_settled) {
             (facts.media, facts.pages) = (kept.media, kept.pages);
         }
         let until_ms = until(self.root.references, context);
-        Ok(decision(Event::Stored { facts, reader, until_ms }, until_ms, Vec::new()))
+        let mut stored = decision(Event::Stored { facts, reader, until_ms }, until_ms, Vec::new());
+        if context.level >= level::LIFE_CYCLE && self.root.kept.is_some() && self.root.references > 0 {
+            stored.events.push(Event::Awaited);
+        }
+        Ok(stored)
     }
 
     fn receive(
@@ -188,6 +245,22 @@ impl Entity for File {
         match message {
             Message::FileHeld { office } => {
                 Ok(decision(Event::Held { reader: Reader::Office(office.clone()) }, None, noted))
+            }
+            // Another case may be about to hold the same bytes, so the file waits like any unheld upload.
+            Message::FileErased
+                if self.root.awaited
+                    && context.now_ms < self.root.changed_ms + RETENTION_DAYS_WITH_OFFICES * DAY_MS =>
+            {
+                let until_ms = until(self.root.references.saturating_sub(1), context);
+                Ok(decision(Event::Released { until_ms }, until_ms, Vec::new()))
+            }
+            Message::FileErased => {
+                let mut released = decision(Event::Released { until_ms: None }, None, Vec::new());
+                if self.root.references <= 1 {
+                    let readers = self.readers.iter().cloned().collect();
+                    released.events.extend([Event::Removed { readers }, Event::Erased]);
+                }
+                Ok(released)
             }
             Message::FileReleased => {
                 let until_ms = until(self.root.references.saturating_sub(1), context);
@@ -214,11 +287,11 @@ impl Entity for File {
         match event {
             Event::Stored { facts, reader, until_ms } => {
                 (root.kept, root.changed_ms, root.until_ms) = (Some(facts.clone()), meta.time_ms, *until_ms);
-                (root.brought_by, root.removed) = (Some(reader.clone()), None);
+                (root.brought_by, root.removed, root.cold) = (Some(reader.clone()), None, None);
                 self.readers.insert(reader.clone());
             }
             Event::Held { reader } => {
-                (root.references, root.until_ms) = (root.references + 1, None);
+                (root.references, root.until_ms, root.awaited) = (root.references + 1, None, false);
                 if let Some(facts) = root.removed.take() {
                     (root.kept, root.changed_ms) = (Some(facts), meta.time_ms);
                     root.brought_by = Some(reader.clone());
@@ -228,6 +301,9 @@ impl Entity for File {
             Event::Released { until_ms } => {
                 (root.references, root.until_ms) = (root.references.saturating_sub(1), *until_ms);
             }
+            Event::Moved { cold } => root.cold = Some(cold.clone()),
+            Event::Awaited => root.awaited = true,
+            Event::Erased => root.removed = None,
             Event::Removed { .. } => {
                 *root = Root { changed_ms: meta.time_ms, removed: root.kept.take(), ..Root::default() };
                 self.readers.clear();
@@ -238,13 +314,17 @@ impl Entity for File {
     fn touched(event: &Event) -> Vec<PartName> {
         match event {
             Event::Stored { reader, .. } | Event::Held { reader } => vec![reader.part()],
-            Event::Released { .. } => Vec::new(),
+            Event::Released { .. } | Event::Erased | Event::Awaited | Event::Moved { .. } => Vec::new(),
             Event::Removed { readers } => readers.iter().map(Reader::part).collect(),
         }
     }
 
-    fn level(_event: &Event) -> u32 {
-        level::DOCUMENTS
+    fn level(event: &Event) -> u32 {
+        match event {
+            Event::Stored { facts, .. } => facts.media.level(),
+            Event::Erased | Event::Awaited | Event::Moved { .. } => level::LIFE_CYCLE,
+            _ => level::DOCUMENTS,
+        }
     }
 
     fn root(&self) -> Root {
@@ -265,7 +345,7 @@ impl Entity for File {
         };
         match part {
             None => vec![
-                tables::file_stored(*changed_ms),
+                if self.root.cold.is_some() { tables::file_cold() } else { tables::file_stored(*changed_ms) },
                 tables::file_by_id(),
                 tables::file_uploaded(&by.part(), *changed_ms, facts.size),
             ],

@@ -3,6 +3,7 @@
 use crate::{
     entity::{EntityRef, Kind, Send},
     exchange::hex,
+    level,
     message::Message,
 };
 use serde::{Deserialize, Serialize};
@@ -54,6 +55,12 @@ pub enum Media {
     Html,
     Xml,
     Other,
+    /// HEIC and other HEIF pictures, except AVIF. This and the following types need [`level::INTAKE`].
+    Heif,
+    Avif,
+    Webp,
+    Bmp,
+    Gif,
 }
 
 impl Media {
@@ -68,12 +75,25 @@ impl Media {
             Self::Html => "text/html",
             Self::Xml => "application/xml",
             Self::Other => "application/octet-stream",
+            Self::Heif => "image/heif",
+            Self::Avif => "image/avif",
+            Self::Webp => "image/webp",
+            Self::Bmp => "image/bmp",
+            Self::Gif => "image/gif",
         }
     }
 
     /// Returns true if files of this type have pages that can be rendered.
     pub const fn has_pages(self) -> bool {
-        matches!(self, Self::Pdf | Self::Jpeg | Self::Png | Self::Tiff)
+        !matches!(self, Self::Signature | Self::Html | Self::Xml | Self::Other)
+    }
+
+    /// Returns the feature level that is needed to record a file of this type.
+    pub const fn level(self) -> u32 {
+        match self {
+            Self::Heif | Self::Avif | Self::Webp | Self::Bmp | Self::Gif => level::INTAKE,
+            _ => level::DOCUMENTS,
+        }
     }
 }
 
@@ -88,6 +108,11 @@ pub struct FileRef {
     pub pages: u32,
     /// The display name; see [`plain_name`].
     pub name: String,
+}
+
+/// Returns the feature level that is needed to record these files.
+pub(crate) fn level_of<'a>(files: impl IntoIterator<Item = &'a FileRef>) -> u32 {
+    files.into_iter().map(|file| file.media.level()).fold(level::DOCUMENTS, u32::max)
 }
 
 /// Sanitises a file name from a browser or scanner. It strips directories, control characters and text

@@ -88,15 +88,18 @@ fn of_admin(service: &str, method: &str, personal: bool) -> &'static [Action] {
         )
         | (
             "OperationsService",
-            "ListAlarms" | "GetHealth" | "GetMetrics" | "GetLogFilter" | "SetLogFilter" | "ListCallers",
+            "ListAlarms" | "GetHealth" | "GetMetrics" | "GetLogFilter" | "SetLogFilter" | "ListCallers"
+            | "RestartConnector",
         )
+        | ("DrillService", _)
         | ("FileService", "GetFilesStatus")
         | ("AuditService", "CheckAuditTrail")
         | ("ChannelService", "PauseChannel" | "ResumeChannel" | "DrainChannel") => &[RunCluster],
         ("ChannelService", "ListChannels" | "ShowChannel")
         | ("OfficeService", "ListOfficeMachines")
+        | ("PrivacyService", "PurgeNode")
         | ("AccessService", "ListGrants") => &[RunCluster, ManageAccess],
-        ("BackupService", "ListBackups") => &[RunCluster, TakeBackups],
+        ("BackupService", "ListBackups") | ("ProofService", "ListCheckpoints") => &[RunCluster, TakeBackups],
         ("BackupService", _) => &[TakeBackups],
         ("CatalogueService", "LoadCatalogue" | "PublishServices" | "ExportService")
         | ("FormService" | "BlankService" | "GuideService", _)

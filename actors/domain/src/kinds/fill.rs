@@ -5,10 +5,10 @@ use crate::{
     case::{Case, Step},
     catalogue::{Catalogue, DocumentKind, Text},
     directory::Directory,
-    people::{Applicant, Contact, IdentityDocument, PersonName, PostalAddress, Sex},
+    people::{Applicant, BirthDate, Contact, IdentityDocument, PersonName, PostalAddress, Sex},
     time::{local_date, plus_days},
 };
-use jiff::civil::Date;
+use okno_application::countries::STATELESS;
 use std::collections::BTreeMap;
 
 /// The fill source for the officer's СНИЛС, which only an administrator can set.
@@ -98,7 +98,7 @@ pub struct Offer<'a> {
 #[derive(Default)]
 struct ApplicantData<'a> {
     name: Option<&'a PersonName>,
-    born: Option<Date>,
+    born: Option<BirthDate>,
     sex: Option<Sex>,
     birth_place: &'a str,
     citizenship: &'a str,
@@ -129,7 +129,7 @@ fn known(applicant: &Applicant) -> ApplicantData<'_> {
             born: one.birth_date,
             birth_place: &one.birth_place,
             sex: one.sex,
-            citizenship: &one.citizenship,
+            citizenship: if one.citizenship.is_empty() { STATELESS } else { &one.citizenship },
             snils: &one.snils,
             document: one.identity.as_ref(),
             contact: Some(&one.contact),
@@ -193,7 +193,7 @@ fn of_applicant(applicant: &Applicant, what: &str) -> Option<String> {
 }
 
 impl<'a> FillContext<'a> {
-    fn source_value(&self, fill: &str) -> Option<String> {
+    pub(super) fn source_value(&self, fill: &str) -> Option<String> {
         if let Some(what) = fill.strip_prefix("applicant.") {
             return of_applicant(self.case.applicants().nth(self.applicant)?, what);
         }

@@ -16,12 +16,21 @@ const PAYERS_MAX: usize = 100;
 /// The width of the document number in a person's payer id.
 const NUMBER_PLACES: usize = 19;
 
-/// A person's document types, as (code in a payer id, name that officers type, identity document kind).
-const DOCUMENTS: [(&str, &str, &str); 7] = [
+/// A person's document types, as (code in a payer id, name that officers type, identity document kind). A
+/// name precedes any shorter one with which it begins.
+const DOCUMENTS: [(&str, &str, &str); 15] = [
+    ("13", "паспорт СССР", "ussr_passport"),
     ("01", "паспорт", "passport"),
     ("02", "свидетельство", "birth_certificate"),
+    ("03", "удостоверение моряка", "seafarer_id"),
+    ("04", "удостоверение военнослужащего", "officer_id"),
+    ("05", "военный билет", "military_id"),
+    ("06", "временное удостоверение", "temporary_id"),
+    ("07", "справка об освобождении", "release_certificate"),
     ("08", "иностранный паспорт", "foreign_passport"),
     ("09", "ВНЖ", "residence_permit"),
+    ("10", "РВП", "temporary_residence_permit"),
+    ("11", "удостоверение беженца", "refugee_certificate"),
     ("14", "СНИЛС", ""),
     ("21", "ИНН", ""),
     ("22", "ВУ", ""),
@@ -100,7 +109,8 @@ fn id(typed: &str) -> Option<String> {
         ("" | "01", 10) if digits => "01",
         ("" | "14", 11) if validators::snils(&number).is_ok() => "14",
         ("" | "21", 12) if validators::inn_of_person(&number).is_ok() => "21",
-        ("02" | "08" | "09" | "22", 1..=NUMBER_PLACES) => code,
+        ("" | "01" | "14" | "21", _) => return None,
+        (_, 1..=NUMBER_PLACES) => code,
         _ => return None,
     };
     Some(format!("1{code}{number:0>NUMBER_PLACES$}"))

@@ -9,6 +9,7 @@ use crate::{
     entity::Refusal,
     exchange::{Content, LINE_MAX},
     file::FileRef,
+    people::BirthDate,
     refusal::{FIELD_INVALID, refuse},
     typed, validators,
 };
@@ -74,6 +75,17 @@ fn check_digit_error(name: &str) -> Text {
     )
 }
 
+/// Returns the error for a date without its day or month, or `None` for any other text.
+fn incomplete_date(typed: &str) -> Option<Text> {
+    let born = BirthDate::parse(typed).filter(|born| born.complete().is_none())?;
+    Some(text(
+        format!(
+            "в дате {born} нет дня или месяца, а ведомство принимает только полную дату; не придумывайте их, а уточните в ведомстве"
+        ),
+        format!("a complete date: the authority does not take {born}, so ask it what to send"),
+    ))
+}
+
 fn no_document() -> Text {
     text(
         "выберите документ дела, у которого есть файлы",
@@ -113,7 +125,11 @@ impl FieldType {
             Self::Day { .. } => typed::date(typed)
                 .filter(|day| (1900..=2100).contains(&day.year()))
                 .map(|day| day.to_string().into())
-                .ok_or_else(|| text("нужна дата, например 25.12.2026", "a day, such as 25.12.2026")),
+                .ok_or_else(|| {
+                    incomplete_date(typed).unwrap_or_else(|| {
+                        text("нужна дата, например 25.12.2026", "a day, such as 25.12.2026")
+                    })
+                }),
             Self::Uin => {
                 let uin = typed::separated(typed).replace([' ', '-'], "").to_uppercase();
                 match (validators::uin(&uin), uin.chars().count()) {
@@ -143,20 +159,16 @@ impl FieldType {
                 })
                 .map(Into::into)
                 .ok_or_else(|| text(format!("должно быть цифр: {length}"), format!("{length} digits"))),
-            Self::Phone => {
-                let phone = typed::phone(typed).replace([' ', '-', '(', ')'], "");
-                let prefixes = ["+7", "8", "7", ""].into_iter();
-                let own =
-                    prefixes.filter_map(|prefix| phone.strip_prefix(prefix)).find(|rest| rest.len() == 10);
-                own.filter(|rest| rest.bytes().all(|byte| byte.is_ascii_digit()))
-                    .map(|rest| format!("+7{rest}").into())
-                    .ok_or_else(|| {
-                        text(
-                            "нужен российский номер, например +7 900 000-00-00",
-                            "a Russian number, such as +7 900 000-00-00",
-                        )
-                    })
-            }
+            Self::Phone => typed::Phone::parse(typed)
+                .filter(|phone| phone.national().is_some() && phone.extension().is_none())
+                .and_then(|phone| phone.international())
+                .map(Into::into)
+                .ok_or_else(|| {
+                    text(
+                        "нужен российский номер, например +7 900 000-00-00",
+                        "a Russian number, such as +7 900 000-00-00",
+                    )
+                }),
             Self::Email => Some(typed::email(typed))
                 .filter(|email| validators::email(email).is_ok())
                 .map(Into::into)
@@ -268,7 +280,13 @@ impl DataKind {
                 None if field.required && field.fixed => {
                     errors.add(field, text("в деле этого пока нет", "a case that has it"));
                 }
-                None if field.required => errors.add(field, text("заполните это поле", "a value")),
+                None if field.required => {
+                    let known = filling
+                        .source_value(&field.fill)
+                        .filter(|_| matches!(field.holds, FieldType::Day { .. }));
+                    let error = known.and_then(|known| incomplete_date(&known));
+                    errors.add(field, error.unwrap_or_else(|| text("заполните это поле", "a value")));
+                }
                 None => {}
             }
         }

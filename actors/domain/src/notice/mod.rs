@@ -132,38 +132,16 @@ pub fn number_of(id: &str) -> Option<u32> {
 /// Normalises a mobile number for SMS to international form, or returns `None` if it is not one. Russian
 /// numbers may start with 8, 7 or the code itself. Foreign numbers need their plus.
 pub fn mobile(typed: &str) -> Option<String> {
-    let text = crate::typed::phone(typed);
-    if crate::validators::phone(&text).is_err() || text.contains(crate::typed::EXTENSION) {
-        return None;
-    }
-    let digits: String = text.chars().filter(char::is_ascii_digit).collect();
-    let national = match (text.starts_with('+'), digits.as_bytes()) {
-        // Kazakhstan shares the country code 7.
-        (true, [b'7', b'7', rest @ ..]) if rest.len() == 9 => return Some(format!("+{digits}")),
-        (true, [b'7', ..]) | (false, [b'7' | b'8', ..]) => &digits[1..],
-        (true, [b'0', ..]) => return None,
-        // "+8 900 …" is a typo: no country's mobile numbers start like this and are this short.
-        (true, [b'8', b'9', ..]) => return None,
-        (true, _) => return Some(format!("+{digits}")),
-        (false, _) => &digits,
-    };
-    (national.len() == 10 && national.starts_with('9')).then(|| format!("+7{national}"))
+    let phone = crate::typed::Phone::parse(typed).filter(|phone| phone.extension().is_none())?;
+    // Under the country code 7, Russia's mobile numbers begin with 9 and Kazakhstan's with 7.
+    phone.international().filter(|_| phone.national().is_none_or(|own| own.starts_with(['9', '7'])))
 }
 
 /// Normalises a number that the centre may call to international form, or returns `None`. Only Russian
 /// numbers with an area code are allowed, so that nobody can run up the region's bill with a foreign or
 /// premium 80x number.
 pub fn callable(typed: &str) -> Option<String> {
-    let text = crate::typed::phone(typed);
-    if crate::validators::phone(&text).is_err() || text.contains(crate::typed::EXTENSION) {
-        return None;
-    }
-    let digits: String = text.chars().filter(char::is_ascii_digit).collect();
-    let national = match (text.starts_with('+'), digits.len(), digits.as_bytes()) {
-        (true, 11, [b'7', ..]) | (false, 11, [b'7' | b'8', ..]) => &digits[1..],
-        (false, 10, _) => &digits,
-        _ => return None,
-    };
-    (national.starts_with(['3', '4', '8', '9']) && !national.starts_with("80"))
-        .then(|| format!("+7{national}"))
+    let phone = crate::typed::Phone::parse(typed).filter(|phone| phone.extension().is_none())?;
+    let own = phone.national()?;
+    phone.international().filter(|_| own.starts_with(['3', '4', '8', '9']) && !own.starts_with("80"))
 }

@@ -125,10 +125,8 @@ impl Rules {
         if source.len() > FILE_BYTES_MAX {
             return Err(invalid("file", format!("at most {FILE_BYTES_MAX} bytes")));
         }
-        let file: FileV1 = toml::from_str(source).map_err(|error| {
-            let before = error.span().and_then(|span| source.get(..span.start)).unwrap_or("");
-            invalid(&format!("line {}", before.matches('\n').count() + 1), error.message().to_owned())
-        })?;
+        let file: FileV1 = okno_toml_errors::from_toml(source)
+            .map_err(|error| invalid(&format!("line {}", error.line), error.english))?;
         let mut errors = FieldErrors::new();
         if file.format != 1 {
             errors.insert("format".into(), "1".into());

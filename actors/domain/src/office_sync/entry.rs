@@ -25,7 +25,8 @@ pub const ENTRY_BYTES_MAX: usize = 160 * 1024;
 pub struct Entry {
     /// The entry's number within the server's generation, from 1 and without gaps.
     pub sequence: u64,
-    /// The decision time in milliseconds since the Unix epoch. It is never before the previous entry's.
+    /// The decision time in milliseconds since the Unix epoch. It is not before the previous entry's, unless a
+    /// wrong clock was corrected in between.
     pub at_ms: i64,
     /// The id of the entity. Its kind is given by `deed`.
     pub entity: String,
@@ -261,7 +262,7 @@ pub enum ConflictKind {
     PersonBarred,
     /// A rule of the cluster refuses the action.
     Refused,
-    /// The office's clock gave an impossible time.
+    /// The office's clock was wrong when the entry was made.
     ClockWrong,
     /// Earlier entries are lost, e.g. after the cluster was restored from an old backup.
     EntriesMissing,

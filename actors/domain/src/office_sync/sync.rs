@@ -6,7 +6,7 @@ use super::{
     SyncBatch, Task, Warning, Work,
 };
 use crate::{
-    access, directory,
+    access, case, directory,
     entity::{EntityRef, Kind, Refusal, Send, TimerChange},
     message::Message,
     mutants::{self, Fault},
@@ -18,7 +18,7 @@ use crate::{
     time::MINUTE_MS,
     validators::expect_len,
 };
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// The maximum number of entries in one sync batch.
 pub const ENTRIES_MAX: usize = 256;
@@ -40,6 +40,12 @@ const CLOCK_SLACK_MS: i64 = 5 * MINUTE_MS;
 /// The maximum length of the note that closes a task, in characters.
 const NOTE_MAX: usize = 500;
 const ANSWER_TIMER: &str = "patience";
+
+/// Returns true if the entry is a step of a case. Steps put dates on papers and fix deadlines.
+fn is_step(entry: &Entry) -> bool {
+    let stepped = |event: &case::Event| matches!(event, case::Event::Stepped(_));
+    matches!(&entry.deed, OfflineAction::Case(done) if done.events.iter().any(stepped))
+}
 
 impl Work<'_> {
     pub(super) fn lapse(&mut self, generation: u64, reunions: u64, since_ms: i64) {
@@ -88,12 +94,18 @@ impl Work<'_> {
                 self.go_offline(first.at_ms.min(self.context.now_ms));
             }
         }
-        let mut clock_reported = false;
-        for entry in new {
-            let entry = self.clamp_time(entry, &server, &mut clock_reported);
+        let mut misdated = Vec::new();
+        for told in new {
+            let entry = self.clamp_time(told, &server);
+            let impossible = entry.at_ms.abs_diff(told.at_ms) > CLOCK_SLACK_MS.unsigned_abs();
+            let doubted = batch.doubted.is_some_and(|(first, last)| (first..=last).contains(&told.sequence));
+            if impossible || (doubted && is_step(told)) {
+                misdated.push((told, entry.at_ms));
+            }
             (server.told, server.told_ms) = (entry.sequence, server.told_ms.max(entry.at_ms));
             self.forward(entry, status);
         }
+        self.report_clock(&misdated);
         self.put(server);
         if status == PassStatus::InCharge {
             self.root.blocks.retain(|block| (block.series, block.to) > batch.numbers_below);
@@ -107,20 +119,35 @@ impl Work<'_> {
     }
 
     /// Clamps an entry's time so that it is not ahead of the cluster's, nor more than the clock slack before
-    /// the previous entry's. A large correction opens a task, once per batch.
-    fn clamp_time(&mut self, entry: &Arc<Entry>, server: &Server, named: &mut bool) -> Arc<Entry> {
-        let now_ms = self.context.now_ms;
-        let at_ms = entry.at_ms.max(server.told_ms.saturating_sub(CLOCK_SLACK_MS)).min(now_ms);
+    /// the previous entry's.
+    fn clamp_time(&self, entry: &Arc<Entry>, server: &Server) -> Arc<Entry> {
+        let at_ms = entry.at_ms.max(server.told_ms.saturating_sub(CLOCK_SLACK_MS)).min(self.context.now_ms);
         if at_ms == entry.at_ms {
-            return Arc::clone(entry);
+            Arc::clone(entry)
+        } else {
+            Arc::new(Entry { at_ms, ..Entry::clone(entry) })
         }
-        if at_ms.abs_diff(entry.at_ms) > CLOCK_SLACK_MS.unsigned_abs() && !std::mem::replace(named, true) {
-            self.open_task(
-                entry.without_bodies(),
-                Warning::new(ConflictKind::ClockWrong, true).with("at_ms", at_ms.to_string()),
-            );
+    }
+
+    /// Opens a task for each case that took a step under a wrong clock, or one task if no case did. Each entry comes
+    /// with the time that the cluster records for it.
+    fn report_clock(&mut self, misdated: &[(&Arc<Entry>, i64)]) {
+        let has_steps = misdated.iter().any(|(entry, _)| is_step(entry));
+        let open = self.sync.tasks().map(|task| &task.finding);
+        let open = open.filter(|open| open.warning.why == ConflictKind::ClockWrong && is_step(&open.entry));
+        let mut listed: BTreeSet<String> = open.map(|open| open.entry.entity.clone()).collect();
+        for (place, (entry, at_ms)) in misdated.iter().enumerate() {
+            // Beyond half the limit, further cases are not listed, so that these tasks do not stop the sync.
+            let reported = if has_steps && self.root.tasks_open < TASKS_OPEN_MAX / 2 {
+                is_step(entry) && listed.insert(entry.entity.clone())
+            } else {
+                place == 0
+            };
+            if reported {
+                let warning = Warning::new(ConflictKind::ClockWrong, true).with("at_ms", at_ms.to_string());
+                self.open_task(entry.without_bodies(), warning);
+            }
         }
-        Arc::new(Entry { at_ms, ..Entry::clone(entry) })
     }
 
     fn forward(&mut self, mut entry: Arc<Entry>, status: PassStatus) {
@@ -242,6 +269,7 @@ impl Work<'_> {
             // order.
             Message::OfflineNoted(false) => self.reunite(),
             Message::OfflineNoted(true) => {}
+            Message::Erased(notice) => self.erase_tasks(&notice.case),
             Message::BlockGiven { series, from, to } => {
                 self.root.asked = false;
                 if self.sync.in_charge().is_some() {
@@ -293,6 +321,15 @@ impl Work<'_> {
         let conflict = Arc::new(Conflict { entry, warning });
         let task = Task { number: self.root.last_task, found_ms: self.context.now_ms, finding: conflict };
         self.events.push(Event::TaskOpened(Arc::new(task)));
+    }
+
+    /// Closes the tasks that hold an entry of an erased case.
+    fn erase_tasks(&mut self, case: &str) {
+        let of_case = |entry: &Entry| entry.deed.kind() == Kind::Case && entry.entity == case;
+        for task in self.sync.tasks().filter(|task| of_case(&task.finding.entry)) {
+            self.root.tasks_open = self.root.tasks_open.saturating_sub(1);
+            self.events.push(Event::TaskClosed { number: task.number, note: String::new() });
+        }
     }
 
     pub(super) fn close_task(&mut self, number: u64, note: &str) -> Result<(), Refusal> {

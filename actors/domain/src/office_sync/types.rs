@@ -5,6 +5,7 @@ use crate::{
     command::{ADMINS, Callers, NODE, OPERATOR, completes, rows},
     exchange::{BodyRef, Content},
     level,
+    since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
@@ -58,6 +59,9 @@ pub struct SyncBatch {
     pub numbers_below: (u64, u64),
     /// True if this is the final batch, and the office is waiting to work through the cluster again.
     pub last: bool,
+    /// The sequences of the first and the last entry that the server dated while its clock was wrong.
+    #[serde(with = "Since::<9>")]
+    pub doubted: Option<(u64, u64)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,6 @@
 //! Flattens an applicant into named form fields, which are used to validate and describe a correction.
 
 use super::{Applicant, Contact, IdentityDocument, PersonName, PostalAddress, PowerOfAttorney, Sex};
-use jiff::civil::Date;
 use std::mem::discriminant;
 
 impl Applicant {
@@ -95,7 +94,7 @@ impl Form {
         self.fields.push((format!("{}{name}", self.path), text.to_owned()));
     }
 
-    fn date(&mut self, name: &str, date: Option<Date>) {
+    fn date(&mut self, name: &str, date: Option<impl ToString>) {
         self.text(name, &date.map_or_else(String::new, |date| date.to_string()));
     }
 

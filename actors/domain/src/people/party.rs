@@ -1,8 +1,7 @@
 //! What an applicant has as a party to a case: a role, a sex, an address in parts, and the basis on which a
 //! representative acts.
 
-use super::Applicant;
-use jiff::civil::Date;
+use super::{Applicant, BirthDate};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,7 +126,7 @@ impl Applicant {
     }
 
     /// Returns the date of birth of a person who is not represented.
-    pub const fn birth_date(&self) -> Option<Date> {
+    pub const fn birth_date(&self) -> Option<BirthDate> {
         match self {
             Self::Person(one) => one.birth_date,
             Self::ForeignPerson(one) => one.birth_date,

@@ -13,8 +13,7 @@ pub type NameKey = [String; 3];
 impl Applicant {
     /// Returns the name keys of the applicant, an organisation's head and any representative, at most four.
     pub fn name_keys(&self) -> Vec<NameKey> {
-        let mut keys = Vec::new();
-        self.collect_names(&mut keys);
+        let mut keys: Vec<NameKey> = self.names().into_iter().map(|name| name.map(name_key)).collect();
         keys.retain(|key| !key[0].is_empty());
         keys.dedup();
         keys
@@ -56,44 +55,45 @@ impl Applicant {
         }
     }
 
-    fn collect_names(&self, into: &mut Vec<NameKey>) {
-        match self {
-            Self::Person(person) => into.push(of_person(&person.name)),
-            Self::ForeignPerson(person) => into.push(of_person(&person.name)),
-            Self::SoleTrader(trader) => into.push(of_person(&trader.name)),
+    fn names(&self) -> Vec<[&str; 3]> {
+        let mut names = match self {
+            Self::Person(person) => vec![of_person(&person.name)],
+            Self::ForeignPerson(person) => vec![of_person(&person.name)],
+            Self::SoleTrader(trader) => vec![of_person(&trader.name)],
             Self::LegalEntity(entity) => {
-                into.extend(of_organisation(&entity.name));
-                into.push(of_person(&entity.head));
+                of_organisation(&entity.name).chain([of_person(&entity.head)]).collect()
             }
-            Self::ForeignEntityRepresentative(representative) => {
-                into.extend(of_organisation(&representative.organisation));
-                into.push(of_person(&representative.name));
+            Self::ForeignEntityRepresentative(one) => {
+                of_organisation(&one.organisation).chain([of_person(&one.name)]).collect()
             }
-            Self::AuthorisedRepresentative(representative) => into.push(of_person(&representative.name)),
-        }
-        if let Some(principal) = self.represented() {
-            principal.collect_names(into);
-        }
+            Self::AuthorisedRepresentative(representative) => vec![of_person(&representative.name)],
+        };
+        names.extend(self.represented().into_iter().flat_map(Self::names));
+        names
     }
 }
 
-fn of_person(name: &PersonName) -> NameKey {
-    [&name.last_name, &name.first_name, &name.middle_name].map(|part| name_key(part))
+/// Returns the parts of a name. A person without a last name is indexed by the first name.
+fn of_person(name: &PersonName) -> [&str; 3] {
+    if name.last_name.is_empty() {
+        return [&name.first_name, &name.middle_name, ""];
+    }
+    [&name.last_name, &name.first_name, &name.middle_name]
 }
 
-/// Returns keys for an organisation's whole name and for its quoted part, because people say «Образец» rather
-/// than «ООО».
-fn of_organisation(name: &str) -> impl Iterator<Item = NameKey> {
+/// Returns an organisation's whole name and its quoted part, because people say «Образец» rather than «ООО».
+fn of_organisation(name: &str) -> impl Iterator<Item = [&str; 3]> {
     let quoted = name.find(['«', '"', '„', '“']).filter(|at| *at > 0).map(|at| &name[at..]);
-    [Some(name), quoted].into_iter().flatten().map(|name| [name_key(name), String::new(), String::new()])
+    [Some(name), quoted].into_iter().flatten().map(|name| [name, "", ""])
 }
 
 /// A name search query: a prefix of the last name, optionally followed by prefixes of the first and middle
-/// names.
+/// names. With [`Self::in_any_part`], its words may also begin any words of a name, in any order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NameQuery {
     /// The normalised words, none of which is empty.
     words: Vec<String>,
+    any_part: bool,
 }
 
 impl NameQuery {
@@ -101,7 +101,17 @@ impl NameQuery {
     pub fn parse(text: &str) -> Option<Self> {
         let words = text.split_whitespace().map(name_key).filter(|word| !word.is_empty());
         let words: Vec<_> = words.take(WORDS_MAX).collect();
-        (!words.is_empty()).then_some(Self { words })
+        (!words.is_empty()).then_some(Self { words, any_part: false })
+    }
+
+    /// Widens the query to every part of a name. Such a search reads all the names of an office.
+    #[must_use]
+    pub fn in_any_part(self) -> Self {
+        Self { any_part: true, ..self }
+    }
+
+    pub const fn is_for_any_part(&self) -> bool {
+        self.any_part
     }
 
     /// Returns the first word, which is a prefix of every matching last name.
@@ -119,6 +129,34 @@ impl NameQuery {
     pub fn finds(&self, name: [&str; 3]) -> bool {
         fits(&self.words, &name)
     }
+
+    /// Returns false if a name with this key cannot satisfy [`Self::finds_in_any_part`]. A key has no spaces
+    /// and may be cut short, so only the name itself can confirm a match.
+    pub fn may_find_in_any_part(&self, key: [&str; 3]) -> bool {
+        self.words.iter().all(|word| key.iter().any(|part| part.contains(word.as_str())))
+            || key.iter().any(|part| part.len() >= NAME_KEY_MAX && part.chars().count() == NAME_KEY_MAX)
+    }
+
+    /// Returns true if each word of the query begins another word of one of the applicant's names.
+    pub fn finds_in_any_part(&self, applicant: &Applicant) -> bool {
+        // The longer of two words has fewer places to choose from, so it chooses first.
+        let mut words: Vec<&str> = self.words.iter().map(String::as_str).collect();
+        words.sort_by_key(|word| std::cmp::Reverse(word.len()));
+        applicant.names().into_iter().any(|name| {
+            let mut places: Vec<String> = name.into_iter().flat_map(word_starts).map(name_key).collect();
+            words.iter().all(|word| {
+                places.iter().position(|place| place.starts_with(word)).map(|at| places.remove(at)).is_some()
+            })
+        })
+    }
+}
+
+/// Returns the text from the start of each of its words on.
+fn word_starts(text: &str) -> impl Iterator<Item = &str> {
+    let starts = text.char_indices().filter(move |(at, letter)| {
+        letter.is_alphanumeric() && !text[..*at].ends_with(char::is_alphanumeric)
+    });
+    starts.map(move |(at, _)| &text[at..])
 }
 
 fn fits(words: &[String], parts: &[&str]) -> bool {
@@ -144,7 +182,7 @@ mod tests {
     #[test]
     fn a_name_is_found_by_the_beginnings_of_its_parts() {
         let finds = |typed: &str, name: &PersonName| {
-            let key = of_person(name);
+            let key = of_person(name).map(name_key);
             let typed = NameQuery::parse(typed).expect("letters");
             let found = typed.finds([&key[0], &key[1], &key[2]]);
             assert!(
@@ -170,6 +208,27 @@ mod tests {
         }
         assert!(finds("ким оглы", &name("Ким", "", "Оглы")), "without a first name");
         assert_eq!(NameQuery::parse(" -« "), None);
+    }
+
+    #[test]
+    fn a_name_is_found_by_any_of_its_words() {
+        let named = |name| Applicant::Person(Person { name, ..Person::default() });
+        let double = named(name("Пробина-Примерова", "Алёна Мария", "Пример кызы"));
+        for (typed, found) in [
+            ("Примерова", true),
+            ("алена примерова", true),
+            ("мария ПРОБИНА-ПРИМЕРОВА", true),
+            ("пример примерова кызы", true),
+            ("мерова", false),
+            ("примерова примерова", false),
+            ("примерова вера", false),
+        ] {
+            let query = NameQuery::parse(typed).expect("letters");
+            assert_eq!(query.finds_in_any_part(&double), found, "{typed}");
+            let key = &double.name_keys()[0];
+            assert!(!found || query.may_find_in_any_part([&key[0], &key[1], &key[2]]), "{typed}");
+        }
+        assert_eq!(named(name("", "Примеркумар", "")).name_keys()[0][0], "ПРИМЕРКУМАР");
     }
 
     #[test]

@@ -11,6 +11,7 @@
 //! - `day`: timers, the end of the day and cleanup. `restored`: avoiding reuse of numbers after a restore.
 //! - [`numbers`]: the office's case numbers. [`Subset`]: partial loading for readers.
 //! - `offline`: behaviour while the office is offline. `replay`: replay of its offline actions.
+//! - `erase`: the notes about the visitor of an erased case.
 //!
 //! Invariants:
 //!
@@ -31,6 +32,7 @@ pub mod bookings;
 mod builder;
 pub mod consultations;
 mod day;
+mod erase;
 pub mod external;
 pub mod hindrances;
 pub mod numbers;
@@ -52,6 +54,7 @@ pub use board::{BOARD_TAIL, BoardEntry, BoardState, BoardUpdate};
 pub use bookings::{BOOKINGS_MAX, Booking, BookingRef, BookingState};
 pub use consultations::{CONSULTATIONS_PER_DAY_MAX, Consultation};
 pub use day::DayEnd;
+pub use erase::NotesErased;
 pub use external::{EXTERNAL_EVENTS_PER_DAY_MAX, ExternalEvent, ExternalEventKind, ExternalName, SeenEvent};
 pub use hindrances::Hindrance;
 pub use numbers::Numbers;
@@ -385,6 +388,7 @@ impl Entity for Queue {
                 }
             }
             Event::Woke => {}
+            Event::NotesErased(erased) => self.apply_erasure(erased),
             Event::Alone(alone) => self.root.alone = *alone,
             Event::HallLost(day) => self.root.skip_numbers(*day),
             Event::NumbersChanged(numbers) => self.root.numbers = Arc::clone(numbers),
@@ -420,6 +424,7 @@ impl Entity for Queue {
                 parts.iter().cloned().chain(months).collect()
             }
             Event::Cleared { parts } => parts.clone(),
+            Event::NotesErased(erased) => erased.parts(),
             Event::Woke | Event::NumbersChanged(_) | Event::Alone(_) | Event::HallLost(_) => Vec::new(),
             Event::Consulted { consultation, tallies } => {
                 tallies.iter().cloned().chain([consultation.part_name()]).collect()
@@ -488,6 +493,7 @@ impl Entity for Queue {
             Event::Moved(moved) => moved.what.level(),
             Event::NumbersChanged(_) | Event::Consulted { .. } => level::NUMBERS,
             Event::Alone(_) | Event::HallLost(_) => level::OFFICES,
+            Event::NotesErased(_) => level::LIFE_CYCLE,
             _ => level::BASE,
         }
     }

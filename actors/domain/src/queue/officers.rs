@@ -127,6 +127,10 @@ impl Queue {
                 }
                 Message::OfficerNoted
             }
+            Message::Erased(notice) => {
+                draft.events.extend(self.erase_case(notice));
+                return Ok(draft.done(Reply::None));
+            }
             // This is answered once a number is available.
             Message::NumberWanted => {
                 self.number_wanted(case, &mut draft)?;

@@ -115,6 +115,7 @@ impl Replayer<'_> {
             | Event::CaseLinked(_)
             | Event::OutsideTaken(_)
             | Event::HallLost(_)
+            | Event::NotesErased(_)
             | Event::Alone(_) => return Err(invalid_entry("events")),
         };
         self.draft.events.extend(new.then(|| event.clone()));

@@ -579,6 +579,7 @@ pub enum Event {
     Alone(bool),
     /// Visitors may hold tickets of this day that were never synced to the cluster.
     HallLost(Date),
+    NotesErased(Box<super::NotesErased>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -40,7 +40,7 @@ impl ParcelKind {
     }
 
     /// Returns the number used for the parcel's body and in its message id.
-    const fn number(self) -> u64 {
+    pub(super) const fn number(self) -> u64 {
         self as u64 + 1
     }
 }
@@ -82,6 +82,16 @@ impl Parcel {
             received: Vec::new(),
         };
         sorts.into_iter().flatten().map(new).collect()
+    }
+
+    /// Ends the parcel, and returns the messages that delete the responses to it.
+    fn abandon(&mut self) -> Vec<Send> {
+        if self.fate != ParcelStatus::Passed {
+            self.fate = ParcelStatus::Failed("erased".to_owned());
+        }
+        self.body = None;
+        let forget = |(target, numbers)| Send { target, message: Message::ForgetBodies { numbers } };
+        by_holder(&std::mem::take(&mut self.received)).into_iter().map(forget).collect()
     }
 }
 
@@ -221,7 +231,33 @@ impl Mark {
         parcel.fate = fate;
         parcel.received.extend(received);
         parcel.received.truncate(RECEIVED_MAX);
-        Ok(Self::settled(Passed { parcels, bodies: Vec::new() }, given, context))
+        // A survey has no number only if its case was erased while it was at the channel.
+        let erased = parcel.sort == ParcelKind::Survey && given.phone.is_empty();
+        let sends = if erased { parcel.abandon() } else { Vec::new() };
+        Ok(Decision { sends, ..Self::settled(Passed { parcels, bodies: Vec::new() }, given, context) })
+    }
+
+    /// Deletes the telephone number of an erased case's applicant, and stops its survey.
+    pub(super) fn erase_phone(&self, context: &Context<'_>) -> Decision<Self> {
+        let Some(given) = self.root.given.as_deref().filter(|given| !given.phone.is_empty()) else {
+            return decision_of(Vec::new(), Reply::None);
+        };
+        let (mut parcels, mut sends) = (self.root.parcels.clone(), Vec::new());
+        for parcel in parcels.iter_mut().filter(|parcel| parcel.sort == ParcelKind::Survey) {
+            if let ParcelStatus::Sending(channel) = &parcel.fate {
+                let target = EntityRef { kind: Kind::Channel, id: channel.clone() };
+                sends.push(Send {
+                    target,
+                    message: Message::RequestWithdrawn { id: self.outside_id(parcel.sort) },
+                });
+            } else {
+                sends.extend(parcel.abandon());
+            }
+        }
+        let mut decision =
+            Decision { sends, ..Self::settled(Passed { parcels, bodies: Vec::new() }, given, context) };
+        decision.events.push(Event::PhoneErased);
+        decision
     }
 
     pub(super) fn forget(&self) -> Decision<Self> {

@@ -115,6 +115,8 @@ pub enum Event {
     Passed(Passed),
     /// The retention year is over (R-I2), so the bodies and telephone number were deleted.
     Forgotten,
+    /// The case was erased, so the telephone number and the survey's body were deleted. The scores stay.
+    PhoneErased,
 }
 
 /// The new state of a rating's messages for the monitoring system.
@@ -286,7 +288,10 @@ impl Entity for Mark {
         message: &Message,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        self.take_channel_message(source, message, context)
+        match message {
+            Message::Erased(_) => Ok(self.erase_phone(context)),
+            _ => self.take_channel_message(source, message, context),
+        }
     }
 
     fn fire(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
@@ -301,7 +306,9 @@ impl Entity for Mark {
         match event {
             Event::Given(given) => self.root.given = Some(given.clone()),
             Event::Passed(passed) => self.root.parcels.clone_from(&passed.parcels),
-            Event::Forgotten => self.root.given.iter_mut().for_each(|given| given.phone.clear()),
+            Event::Forgotten | Event::PhoneErased => {
+                self.root.given.iter_mut().for_each(|given| given.phone.clear())
+            }
         }
     }
 
@@ -309,8 +316,8 @@ impl Entity for Mark {
         Vec::new()
     }
 
-    fn level(_event: &Event) -> u32 {
-        level::STATE
+    fn level(event: &Event) -> u32 {
+        if matches!(event, Event::PhoneErased) { level::LIFE_CYCLE } else { level::STATE }
     }
 
     fn root(&self) -> Root {
@@ -339,6 +346,9 @@ impl Entity for Mark {
         for event in events {
             match event {
                 Event::Given(_) => {}
+                Event::PhoneErased => {
+                    body_writes.push(BodyWrite { number: ParcelKind::Survey.number(), body: None })
+                }
                 Event::Passed(passed) => body_writes.extend(
                     passed
                         .bodies

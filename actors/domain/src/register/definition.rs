@@ -10,9 +10,10 @@ use crate::{
     entity::Refusal,
     entry::Value,
     refusal::{ENTRY_CHANGED, REGISTER_LIMIT, SERVICE_UNKNOWN, refuse},
-    typed::{self, with_known},
+    typed::with_known,
     validators::expect_code,
 };
+use okno_application::typed::{decimal, short_date};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -251,14 +252,14 @@ impl Column {
         match self.kind {
             _ if text.is_empty() => Ok(text),
             ValueKind::Text => Ok(text),
-            ValueKind::Date => typed::date(&text).map(|date| date.to_string()).ok_or_else(|| {
+            ValueKind::Date => short_date(&text).map(|date| date.to_string()).ok_or_else(|| {
                 invalid_field(
                     field,
                     &format!("«{name}»: нужна дата, например 21.11.2026"),
                     "a date such as 21.11.2026",
                 )
             }),
-            ValueKind::Number => number(&text).ok_or_else(|| {
+            ValueKind::Number => number(&text).or_else(|| decimal(&text)).ok_or_else(|| {
                 invalid_field(
                     field,
                     &format!("«{name}»: нужно число, например 1 234,5"),

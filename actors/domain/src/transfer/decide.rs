@@ -7,6 +7,7 @@ use super::{
 use crate::{
     case::stamp,
     entity::{Context, Decision, Entity, EntityRef, Kind, Refusal, Send},
+    erasure::{Ground, Notice},
     file::{self, FileRef},
     message::Message,
     refusal::{
@@ -230,6 +231,9 @@ impl Transfer {
         message: &Message,
         now_ms: i64,
     ) -> Result<Decision<Self>, Refusal> {
+        if let Message::Erased(notice) = message {
+            return Ok(self.erase_case(notice));
+        }
         let line = self.line(&source.id);
         let event = match (source.kind, message, line) {
             (Kind::File, Message::FileNoted | Message::Refused { .. }, _) => None,
@@ -254,6 +258,27 @@ impl Transfer {
         };
         let events = event.into_iter().collect();
         Ok(Decision { events, reply: Reply::None, sends: Vec::new(), timers: Vec::new() })
+    }
+
+    /// Removes an erased case's line. The sheets name every applicant, so they go too. If only the case's term is
+    /// over, signed sheets stay as evidence for the other cases until the last of them is erased.
+    fn erase_case(&self, notice: &Notice) -> Decision<Self> {
+        let mut decision =
+            Decision { events: Vec::new(), reply: Reply::None, sends: Vec::new(), timers: Vec::new() };
+        let Some(line) = self.line(&notice.case) else { return decision };
+        let others = self.lines().iter().any(|other| other.case != line.case);
+        let sheets = match self.root.handed {
+            Some(_) => line.stands != LineStatus::Off && (notice.ground == Ground::Request || !others),
+            None => line.stands != LineStatus::Off || self.print().is_none(),
+        };
+        if sheets {
+            let files = self.root.print.iter().map(|print| &print.file).chain(&self.root.scans);
+            decision
+                .sends
+                .extend(files.map(|file| Send { target: file.id.entity(), message: Message::FileErased }));
+        }
+        decision.events.push(Event::LineErased { case: notice.case.clone(), sheets });
+        decision
     }
 
     fn apply_report(&self, line: &Line, report: &Report, now_ms: i64) -> Event {

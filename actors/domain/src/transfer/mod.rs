@@ -9,8 +9,8 @@
 //!
 //! - A line has at most one order in flight, except that a handover or cancellation order may follow it in
 //!   sequence.
-//! - A register is handed over only as printed, and with every order answered. After that, no line is added
-//!   or removed.
+//! - A register is handed over only as printed, and with every order answered. After that, no line is added,
+//!   and only an erasure removes one.
 //! - It holds the files of its print and scans (`crate::file`).
 
 mod decide;
@@ -179,12 +179,20 @@ impl Entity for Transfer {
             Event::HandedOver(handed) => self.root.handed = Some(handed.clone()),
             Event::ScanAttached(file) => self.root.scans.push(file.clone()),
             Event::Cancelled(stamp) => self.root.cancelled = Some(stamp.clone()),
+            Event::LineErased { case, sheets } => {
+                let was_on = self.lines.remove(case).is_some_and(|line| line.stands != LineStatus::Off);
+                self.root.revision += u32::from(was_on && self.root.handed.is_none());
+                if *sheets {
+                    (self.root.print, self.root.scans) = Default::default();
+                }
+            }
         }
     }
 
     fn touched(event: &Event) -> Vec<PartName> {
         match event {
             Event::LinePut(line) => vec![format!("line:{}", line.case)],
+            Event::LineErased { case, .. } => vec![format!("line:{case}")],
             Event::Opened { .. }
             | Event::Printed(_)
             | Event::HandedOver(_)
@@ -193,8 +201,12 @@ impl Entity for Transfer {
         }
     }
 
-    fn level(_event: &Event) -> u32 {
-        level::DOCUMENTS
+    fn level(event: &Event) -> u32 {
+        match event {
+            Event::ScanAttached(scan) => scan.media.level(),
+            Event::LineErased { .. } => level::LIFE_CYCLE,
+            _ => level::DOCUMENTS,
+        }
     }
 
     fn root(&self) -> Root {

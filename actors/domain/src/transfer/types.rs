@@ -213,11 +213,21 @@ pub enum Part {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     LinePut(Arc<Line>),
-    Opened { number: String, authority: String, purpose: Purpose, stamp: Stamp },
+    Opened {
+        number: String,
+        authority: String,
+        purpose: Purpose,
+        stamp: Stamp,
+    },
     Printed(Print),
     HandedOver(HandoverRecord),
     ScanAttached(FileRef),
     Cancelled(Stamp),
+    /// An erased case lost its line. With `sheets`, the register lost its print and scans, which name the applicant.
+    LineErased {
+        case: String,
+        sheets: bool,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

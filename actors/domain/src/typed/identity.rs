@@ -1,14 +1,7 @@
-//! Normalises the series and numbers of identity documents, in which people confuse look-alike letters and
-//! digits.
+//! Normalises the document numbers that are typed into a search, in which people confuse look-alike letters
+//! and digits.
 
-use super::{latin_look_alike, look_alike, separated};
-
-/// Normalises a document's series according to the document's kind.
-pub fn series(kind: &str, text: &str) -> String {
-    let text = separated(text);
-    let certificate = if kind == "birth_certificate" { certificate(&text) } else { None };
-    certificate.unwrap_or(text)
-}
+use super::{certificate, latin_look_alike, look_alike, separated};
 
 /// Normalises an identifier typed to search for an applicant, in the same way as when it was stored.
 pub fn applicant_number(text: &str) -> String {
@@ -39,45 +32,10 @@ pub fn applicant_numbers(text: &str) -> Vec<String> {
     forms
 }
 
-/// Normalises a birth certificate's series, a Roman numeral and two Russian letters, accepting look-alikes
-/// for both.
-fn certificate(text: &str) -> Option<String> {
-    let all: Vec<char> =
-        text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect();
-    let (roman, letters) = all.split_at_checked(all.len().checked_sub(2)?)?;
-    let roman: String = roman
-        .iter()
-        .map(|letter| match letter {
-            'I' | '1' | 'І' => Some("I"),
-            'П' => Some("II"),
-            'Ш' => Some("III"),
-            'V' | 'У' => Some("V"),
-            'X' | 'Х' => Some("X"),
-            'L' => Some("L"),
-            'C' | 'С' => Some("C"),
-            _ => None,
-        })
-        .collect::<Option<_>>()?;
-    let letters: String = letters.iter().map(|letter| look_alike(*letter).unwrap_or(*letter)).collect();
-    let good = !roman.is_empty() && letters.chars().all(super::is_russian);
-    good.then(|| format!("{roman}-{letters}"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::people::applicant_key;
-
-    #[test]
-    fn birth_certificates_have_roman_and_russian_letters() {
-        for text in ["IV-АИ", "iv-аи", "IV–AИ", "IVАИ", "1V АИ", "ІV-АИ"] {
-            assert_eq!(series("birth_certificate", text), "IV-АИ", "{text:?}");
-        }
-        assert_eq!(series("birth_certificate", "П-АИ"), "II-АИ");
-        assert_eq!(series("birth_certificate", "без серии"), "без серии", "it is shown as it was typed");
-        assert_eq!(series("passport", "45\u{a0}12"), "45 12");
-        assert_eq!(series("foreign_passport", "IVAB"), "IVAB");
-    }
 
     #[test]
     fn an_applicant_is_found_however_the_number_is_typed() {

@@ -110,7 +110,7 @@ fn an_unknown_or_missing_key_is_an_error() {
 #[test]
 fn a_wrong_type_or_value_is_reported_with_its_key() {
     let text = service(&[("days = 5", "days = \"5\"")]);
-    assert_eq!(problem(&text, "u16"), at(9, "service[0].execution.days"));
+    assert_eq!(problem(&text, "a whole number"), at(9, "service[0].execution.days"));
     let text = service(&[("kind = \"working\" }\nsource", "kind = \"banking\" }\nsource")]);
     assert_eq!(problem(&text, "`working` or `calendar`"), at(9, "service[0].execution.kind"));
     let text = service(&[("need = \"required\"", "need = \"maybe\"")]);

@@ -275,3 +275,62 @@ fn automatic_inbound_messages_use_at_most_half_the_capacity() {
         [letter("a", true), letter("b", true), letter("a", true), letter("c", false), letter("d", false)];
     assert_eq!(run.reasons("one", &notes), ["", "CHANNEL_FULL", "", "", "CHANNEL_FULL"]);
 }
+
+fn ask_again(run: &mut Run) -> (u32, u32) {
+    run.world.origin = origin("node", "1", "");
+    let Ok(Reply::Moved { count, left }) = run.world.channel(SMEV, &Command::AskAgain) else {
+        panic!("refused")
+    };
+    (count, left)
+}
+
+#[test]
+fn a_restored_channel_doubts_its_backlog_once_and_still_takes_the_old_answers() {
+    let mut run = Run::new();
+    let sent: Vec<_> = (0..70).map(|n| run.sent(&format!("id{n}"), None)).collect();
+    let out = run.ask();
+    run.world.origin = origin("node", "1", "");
+    assert_eq!(run.world.channel(SMEV, &Command::AskAgain).unwrap_err().reason, "FEATURE_LEVEL_LOW");
+    (run.world.level, run.world.generation) = (level::RECOVERY, 10);
+    assert_eq!([ask_again(&mut run), ask_again(&mut run), ask_again(&mut run)], [(64, 7), (7, 0), (0, 0)]);
+    assert!(
+        run.channel()
+            .messages()
+            .all(|message| message.outside.doubted && message.state == MessageState::Ready)
+    );
+    assert_eq!(run.settle(&out, VerdictKind::Await), "DELIVERY_LOST");
+
+    // The first is asked under a new id, and its old answer was not lost after all.
+    let first = run.take();
+    assert_eq!(run.reasons("one", &[leaves(&first, "new", None)]), [""]);
+    assert_eq!(run.settle(&first, VerdictKind::Await), "");
+    assert_eq!(ask_again(&mut run), (0, 0));
+    assert!(!run.channel().message(&first.id).unwrap().outside.doubted);
+    run.note("one", &[answer("id0", "a0", Effect::Complete, &[])]);
+    assert_eq!(run.exchange(&sent[0]).state.name(), "answered");
+
+    // The next two must not be repeated. One gets its refusal, and an operator sends the other again.
+    for _ in 0..2 {
+        let dead = Postponed { reason: "?".into(), retry_after_ms: 0, body: None, anew: false, dead: true };
+        let message = run.take();
+        assert_eq!(run.settle(&message, VerdictKind::Postpone(dead)), "");
+    }
+    run.note("one", &[answer("id1", "a1", Effect::Reject, &[])]);
+    assert_eq!(run.exchange(&sent[1]).state.name(), "rejected");
+    run.world.origin = origin("admin", "root", "");
+    run.world.channel(SMEV, &Command::Redrive { which: okno_domain::channel::Selection::Oldest(9) }).unwrap();
+    let redriven = &run.channel().message(&sent[2].id).unwrap().outside;
+    assert_eq!((redriven.doubted, redriven.current()), (false, None));
+
+    run.world.generation = 20;
+    assert_eq!(ask_again(&mut run), (64, 5));
+}
+
+#[test]
+fn a_channel_whose_system_answers_at_once_doubts_nothing() {
+    let mut run = Run::new();
+    let out = run.ask();
+    (run.world.level, run.world.generation) = (level::RECOVERY, 10);
+    assert_eq!(ask_again(&mut run), (0, 0));
+    assert_eq!(run.channel().message(&out.id), Some(out.as_ref()));
+}

@@ -194,6 +194,17 @@ fn proposed_requests_depend_on_service_applicant_and_documents() {
 }
 
 #[test]
+fn no_day_of_birth_is_invented_for_an_authority() {
+    let Applicant::Person(known) = person() else { panic!("a person") };
+    let born = Applicant::Person(Person { birth_date: "00.00.1950".parse().ok(), ..known });
+    let scene = Scene::of("paper", [born]);
+    for typed in [&[][..], &[("birth_date", "")], &[("birth_date", "1950")]] {
+        let errors = scene.sent("esia.register", typed).to_string();
+        assert!(errors.contains("birth_date: в дате 00.00.1950 нет дня или месяца"), "{errors}");
+    }
+}
+
+#[test]
 fn a_payer_is_queried_under_all_their_ids_at_once() {
     let payers = |applicant| Scene::of("paper", [applicant]).sent("gmp.charges-by-payer", &[]);
     let ids = ["1010000000000001000002", "1140000000011223344595", "1210000000500100732259"];

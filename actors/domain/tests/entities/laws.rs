@@ -130,6 +130,7 @@ proptest! {
                     number: "1".into(),
                     ticket_groups: Vec::new(),
                     workstation: if other == 0 { String::new() } else { format!("ws-{other}") },
+                    scanner: None,
                 }),
                 2 => directory::Command::PutPerson(Person {
                     id: format!("person-{one}"),

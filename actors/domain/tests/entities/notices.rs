@@ -3,6 +3,7 @@
 
 use crate::entities::{
     laws::person,
+    privacy,
     services::{publish, register_result},
     world::{World, local, moment, origin},
 };
@@ -17,6 +18,7 @@ use okno_domain::{
     exchange::Content,
     level,
     notice::{Rules, mobile},
+    privacy::request::RequestKind,
 };
 use serde_json::Value;
 use std::sync::Arc;
@@ -451,4 +453,25 @@ fn an_internal_request_to_the_applicant_sends_one_notice() {
     assert_eq!(facts, ["papers-wanted", "справка", "04.03.2026"]);
     scene.step(Step::InteragencyAnswered { request: 1, answer: "принесена".into() });
     assert_eq!(scene.work("mail", sent()), None);
+}
+
+#[test]
+fn a_block_puts_notices_off_and_a_withdrawn_consent_ends_them() {
+    let mut scene = Scene::new();
+    scene.world.level = level::LIFE_CYCLE;
+    scene.choose(EMAIL, "");
+    scene.step(Step::Accept);
+    privacy::register(&mut scene.world, "dispute", RequestKind::Block, privacy::case_ref(&scene.case));
+    scene.at("2026-03-02T11:00");
+    assert_eq!(scene.work("mail", sent()), None);
+    privacy::close(&mut scene.world, "dispute");
+    scene.at("2026-03-02T12:00");
+    scene.work("mail", sent()).expect("it is still true");
+    let case = privacy::case_ref(&scene.case);
+    privacy::register(&mut scene.world, "withdrawal", RequestKind::ConsentWithdrawal, case);
+    scene.make_ready();
+    assert_eq!(scene.statuses(), ["accepted mail dropped restricted", "accepted mail sent"]);
+    scene.at("2026-03-02T13:00");
+    scene.choose(EMAIL, "");
+    scene.work("mail", sent()).expect("the applicant has asked again");
 }

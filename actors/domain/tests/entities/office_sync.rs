@@ -96,7 +96,14 @@ impl Bench {
             timers: Vec::new(),
         };
         let entries = sequences.map(entry).map(Arc::new).collect();
-        SyncBatch { pass: pass(1, 1, 1), entries, oldest: false, numbers_below: (0, 0), last: false }
+        SyncBatch {
+            pass: pass(1, 1, 1),
+            entries,
+            oldest: false,
+            numbers_below: (0, 0),
+            last: false,
+            doubted: None,
+        }
     }
 
     /// Syncs a batch. Returns the sequences of the entries that were forwarded.

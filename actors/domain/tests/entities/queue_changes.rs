@@ -75,6 +75,7 @@ fn a_results_window_calls_visitors_collecting_results() {
         number: number.into(),
         ticket_groups: groups.iter().map(char::to_string).collect(),
         workstation: String::new(),
+        scanner: None,
     };
     let put_window = |world: &mut World, window| {
         let officer = std::mem::replace(&mut world.origin, origin("admin", "root", ""));

@@ -50,6 +50,7 @@ fn world(by_load: bool) -> World {
         number: "3".into(),
         ticket_groups: vec!["А".into()],
         workstation: "ws-3".into(),
+        scanner: None,
     };
     world.directory(&directory::Command::PutWindow(window)).expect("a good entry");
     let person = directory::Person {

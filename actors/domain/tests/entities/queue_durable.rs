@@ -317,6 +317,7 @@ fn add_lists(all: &mut Samples) {
         Arc::new(Applicant::Person(Person { contact, ..Person::default() }))
     };
     let corrected = case::Corrected {
+        documents: Vec::new(),
         applicants: vec![case::Correction {
             number: 2,
             before: applicant(""),

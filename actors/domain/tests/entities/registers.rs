@@ -242,7 +242,7 @@ fn entries_are_written_corrected_and_struck_out_with_a_reason() {
     );
 }
 
-fn record(ground: Ground, on: Option<&str>) -> complaint::Command {
+pub fn record(ground: Ground, on: Option<&str>) -> complaint::Command {
     let lodged = Lodged {
         office: "tikhaya".into(),
         complainant: "Образцов Пётр".into(),

@@ -42,6 +42,8 @@ fn numbers_and_names_are_stable() {
             (20, "reporting"),
             (21, "signatory"),
             (22, "outpost"),
+            (24, "privacyrequest"),
+            (25, "canary"),
         ]
     );
     for kind in Kind::ALL {
@@ -53,7 +55,10 @@ fn numbers_and_names_are_stable() {
     let tables: Vec<_> = Table::ALL.iter().map(|table| table.number()).collect();
     assert_eq!(
         tables,
-        [1, 2, 3, 4, 5, 6, 7, 8, 9, 32, 33, 34, 40, 41, 44, 50, 51, 60, 61, 62, 63, 64, 80, 96, 104]
+        [
+            1, 2, 3, 4, 5, 6, 7, 8, 9, 32, 33, 34, 40, 41, 44, 45, 50, 51, 60, 61, 62, 63, 64, 80, 96, 104,
+            112, 113, 120, 0xFF00
+        ]
     );
     let states: Vec<_> =
         State::ALL.iter().map(|state| (state.number(), State::parse(state.name()))).collect();

@@ -163,6 +163,33 @@ fn a_certification_covers_exact_bytes_and_ends_when_they_change() {
 }
 
 #[test]
+fn a_document_with_a_file_that_cannot_be_drawn_is_not_certified() {
+    let mut desk = Desk::new();
+    // Earlier releases stored a HEIC picture as a file without pages.
+    let (jpeg, heic) = (desk.store(1, Media::Jpeg, 1), desk.store(2, Media::Other, 0));
+    let (xml, signature) = (desk.store(3, Media::Xml, 0), desk.store(4, Media::Signature, 0));
+    let certify = |signs: &FileRef| Action::Certify { signs: signs.id, signature: signature.clone() };
+    desk.act(Action::Add(vec![xml.clone()])).unwrap();
+    assert_eq!(desk.act(certify(&xml)), Err("SCAN_INCOMPLETE".into()));
+    desk.act(Action::Add(vec![jpeg.clone(), heic.clone()])).unwrap();
+    assert_eq!(desk.scan().undrawn().collect::<Vec<_>>(), [&heic]);
+    assert_eq!(desk.act(certify(&jpeg)), Err("SCAN_INCOMPLETE".into()));
+    let pages = vec![(jpeg.id, 1, 0)];
+    desk.act(Action::Arrange { pages, more: Vec::new(), without: vec![heic.id] }).unwrap();
+    desk.act(certify(&jpeg)).unwrap();
+}
+
+#[test]
+fn a_file_that_is_uploaded_again_gains_pages_but_is_not_renumbered() {
+    let mut desk = Desk::new();
+    desk.world.level = level::INTAKE;
+    desk.store(1, Media::Other, 0);
+    assert_eq!(desk.store(1, Media::Heif, 1).pages, 1);
+    desk.store(2, Media::Tiff, 2);
+    assert_eq!(desk.store(2, Media::Tiff, 1).pages, 2);
+}
+
+#[test]
 fn sent_documents_are_retained_and_removed_ones_are_not_sent() {
     let mut desk = Desk::new();
     let (tiff, xml, pdf) =
@@ -235,4 +262,38 @@ fn names_and_ids_are_taken_as_they_come() {
     for text in ["", "ab", &"g".repeat(64), &"a".repeat(65)] {
         assert_eq!(FileId::parse(text), None);
     }
+}
+
+#[test]
+fn a_file_is_in_the_bucket_until_it_is_uploaded_again_or_removed() {
+    use okno_domain::{entity::Entity as _, erasure::redact, registry::AnyEvent, rows::Table};
+    let mut desk = Desk::new();
+    let id = desk.store(1, Media::Pdf, 1).id;
+    let cold = |name: &str| file::Cold { name: name.into(), key: [7; 32].into() };
+    let move_as = |desk: &mut Desk, name: &str, stored_ms| {
+        let officer = std::mem::replace(&mut desk.world.origin, origin("node", "1", ""));
+        let moved =
+            desk.world.give::<File>(&id.to_string(), &file::Command::Moved { cold: cold(name), stored_ms });
+        desk.world.origin = officer;
+        moved.map(|_| desk.file(id).head().cold.clone()).map_err(|refusal| refusal.reason)
+    };
+    let stored_ms = desk.file(id).head().changed_ms;
+    assert_eq!(move_as(&mut desk, "early", stored_ms), Err("FEATURE_LEVEL_LOW".into()));
+    desk.world.level = level::LIFE_CYCLE;
+    assert_eq!(move_as(&mut desk, "stale", stored_ms - 1), Ok(None));
+    assert_eq!(move_as(&mut desk, "first", stored_ms), Ok(Some(cold("first"))));
+    assert_eq!(move_as(&mut desk, "second", stored_ms), Ok(Some(cold("first"))));
+    assert!(redact::event(&AnyEvent::File(file::Event::Moved { cold: cold("first") })).is_none());
+    let tables: Vec<Table> = desk.file(id).rows(None).iter().map(|row| row.table).collect();
+    assert_eq!(tables, [Table::FileCold, Table::FileNamed, Table::FileUploaded]);
+
+    desk.wait_days(1);
+    desk.store(1, Media::Pdf, 1);
+    assert_eq!(move_as(&mut desk, "late", stored_ms), Ok(None));
+    let stored_ms = desk.file(id).head().changed_ms;
+    assert_eq!(move_as(&mut desk, "again", stored_ms), Ok(Some(cold("again"))));
+    desk.wait_days(file::RETENTION_DAYS_WITH_OFFICES + 1);
+    let head = desk.file(id).head().clone();
+    assert_eq!((head.kept, head.cold), (None, None));
+    assert_eq!(move_as(&mut desk, "removed", head.changed_ms), Ok(None));
 }

@@ -276,6 +276,7 @@ fn directory_command(name: &str, args: &mut Args<'_>) -> Result<directory::Comma
             number: args.next()?.into(),
             ticket_groups: args.list("groups"),
             workstation: args.take("workstation").into(),
+            scanner: None,
         }),
         "person" => directory::Command::PutPerson(Person {
             id: first,
@@ -350,7 +351,7 @@ fn applicants(args: &mut Args<'_>) -> Result<Vec<Applicant>, Box<dyn Error>> {
         name: name(),
         snils: text(snils, "112-233-445 95"),
         inn: inn.into(),
-        birth_date: born,
+        birth_date: born.map(okno_domain::people::BirthDate::from),
         identity: Some(IdentityDocument {
             issued_on: issued,
             ..identity(

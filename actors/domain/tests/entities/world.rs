@@ -88,7 +88,10 @@ impl<E: Entity> Stored<E> {
             // A redrive does not use the first event variant, so its message is stored twice.
             let moved = encoded.iter().any(|event| event.starts_with(&[0; 4]));
             let shared = shared || (name.starts_with("message:") && moved);
-            if let Some(bytes) = self.parts.get(name).filter(|_| shared) {
+            let erases = |event: &E::Event| {
+                matches!((event as &dyn Any).downcast_ref(), Some(queue::Event::NotesErased(_)))
+            };
+            if let Some(bytes) = self.parts.get(name).filter(|_| shared && !events.iter().any(erases)) {
                 let stands =
                     encoded.iter().any(|event| event.windows(bytes.len()).any(|window| window == bytes));
                 assert!(stands, "the bytes of {name} stand in no event");
@@ -229,6 +232,7 @@ impl World {
                 number: number.into(),
                 ticket_groups: Vec::new(),
                 workstation,
+                scanner: None,
             };
             world.directory(&directory::Command::PutWindow(window)).expect("a good window");
         }

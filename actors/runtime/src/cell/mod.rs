@@ -307,7 +307,7 @@ impl<E: Registered> Cell<E> {
 fn propagate_mutant() {
     use okno_domain::mutants::{Fault, choose};
     use okno_storage::mutants::{self, Mutant};
-    const DOMAIN_MUTANTS: [(Mutant, Fault); 7] = [
+    const DOMAIN_MUTANTS: [(Mutant, Fault); 8] = [
         (Mutant::AcceptOldToken, Fault::AcceptOldToken),
         (Mutant::LoseDeferredTimer, Fault::LoseDeferredTimer),
         (Mutant::CallUnbounded, Fault::CallUnbounded),
@@ -315,6 +315,7 @@ fn propagate_mutant() {
         (Mutant::IgnoreCursor, Fault::IgnoreCursor),
         (Mutant::ReuniteUnsettled, Fault::ReuniteUnsettled),
         (Mutant::HeedGivenUp, Fault::HeedGivenUp),
+        (Mutant::ReviveErased, Fault::ReviveErased),
     ];
     choose(DOMAIN_MUTANTS.iter().find(|(mutant, _)| mutants::is(*mutant)).map(|(_, fault)| *fault));
 }

@@ -145,7 +145,9 @@ impl<E: Registered> Cell<E> {
     /// Returns true if another case already has the entry's number. This happens when an office server is
     /// restored from an old disk image. The case then requests a new number at its next step.
     fn number_is_taken(&self, entry: &Entry, env: &CellEnv) -> Result<bool, StorageError> {
-        let (Some(number), Some(reader)) = (entry.number(), env.worlds.reader()) else { return Ok(false) };
+        // An erased case discards the entry, whereas a task would retain it.
+        let number = entry.number().filter(|_| self.state.tombstone().is_none());
+        let (Some(number), Some(reader)) = (number, env.worlds.reader()) else { return Ok(false) };
         let row = rows::case_by_number(number);
         let found = reader.view().rows(row.table.number(), &row.key, &[], None, 1)?;
         Ok(found.iter().any(|(key, case)| *key == row.key && *case != self.key))

@@ -131,7 +131,8 @@ impl Leases {
                 | Event::Steered { .. }
                 | Event::Accounted(_)
                 | Event::Remembered { .. }
-                | Event::Polled(_) => {}
+                | Event::Polled(_)
+                | Event::Reviewed(_) => {}
             }
         }
     }

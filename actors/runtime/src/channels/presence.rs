@@ -17,7 +17,7 @@ pub const FORGET_MS: u64 = 10_000;
 pub const SESSIONS_MAX: usize = 512;
 
 /// A connector process that is attached to a channel.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     pub channel: String,
     /// The id in the connector's certificate.

@@ -365,6 +365,7 @@ impl Office {
                 && matches!(entry.deed, OfflineAction::Case(_) | OfflineAction::Queue(_));
             self.saved.things += u64::from(counts);
             (self.saved.written, self.saved.stamp_ms) = (entry.sequence, entry.at_ms);
+            self.clock.record(entry.sequence);
             let row = [&self.saved.things.to_be_bytes()[..], &bytes].concat();
             extra.batch.put(Cf::Log, disk::key(JOURNAL, entry.sequence), row);
         }

@@ -4,6 +4,8 @@
 //! | key | value |
 //! |---|---|
 //! | `s` | [`Saved`] |
+//! | `c` | the office's clock |
+//! | `e case` | nothing; the case is erased, and the store has yet to be purged of it |
 //! | `j sequence` | the running count of user actions (8 bytes), then a journal entry |
 //! | `p number` | a pending frame |
 //! | `u family key` | the key's value before it was changed offline: `0` if absent, or `1` and the value |
@@ -24,6 +26,8 @@ use serde::{Deserialize, Serialize};
 use std::{ops::ControlFlow, sync::Arc};
 
 pub(super) const SAVED: &[u8] = b"s";
+pub(super) const CLOCK: &[u8] = b"c";
+pub(super) const ERASED: u8 = b'e';
 pub(super) const JOURNAL: u8 = b'j';
 pub(super) const PENDING: u8 = b'p';
 pub(super) const UNDO: u8 = b'u';
@@ -61,7 +65,7 @@ pub(super) struct Saved {
     pub heard_ms: i64,
     #[serde(rename = "alone_ms")]
     pub offline_since_ms: i64,
-    /// The cluster's clock minus this server's clock, at the last contact.
+    /// The cluster's clock minus this server's clock, at the last contact. Earlier releases tell the time by it.
     pub offset_ms: i64,
     /// The timestamp of the last journal entry.
     pub stamp_ms: i64,

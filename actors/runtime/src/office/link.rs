@@ -6,6 +6,7 @@
 
 use super::{
     Now, Office,
+    clock::{Change, ClockFault, SAME_TIME_MS},
     disk::{self, JOURNAL, PENDING, Phase},
     wire::{Frame, SyncRequest, SyncResponse, SyncStatus},
 };
@@ -38,9 +39,6 @@ const HOLD_MS: u64 = 5_000;
 const FINAL_BATCH_ENTRIES: u64 = 64;
 /// The size limit of a sync batch, in bytes.
 const SYNC_BATCH_BYTES: usize = 64 * 1024;
-/// Clocks that differ by less than this count as equal, because the difference includes the response's
-/// transit time.
-const SAME_TIME_MS: i64 = 2_000;
 
 /// The destination of a call made at an office server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,6 +75,7 @@ pub struct Status {
     pub numbers: u64,
     /// The number of open tasks, as last reported by the cluster.
     pub tasks_open: u32,
+    pub clock: Option<ClockFault>,
 }
 
 /// The in-memory state of the link. It is lost on restart.
@@ -96,8 +95,6 @@ pub(super) struct Link {
     held_until_ms: Option<u64>,
     /// No reconnection is attempted before this time.
     retry_at_ms: u64,
-    /// The last timestamp issued, and the monotonic time at which it was issued.
-    stamped: Option<(i64, u64)>,
     /// The cluster's time when the state was last saved. `cleaned_ms` is its time at the last cleanup.
     saved_ms: i64,
     cleaned_ms: i64,
@@ -149,11 +146,15 @@ impl Office {
             actions: saved.things - before,
             numbers: self.free_numbers().map(|(_, places)| places.end - places.start).sum(),
             tasks_open: self.link.sync_status.as_ref().map_or(0, |sync_status| sync_status.tasks_open),
+            clock: self.clock.fault(),
         })
     }
 
     /// Advances time: goes offline if the link has timed out, and fires timers. Call it about every 100 ms.
     pub fn tick(&mut self, now: Now) -> Result<(), StorageError> {
+        if self.observe_clock(now) != Change::None {
+            self.save(Batch::default(), Sync::Yes)?;
+        }
         let silent = self.is_silent(now);
         if self.link.held_until_ms.take_if(|until_ms| silent || now.monotonic_ms >= *until_ms).is_some() {
             self.link.retry_at_ms = if silent { 0 } else { now.monotonic_ms + HOLD_MS };
@@ -207,7 +208,9 @@ impl Office {
             let last = held && entries.len() as u64 == unsynced;
             self.link.caught_up &= unsynced <= FINAL_BATCH_ENTRIES;
             let (oldest, numbers_below) = (self.saved.synced == self.saved.removed, self.saved.number);
-            return Ok(SyncRequest::Push(Box::new(SyncBatch { pass, entries, oldest, numbers_below, last })));
+            let doubted = self.clock.doubted().filter(|_| level::allows(self.saved.level, level::INTAKE));
+            let batch = SyncBatch { pass, entries, oldest, numbers_below, last, doubted };
+            return Ok(SyncRequest::Push(Box::new(batch)));
         }
         self.link.stalled = false;
         let place = self.saved.place.clone();
@@ -269,17 +272,18 @@ impl Office {
     }
 
     fn apply_status(&mut self, sync_status: &SyncStatus, now: Now) {
-        let counted_ms = self.counted(now).unwrap_or(0);
+        self.clock.confirm(now, sync_status.now_ms, self.saved.written);
         let saved = &mut self.saved;
         let offset_ms = sync_status.now_ms - now.wall_ms;
         saved.offset_ms = if offset_ms.abs() < SAME_TIME_MS { 0 } else { offset_ms };
         saved.heard_ms = sync_status.now_ms;
-        if saved.stamp_ms.max(counted_ms) > sync_status.now_ms + MINUTE_MS {
+        if saved.stamp_ms > sync_status.now_ms + MINUTE_MS {
             // This server's clock had run ahead.
-            (saved.stamp_ms, self.link.stamped) = (sync_status.now_ms, None);
+            saved.stamp_ms = sync_status.now_ms;
         }
         saved.synced =
             sync_status.synced.map_or(saved.synced, |synced| synced.clamp(saved.removed, saved.written));
+        self.clock.synced(saved.synced);
         if sync_status.verdict == PassStatus::InCharge {
             saved.blocks.clone_from(&sync_status.blocks);
             saved.blocks.sort_by_key(|block| (block.series, block.from));
@@ -312,6 +316,7 @@ impl Office {
                 self.link.cleaned_ms = self.saved.heard_ms;
                 self.clean_up(self.saved.heard_ms)?;
             }
+            self.purge_erased()?;
         }
         Ok(())
     }
@@ -338,36 +343,23 @@ impl Office {
         now.monotonic_ms.saturating_sub(self.link.alive_ms) >= SILENT_MS
     }
 
-    /// Estimates the cluster's time, in Unix milliseconds. The estimate keeps advancing even if the server's
-    /// clock is set back.
+    /// Estimates the cluster's time, in Unix milliseconds. Setting the host's clock does not change it.
     pub fn time(&self, now: Now) -> i64 {
-        let clock_ms = now.wall_ms + self.offset(now);
-        let floor_ms = self.saved.stamp_ms.max(self.saved.heard_ms);
-        // Use the monotonic estimate only if it is clearly ahead, because a host's two clocks drift slightly.
-        let monotonic_ms = self.counted(now).filter(|monotonic_ms| *monotonic_ms > clock_ms + SAME_TIME_MS);
-        monotonic_ms.unwrap_or(clock_ms).max(floor_ms)
+        self.clock.time(now).max(self.saved.stamp_ms).max(self.saved.heard_ms)
     }
 
-    /// Returns the last timestamp plus the monotonic time elapsed since.
-    fn counted(&self, now: Now) -> Option<i64> {
-        let (stamp_ms, monotonic_ms) = self.link.stamped?;
-        Some(stamp_ms.saturating_add_unsigned(now.monotonic_ms.saturating_sub(monotonic_ms)))
+    fn observe_clock(&mut self, now: Now) -> Change {
+        let change = self.clock.observe(now, self.saved.written);
+        if change == Change::Corrected {
+            self.saved.stamp_ms = self.saved.stamp_ms.min(self.clock.time(now));
+        }
+        change
     }
 
-    /// Returns the milliseconds to add to the server's clock to get the cluster's time. It is the offset
-    /// measured at the last contact, or 0 if that exceeded two minutes and the clock has since been
-    /// corrected.
-    fn offset(&self, now: Now) -> i64 {
-        let near = |counted_ms: i64| counted_ms.abs_diff(now.wall_ms) < MINUTE_MS.unsigned_abs();
-        let corrected = self.saved.offset_ms.abs() > 2 * MINUTE_MS && self.counted(now).is_some_and(near);
-        if corrected { 0 } else { self.saved.offset_ms }
-    }
-
+    /// Returns the time of a decision.
     pub(super) fn stamp(&mut self, now: Now) -> i64 {
-        self.saved.offset_ms = self.offset(now);
-        let stamp_ms = self.time(now);
-        self.link.stamped = Some((stamp_ms, now.monotonic_ms));
-        stamp_ms
+        self.observe_clock(now);
+        self.time(now)
     }
 
     /// Reads a journal entry and returns its size in bytes with it.

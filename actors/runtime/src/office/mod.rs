@@ -5,7 +5,8 @@
 //! - `wire`: the sync protocol. `share`: its cluster side. `ledger`: the leader's office leases. `office_sync`:
 //!   a node's reads of the sync state. `repeats`: a node's detection of exchanges that keep failing.
 //! - `link`: the link's lease, the next request, and call routing. `replica`: the office's replica.
-//! - `decide`: offline decisions and the journal. `disk`: the stored data.
+//! - `decide`: offline decisions and the journal. `disk`: the stored data. `erase`: purging erased cases.
+//! - `clock`: the office's time.
 //!
 //! Invariants:
 //! - A result that the cluster returned through the office is in the replica, with its request, before any
@@ -16,8 +17,10 @@
 //! - A case number is issued only once: each generation has its own blocks, and the position in them only
 //!   advances.
 
+mod clock;
 mod decide;
 mod disk;
+mod erase;
 mod ledger;
 mod link;
 mod office_sync;
@@ -26,6 +29,7 @@ mod replica;
 mod share;
 mod wire;
 
+pub use clock::ClockFault;
 pub use disk::Notes;
 pub use ledger::{Contact, Ledger};
 pub use link::{LEASE_MS, PULL_WAIT_MS, Route, SILENT_MS, Status};
@@ -40,6 +44,7 @@ use crate::{
     query::Query,
     world::Worlds,
 };
+use clock::{Change, Clock};
 use disk::{Phase, Recorder, Saved};
 use okno_domain::{
     entity::{Kind, Principal},
@@ -67,13 +72,17 @@ const SYNCED_KINDS: [Kind; 4] = [Kind::Case, Kind::Queue, Kind::Draft, Kind::Acc
 /// The number of slices that a watcher may lag before it has to read the journal.
 const WATCH_SLICES: usize = 256;
 
-/// A reading of the office server's two clocks, in milliseconds.
+/// A reading of the office server's clocks, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Now {
     /// Wall-clock time since the Unix epoch.
     pub wall_ms: i64,
     /// Monotonic time since an arbitrary origin.
     pub monotonic_ms: u64,
+    /// The time since the host started, including time spent suspended.
+    pub uptime_ms: i64,
+    /// The id of that start of the host, or 0 if it is unknown.
+    pub boot: u128,
 }
 
 /// The state machine of an office server: its replica, its offline journal and its link to the cluster. The
@@ -85,6 +94,7 @@ pub struct Office {
     recorder: Arc<Recorder>,
     state: StateStore,
     saved: Saved,
+    clock: Clock,
     link: link::Link,
     env: CellEnv,
     /// The cluster's generation, used in offline decisions.
@@ -101,6 +111,8 @@ pub struct Office {
     /// Slices that are applied but not yet synced to disk.
     unpublished: Vec<Arc<AppliedSlice>>,
     watchers: broadcast::Sender<Arc<AppliedSlice>>,
+    /// The cluster's time when this process last purged the store.
+    purged_ms: Option<i64>,
 }
 
 impl Office {
@@ -116,6 +128,13 @@ impl Office {
         }
         if mutants::is(Mutant::ForgetNumberPlace) {
             saved.number = (0, 0);
+        }
+        let mut clock = match engine.get(Cf::Log, disk::CLOCK)? {
+            Some(row) => disk::decode(&row)?,
+            None => Clock::of_earlier_release(saved.offset_ms),
+        };
+        if clock.resume(now, saved.stamp_ms.max(saved.heard_ms), saved.written) == Change::Corrected {
+            saved.stamp_ms = saved.stamp_ms.min(clock.time(now));
         }
         let recorder = Arc::new(Recorder { inner: Arc::clone(&engine), extra: Default::default() });
         let state =
@@ -138,11 +157,13 @@ impl Office {
             world_at: 0,
             state,
             saved,
+            clock,
             link: link::Link::new(now),
             env,
             generation,
             queue: None,
             needs_rebuild: false,
+            purged_ms: None,
             messages: VecDeque::new(),
             unpublished: Vec::new(),
             watchers: broadcast::channel(WATCH_SLICES).0,
@@ -183,6 +204,7 @@ impl Office {
     /// Writes a batch together with the saved state from which a restart resumes.
     fn save(&self, mut batch: Batch, sync: Sync) -> Result<(), StorageError> {
         batch.put(Cf::Log, disk::SAVED.to_vec(), disk::encode(&self.saved)?);
+        batch.put(Cf::Log, disk::CLOCK.to_vec(), disk::encode(&self.clock)?);
         self.engine.write(batch, sync)
     }
 }

@@ -6,7 +6,7 @@
 
 use super::{
     Office,
-    disk::{self, JOURNAL, PENDING, Phase, UNDO},
+    disk::{self, ERASED, JOURNAL, PENDING, Phase, UNDO},
     share::{BY_PARTS, CLOSED, STAFF_KINDS, body_of, is_own_person, kind_of},
     wire::{Frame, Piece},
 };
@@ -18,6 +18,7 @@ use crate::{
 use okno_domain::{
     case,
     entity::{Entity, Kind, Row},
+    erasure,
     rows::{self, Table},
     time::DAY_MS,
     with_kind,
@@ -155,6 +156,9 @@ impl Office {
         let entity = &piece.entity;
         if piece.whole {
             self.remove(entity, batch)?;
+        }
+        if piece.parts.iter().any(|(name, _)| name == erasure::PART) {
+            batch.put(Cf::Log, [&[ERASED], entity.id().as_bytes()].concat(), Vec::new());
         }
         let Some((index, root)) = &piece.root else { return Ok(()) };
         share::put_root(batch, entity, *index, root);

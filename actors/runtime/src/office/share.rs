@@ -23,6 +23,7 @@ use okno_domain::{
     directory::Directory,
     draft,
     entity::{Entity, EntityRef, Kind},
+    erasure,
     exchange::{BodyRef, Content, sha256},
     form,
     office_sync::{OfficeSync, PassStatus, has_account},
@@ -32,6 +33,7 @@ use okno_domain::{
 use okno_storage::{
     commit::{EntityKey, Record, RequestKey},
     error::StorageError,
+    keys,
     mutants::{self, Mutant},
     state::{JournalEntry, StateView},
 };
@@ -50,6 +52,8 @@ const PAGE: usize = 512;
 /// The number of recent journal pages whose requests are sent with an initial fetch, as far as one frame
 /// allows. It covers about a minute in a busy region.
 const LAST_PAGES: usize = 16;
+/// The number of the latest erasures, of all offices, that an initial fetch looks through.
+const LAST_ERASURES: usize = 8_192;
 /// A replica that lags by more entries than this is fetched from scratch, which is faster.
 const LAG_MAX: u64 = 4_000_000;
 /// The capacity of the case-to-office cache.
@@ -197,6 +201,7 @@ impl Source<'_> {
         let mut builder = FrameBuilder { frame, bytes: 0, scanned: 0 };
         if builder.frame.fresh {
             self.add_recent_requests(&mut builder)?;
+            self.add_recent_tombstones(&mut builder)?;
         }
         // A node that lags behind the replica has nothing to send.
         if builder.frame.place.index <= applied {
@@ -402,6 +407,32 @@ impl Source<'_> {
         Ok(())
     }
 
+    /// Adds the office's cases among the most recent erasures to an initial fetch, so that the office also removes
+    /// them from its journal.
+    fn add_recent_tombstones(&self, builder: &mut FrameBuilder) -> Result<(), StorageError> {
+        let Some(last) = self.snapshot.last_erasure()? else { return Ok(()) };
+        // The table is read only forwards, so widen the span of log indexes until it holds enough.
+        let (mut recent, mut span) = (Vec::new(), LAST_ERASURES as u64);
+        loop {
+            let from = last.saturating_sub(span - 1);
+            let found =
+                self.view().rows(keys::TABLE_BY_INDEX, &keys::journal(from), &[], None, LAST_ERASURES + 1)?;
+            if found.len() > LAST_ERASURES {
+                break;
+            }
+            (recent, span) = (found, span.saturating_mul(2));
+            if from == 0 {
+                break;
+            }
+        }
+        for (_, entity) in recent.iter().rev().filter(|(_, entity)| entity.kind() == Kind::Case.name()) {
+            if builder.has_room() && self.belongs(Kind::Case, entity)? {
+                builder.add(self.full_piece(Kind::Case, entity)?);
+            }
+        }
+        Ok(())
+    }
+
     /// Adds the most recent requests to an initial fetch. The fetched state includes their effects, and their
     /// callers may still retry them.
     fn add_recent_requests(&self, builder: &mut FrameBuilder) -> Result<(), StorageError> {
@@ -468,6 +499,11 @@ impl Source<'_> {
     fn full_piece(&self, kind: Kind, entity: &EntityKey) -> Result<Piece, StorageError> {
         let mut piece =
             Piece { entity: entity.clone(), whole: true, root: None, parts: Vec::new(), bodies: Vec::new() };
+        if let Some(tombstone) = self.view().part(entity, erasure::PART.as_bytes())? {
+            // The piece has no root, so it removes the replica's copy. Its part says why.
+            piece.parts.push((Bytes::from_static(erasure::PART.as_bytes()), Some(tombstone)));
+            return Ok(piece);
+        }
         let Some(stored) = self.view().entity(entity)? else { return Ok(piece) };
         if kind == Kind::Case
             && stored.parts.iter().map(|(_, record)| record.body.len()).sum::<usize>() > CASE_BYTES_MAX

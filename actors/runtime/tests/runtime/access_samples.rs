@@ -25,6 +25,10 @@ fn directory() -> Vec<Record> {
             rating_needs_code: true,
             ..Default::default()
         })),
+        directory::Event::WindowPut(Arc::new(directory::Window {
+            scanner: directory::Scanner::typed("https://192.0.2.7", &"ab".repeat(32), 200, true),
+            ..Default::default()
+        })),
     ];
     let root = directory::Root { strict: true, key: Some(key), ..Default::default() };
     [encoded(RecordKind::Event(Kind::Directory), events), encoded(RecordKind::Root(Kind::Directory), [root])]

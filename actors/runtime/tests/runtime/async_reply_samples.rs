@@ -33,6 +33,7 @@ pub fn records() -> Vec<Record> {
         files: files.clone(),
         heard: vec![9],
         postponed: 2,
+        doubted: false,
     };
     let message = Arc::new(Outgoing {
         sequence: 5,
@@ -139,4 +140,25 @@ pub fn records() -> Vec<Record> {
     records.extend(parts.iter().map(|part| record(RecordKind::Part(Kind::Channel), part)));
     records.extend(messages.iter().map(|message| record(RecordKind::Message, message)));
     records
+}
+
+/// Returns the records of a channel after a restore.
+pub fn restored_records() -> Vec<Record> {
+    let event =
+        records().into_iter().find_map(|one| codec::decode(RecordKind::Event(Kind::Channel), &one).ok());
+    let Some(Event::Moved { mut message, .. }) = event else { panic!("the first event moves a message") };
+    Arc::make_mut(&mut message).outside.doubted = true;
+    let review = okno_domain::channel::notes::Review { generation: 10, sequence: 5 };
+    let events = [Event::Moved { message: message.clone(), why: Move::Doubted }, Event::Reviewed(review)];
+    let events =
+        events.iter().map(|event| codec::encode_at(RecordKind::Event(Kind::Channel), level::RECOVERY, event));
+    let state = [
+        codec::encode_at(RecordKind::Part(Kind::Channel), level::RECOVERY, &Part::Message(message)),
+        codec::encode_at(
+            RecordKind::Root(Kind::Channel),
+            level::RECOVERY,
+            &Root { review, ..Root::default() },
+        ),
+    ];
+    events.chain(state).map(|record| record.expect("small, and of this level")).collect()
 }

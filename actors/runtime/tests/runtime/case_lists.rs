@@ -125,6 +125,29 @@ async fn cases_are_found_by_name_telephone_and_officer() {
     world.stop().await;
 }
 
+/// The cases are indexed at the last released level, so the search needs no rows of its own.
+#[tokio::test(flavor = "multi_thread")]
+async fn cases_are_found_by_any_part_of_a_name() {
+    let world = World::on(Node::start_at(level::OFFICES), settings(1));
+    world.seed().await;
+    let double = open(&world, vec![person("Пробина-Примерова Алёна"), person("Яшина-Примерова Вера")]).await;
+    let plain = open(&world, vec![person("Примерова Анна"), person("Авдеева-Примерова Ольга")]).await;
+    let other = open(&world, vec![person("Образцова-Примерова Анна")]).await;
+    open(&world, vec![person("Непримерова Анна")]).await;
+    let single = open(&world, vec![person(" Примеркумар")]).await;
+    for size in [1, 2, 50] {
+        let any = |text: &str| {
+            let name = NameQuery::parse(text).expect("letters").in_any_part();
+            found(&world, &CaseFilter::Name { office: "tikhaya".into(), name }, size)
+        };
+        assert_eq!(any("Примерова"), [&plain, &other, &double].map(String::clone), "last names come first");
+        assert_eq!(any("алена примерова"), std::slice::from_ref(&double));
+        assert_eq!(any("примеркумар"), std::slice::from_ref(&single));
+        assert_eq!(any("мерова"), Vec::<String>::new());
+    }
+    world.stop().await;
+}
+
 /// Cases opened by the previous release have no such index rows until a node brings them up to date.
 #[tokio::test(flavor = "multi_thread")]
 async fn older_cases_get_their_rows() {

@@ -314,6 +314,7 @@ pub fn own(to: &mut impl Samples) {
             failed_total: 2,
             ended_total: 4,
             poller: None,
+            review: channel::notes::Review::default(),
         },
     );
     let exchanged = channel::Exchanged {

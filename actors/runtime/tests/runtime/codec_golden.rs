@@ -30,7 +30,9 @@ use okno_domain::{
 };
 use okno_runtime::{
     cell::CellOutput,
+    checkpoints::CheckpointNote,
     codec::{self, RecordKind},
+    erasure::Progress,
     sys::{PowerNote, PowerState, SysEvent, SysRoot, TrailHead, TrailLoss},
 };
 use okno_storage::{
@@ -55,6 +57,8 @@ fn name(what: RecordKind) -> String {
         RecordKind::PowerNote => ("power-note", None),
         RecordKind::Body => ("body", None),
         RecordKind::TrailHead => ("trail-head", None),
+        RecordKind::Checkpoint => ("checkpoint", None),
+        RecordKind::Redaction => ("redaction", None),
     };
     kind.map_or(what.to_owned(), |kind| format!("{}-{what}", kind.name()))
 }
@@ -73,6 +77,8 @@ fn all() -> Vec<RecordKind> {
         RecordKind::PowerNote,
         RecordKind::Body,
         RecordKind::TrailHead,
+        RecordKind::Checkpoint,
+        RecordKind::Redaction,
     ];
     of_kinds.chain(common).collect()
 }
@@ -151,6 +157,8 @@ fn reencode(what: RecordKind, level: u32, record: &Record) -> Record {
         RecordKind::SystemReply => round_trip::<()>(what, level, record),
         RecordKind::PowerNote => round_trip::<PowerNote>(what, level, record),
         RecordKind::TrailHead => round_trip::<TrailHead>(what, level, record),
+        RecordKind::Checkpoint => round_trip::<CheckpointNote>(what, level, record),
+        RecordKind::Redaction => round_trip::<(Progress, [u8; 32])>(what, level, record),
         RecordKind::Body => {
             let bytes = codec::decode_payload(record).expect("proven");
             Record { tag: what.tag(), body: codec::encode_payload(&bytes) }
@@ -230,9 +238,12 @@ fn since(what: RecordKind) -> u32 {
             Kind::Case | Kind::Queue | Kind::Catalogue | Kind::Directory | Kind::Channel => BASE,
             Kind::Mark | Kind::Feed | Kind::Reporting | Kind::Signatory => 7,
             Kind::Outpost => 8,
+            Kind::Canary => okno_domain::level::DRILLS,
+            Kind::PrivacyRequest => okno_domain::level::LIFE_CYCLE,
             _ => 6,
         },
         RecordKind::TrailHead => okno_domain::level::ACCESS,
+        RecordKind::Checkpoint | RecordKind::Redaction => okno_domain::level::LIFE_CYCLE,
         _ => BASE,
     }
 }
@@ -334,6 +345,7 @@ fn written(level: u32) -> Written {
         number: "1".into(),
         ticket_groups: vec!["А".into()],
         workstation: "ws-1".into(),
+        scanner: None,
     };
     let person = directory::Person {
         id: "anna".into(),
@@ -496,7 +508,30 @@ fn every_record_encoding_is_unchanged() {
                 let lost = Some(TrailLoss { sequence: 5, found_ms: START_MS });
                 let head = TrailHead { node: 2, generation: 1, segment, sequence: 7, hash, lost };
                 written.add(codec::encode(RecordKind::TrailHead, &head).expect("small"));
+                crate::scan_samples::cold_records().into_iter().for_each(|record| written.add(record));
+                crate::scan_samples::picture_records().into_iter().for_each(|record| written.add(record));
+                crate::privacy_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::canary_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::grant_samples::records().into_iter().for_each(|record| written.add(record));
+            }
+            if level >= okno_domain::level::RECOVERY {
+                crate::async_reply_samples::restored_records()
+                    .into_iter()
+                    .for_each(|record| written.add(record));
+            }
+            if level >= okno_domain::level::LIFE_CYCLE {
+                let (text, certificates) = ("{}\n".to_owned(), vec![vec![3, 4]]);
+                let note = CheckpointNote {
+                    number: 2,
+                    last: 70,
+                    text,
+                    signature: vec![1, 2],
+                    certificates,
+                    gost: Some(vec![5]),
+                };
+                written.add(codec::encode(RecordKind::Checkpoint, &note).expect("small"));
+                let note = (Progress { records: 9, row: 4, shared: 7 }, [6_u8; 32]);
+                written.add(codec::encode(RecordKind::Redaction, &note).expect("small"));
             }
             // Some samples are encoded at the level that introduced them, so re-encode them.
             for (what, records) in written.0.values_mut() {

@@ -48,6 +48,9 @@ struct Scene {
     office: Office,
     pass: Pass,
     monotonic_ms: u64,
+    /// How far the clock of the office's host is ahead.
+    clock_error_ms: i64,
+    boot: u128,
     owners: Owners,
 }
 
@@ -66,10 +69,19 @@ impl Scene {
         world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(invite)).await;
         let pass = Pass { generation: 1, machine: [2; 32], starts: 1, start: Uuid::from_u128(1) };
         let disk = MemoryEngine::new();
-        let now = Now { wall_ms: world.log.clock_ms.load(Ordering::SeqCst), monotonic_ms: 0 };
+        let true_ms = world.log.clock_ms.load(Ordering::SeqCst);
+        let now = Now { wall_ms: true_ms, monotonic_ms: 0, uptime_ms: true_ms, boot: 1 };
         let office = Office::open(Arc::new(disk.clone()), OFFICE, pass.clone(), now).expect("empty");
-        let mut scene =
-            Self { world, disk, office, pass: pass.clone(), monotonic_ms: 0, owners: Owners::default() };
+        let mut scene = Self {
+            world,
+            disk,
+            office,
+            pass: pass.clone(),
+            monotonic_ms: 0,
+            clock_error_ms: 0,
+            boot: 1,
+            owners: Owners::default(),
+        };
         let claim = SyncRequest::Claim { code: [1; 32], pass, secret: Content(vec![3; 32]) };
         let response = scene.answer(&claim.encode(8).expect("small")).await;
         assert_eq!((response.standing.verdict, response.standing.generation), (PassStatus::InCharge, 1));
@@ -80,7 +92,9 @@ impl Scene {
     }
 
     fn now(&self) -> Now {
-        Now { wall_ms: self.world.log.clock_ms.load(Ordering::SeqCst), monotonic_ms: self.monotonic_ms }
+        let true_ms = self.world.log.clock_ms.load(Ordering::SeqCst);
+        let wall_ms = true_ms + self.clock_error_ms;
+        Now { wall_ms, monotonic_ms: self.monotonic_ms, uptime_ms: true_ms, boot: self.boot }
     }
 
     async fn answer(&self, request: &[u8]) -> SyncResponse {
@@ -97,7 +111,7 @@ impl Scene {
             owners: &self.owners,
             office: OFFICE,
             origin: 1,
-            now_ms: self.now().wall_ms,
+            now_ms: self.now().uptime_ms,
         };
         let bytes = source.respond(&envelope.ask).expect("readable").encode().expect("small");
         assert!(bytes.len() < 400 * 1024, "a frame and one commit at most, but {} bytes", bytes.len());
@@ -136,7 +150,7 @@ impl Scene {
     /// Restarts the office server after a simulated power failure, which loses writes that were not synced to
     /// disk.
     fn restart(&mut self) {
-        self.disk = self.disk.crash(0);
+        (self.disk, self.boot) = (self.disk.crash(0), self.boot + 1);
         self.pass = Pass { starts: self.pass.starts + 1, ..self.pass.clone() };
         self.office =
             Office::open(Arc::new(self.disk.clone()), OFFICE, self.pass.clone(), self.now()).expect("whole");
@@ -284,6 +298,23 @@ async fn after_ten_days_offline_the_server_refuses_actions_but_still_syncs() {
     assert!(matches!(scene.office.call(call, scene.now()), Ok(CallResult::NotApplied { .. })));
     scene.reconnect().await;
     assert_eq!(scene.in_cluster(&case).documents().count(), 1);
+    scene.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cases_that_a_clock_dated_wrongly_after_a_power_cut_are_each_listed() {
+    let mut scene = Scene::new().await;
+    scene.cut();
+    scene.receive();
+    scene.clock_error_ms = HOUR_MS;
+    scene.restart();
+    let misdated = [scene.receive(), scene.receive()];
+    scene.reconnect().await;
+    let office_sync = scene.office_sync();
+    let tasks = office_sync.tasks().map(|task| &task.finding);
+    let of_clock = tasks.filter(|task| task.warning.why == office_sync::ConflictKind::ClockWrong);
+    let listed: Vec<_> = of_clock.map(|task| task.entry.target()).collect();
+    assert_eq!(listed, misdated);
     scene.world.stop().await;
 }
 

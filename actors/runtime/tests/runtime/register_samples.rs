@@ -101,7 +101,15 @@ fn registers(to: &mut Samples) {
     ];
     to.add(RecordKind::Event(Kind::Entry), events);
     let struck = Some("отменено".into());
-    let root = entry::Root { content, number: 7, revision: 3, made_ms: AT_MS, changed_ms: AT_MS + 1, struck };
+    let root = entry::Root {
+        content,
+        number: 7,
+        revision: 3,
+        made_ms: AT_MS,
+        changed_ms: AT_MS + 1,
+        struck,
+        ..Default::default()
+    };
     to.add(RecordKind::Root(Kind::Entry), [root]);
     to.add(RecordKind::Part(Kind::Entry), [entry::Part::Words]);
 }
@@ -145,6 +153,7 @@ fn complaints(to: &mut Samples) {
         recorded: Some(recorded(Ground::Other)),
         number: 12,
         ended: Some(ended(Outcome::Upheld)),
+        ..Default::default()
     };
     to.add(RecordKind::Root(Kind::Complaint), [root]);
 }

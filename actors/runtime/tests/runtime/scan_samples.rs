@@ -7,10 +7,11 @@ use okno_domain::{
         scans::{ChangeKind, Check, Page, Scan, Signature},
     },
     entity::Kind,
-    file::{Event, FileId, FileInfo, FileRef, Media, Reader, Reply, Root},
+    file::{Cold, Event, FileId, FileInfo, FileRef, Media, Reader, Reply, Root},
+    level::{INTAKE, LIFE_CYCLE},
     message::Message,
 };
-use okno_runtime::codec::RecordKind;
+use okno_runtime::codec::{RecordKind, encode_at};
 use okno_storage::commit::Record;
 use std::sync::Arc;
 
@@ -25,6 +26,8 @@ fn of_files() -> Vec<Record> {
         until_ms: None,
         brought_by: Some(office.clone()),
         removed: None,
+        cold: None,
+        awaited: false,
     };
     let removed = Root { changed_ms: START_MS, removed: Some(facts(Media::Pdf)), ..Root::default() };
     use Media::{Html, Jpeg, Other, Pdf, Png, Tiff, Xml};
@@ -46,6 +49,26 @@ fn of_files() -> Vec<Record> {
         [Message::FileHeld { office: "tikhaya".into() }, Message::FileReleased, Message::FileNoted];
     records.extend(messages.map(|message| encoded(RecordKind::Message, &message)));
     records
+}
+
+/// Returns the records of a file in the bucket.
+pub fn cold_records() -> [Record; 2] {
+    let cold = Cold { name: "0198c0de.0123456789abcdef".into(), key: [7; 32].into() };
+    let root = Root { changed_ms: START_MS, cold: Some(cold.clone()), ..Root::default() };
+    let records = [
+        encode_at(RecordKind::Root(Kind::File), LIFE_CYCLE, &root),
+        encode_at(RecordKind::Event(Kind::File), LIFE_CYCLE, &Event::Moved { cold }),
+    ];
+    records.map(|record| record.expect("small"))
+}
+
+/// Returns a record with each of the picture types that level 9 adds.
+pub fn picture_records() -> [Record; 5] {
+    [Media::Heif, Media::Avif, Media::Webp, Media::Bmp, Media::Gif].map(|media| {
+        let facts = FileInfo { size: 900, media, pages: 1, holders: vec![1, 3] };
+        let stored = Event::Stored { facts, reader: Reader::Office("tikhaya".into()), until_ms: None };
+        encode_at(RecordKind::Event(Kind::File), INTAKE, &stored).expect("small")
+    })
 }
 
 pub fn records() -> Vec<Record> {

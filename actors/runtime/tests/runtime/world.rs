@@ -203,6 +203,7 @@ impl World {
             number: "1".into(),
             ticket_groups: Vec::new(),
             workstation: "ws-1".into(),
+            scanner: None,
         };
         let person = directory::Person {
             id: "anna".into(),

@@ -1,6 +1,7 @@
 //! Tests with sample drills that the report page is complete, escaped and explicit about failures.
 
 use super::*;
+use crate::report::{Live, Step, Text};
 use crate::{
     invariants::{CheckResult, Invariant},
     report::{Marker, Timeline},
@@ -77,6 +78,7 @@ fn held() -> DrillReport {
         ),
         explanation: String::new(),
         took_ms: 31_870,
+        live: None,
     }
 }
 
@@ -111,6 +113,7 @@ fn broken() -> DrillReport {
                       This binary has the planted fault \"skip-fsync\"."
                 .into(),
         took_ms: 38_400,
+        live: None,
     }
 }
 
@@ -297,4 +300,47 @@ fn timelines_of_any_shape_are_drawn() {
             page.len()
         );
     }
+}
+
+fn live() -> DrillReport {
+    let live = Live {
+        cluster: "<b>region-42</b>".into(),
+        started: "2026-03-01T09:30:00Z".into(),
+        title: Text::new("Авария ведущего сервера", "Crash of the leader"),
+        loss_measured: true,
+        rpo_ms: Some(0),
+        rto_ms: Some(1_250),
+        rto_limit_ms: 15_000,
+        observed_ms: 31_000,
+        outages: vec![(3_000, 4_250)],
+        steps: vec![Step { at_ms: 3_000, until_ms: Some(9_000), what: Text::new("<сбой>", "<fault>") }],
+        ..Live::default()
+    };
+    DrillReport { downtime_ms: Some(1_250), live: Some(live), ..held() }
+}
+
+#[test]
+fn the_summary_is_in_one_language_and_keeps_text_as_text() {
+    let russian = summary::render(&[live()], summary::Language::Russian);
+    let english = summary::render(&[live()], summary::Language::English);
+    for page in [&russian, &english] {
+        check_xml(page).unwrap();
+        assert!(page.contains("&lt;b&gt;region-42") && !page.contains("<b>"));
+    }
+    assert!(russian.contains("<h1>Учения пройдены</h1>") && russian.contains("1,2\u{202f}с"), "{russian}");
+    assert!(english.contains("<h1>The drills passed</h1>") && english.contains("1.2\u{202f}s"));
+    assert!(!english.chars().any(|letter| ('а'..='я').contains(&letter)));
+}
+
+#[test]
+fn what_was_not_tested_is_not_shown_as_a_success() {
+    let english = |drills: &[DrillReport]| summary::render(drills, summary::Language::English);
+    let missed = DrillReport { verdict: Outcome::NoFault, ..live() };
+    assert!(english(&[live(), missed.clone()]).contains("<h1>The drills are incomplete</h1>"));
+    assert!(render("", &[held(), missed], None).contains("<h1>Not every fault was tested</h1>"));
+    let mut unmeasured = live();
+    let facts = unmeasured.live.as_mut().unwrap();
+    (facts.loss_measured, facts.rpo_ms) = (false, None);
+    assert!(english(&[unmeasured.clone()]).contains("<dt>Test records lost</dt><dd>not measured</dd>"));
+    assert!(!render("", &[unmeasured], None).contains("<dt>lost</dt>"));
 }

@@ -2,7 +2,7 @@
 //! offset its monotonic clocks.
 //!
 //! Invariants:
-//! - The library changes only that node's wall clock, and only while the offset is non-zero.
+//! - The library changes only that node's wall clock and uptime, and only while their offsets are non-zero.
 //! - The library counts the readings it altered, in the same memory-mapped file that holds the offset.
 
 use crate::tools;
@@ -12,9 +12,9 @@ use std::path::{Path, PathBuf};
 
 /// The library's source. It is compiled where the drill runs, to match that host's C library.
 const SOURCE: &str = include_str!("skew.c");
-/// The size of the control file: two 8-byte numbers, the offset in nanoseconds and the count of altered
-/// readings.
-const FILE_BYTES: u64 = 16;
+/// The size of the control file: three 8-byte numbers. They are the wall clock's offset in nanoseconds, the count
+/// of its altered readings, and the uptime's offset.
+const FILE_BYTES: u64 = 24;
 
 /// The environment variables that name the library and its control file.
 const PRELOADED: &str = "LD_PRELOAD";
@@ -84,7 +84,14 @@ impl Clock {
     /// Sets the clock's offset. A negative offset puts the clock behind.
     pub fn set(&self, offset_ms: i64) {
         let offset_ns = offset_ms * 1_000_000;
-        self.file.write_all_at(&offset_ns.to_ne_bytes(), 0).expect("two numbers were made room for");
+        self.file.write_all_at(&offset_ns.to_ne_bytes(), 0).expect("the file has room for the numbers");
+    }
+
+    /// Lets time pass: the wall clock and the host's uptime advance together.
+    pub fn advance(&self, by_ms: i64) {
+        let uptime_ns = self.number_at(16) + by_ms * 1_000_000;
+        self.file.write_all_at(&uptime_ns.to_ne_bytes(), 16).expect("the file has room for the numbers");
+        self.set(self.offset_ms() + by_ms);
     }
 
     /// Returns the clock's offset in milliseconds. A negative offset means that the clock is behind.
@@ -99,7 +106,7 @@ impl Clock {
 
     fn number_at(&self, place: u64) -> i64 {
         let mut bytes = [0; 8];
-        self.file.read_exact_at(&mut bytes, place).expect("two numbers were made room for");
+        self.file.read_exact_at(&mut bytes, place).expect("the file has room for the numbers");
         i64::from_ne_bytes(bytes)
     }
 }

@@ -1,5 +1,5 @@
 /* Preloaded into a node: its wall clock is off by what a mapped file says, in nanoseconds, at this very moment.
- * The monotonic clocks are left alone. Without the file, or with one that cannot be mapped, nothing is changed. */
+ * The monotonic clocks are left alone, and the uptime has its own offset. Without the file, or with one that cannot be mapped, nothing is changed. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -15,6 +15,7 @@
 struct skew {
     _Atomic int64_t offset_ns;
     _Atomic int64_t readings;
+    _Atomic int64_t uptime_ns;
 };
 
 static struct skew *skew;
@@ -35,10 +36,11 @@ int clock_gettime(clockid_t clock, struct timespec *out) {
     /* Called before the constructor by other libraries' own. */
     int status = real_clock_gettime != NULL ? real_clock_gettime(clock, out)
                                             : (int)syscall(SYS_clock_gettime, clock, out);
-    if (status != 0 || skew == NULL || (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE)) return status;
-    int64_t offset = skew->offset_ns;
+    if (status != 0 || skew == NULL) return status;
+    int wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
+    int64_t offset = wall ? skew->offset_ns : clock == CLOCK_BOOTTIME ? skew->uptime_ns : 0;
     if (offset == 0) return status;
-    skew->readings++;
+    if (wall) skew->readings++;
     int64_t seconds = offset / 1000000000, nanoseconds = out->tv_nsec + offset % 1000000000;
     if (nanoseconds >= 1000000000) { seconds++; nanoseconds -= 1000000000; }
     if (nanoseconds < 0) { seconds--; nanoseconds += 1000000000; }

@@ -74,7 +74,9 @@ pub fn flip_at(file: &Path, from: u64, random: &mut impl Rng) -> u64 {
         .enumerate()
         .find(|(_, byte)| **byte != 0)
         .map(|(distance, byte)| (distance as u64, *byte))
-        .unwrap_or_else(|| panic!("{} holds nothing at {from}: there is nothing to rot", file.display()));
+        .unwrap_or_else(|| {
+            crate::drill::no_fault(format!("{} has no data from byte {from}", file.display()))
+        });
     let flipped = byte ^ (1 << random.gen_range(0..8));
     opened.write_all_at(&[flipped], from + distance).expect("within the file");
     opened.sync_all().expect("synced");

@@ -10,6 +10,7 @@
 //! - Only a volume's owner uses its image file.
 
 use crate::cleanup::{self, Guard};
+use crate::drill::no_fault;
 use crate::tools;
 use std::fs::File;
 use std::os::fd::AsRawFd;
@@ -125,8 +126,9 @@ impl Volume {
             PowerCut::DataOnly => 1,
             PowerCut::EverythingUnsynced => 2,
         };
-        control(&self.mounted_at, EXT4_IOC_SHUTDOWN, flags)
-            .unwrap_or_else(|why| panic!("cutting the power of {}: {why}", self.mounted_at.display()));
+        control(&self.mounted_at, EXT4_IOC_SHUTDOWN, flags).unwrap_or_else(|why| {
+            no_fault(format!("cutting the power of {}: {why}", self.mounted_at.display()))
+        });
     }
 
     /// Restores power by remounting, which replays the file system journal.
@@ -145,7 +147,7 @@ impl Volume {
             }
         });
         control(&self.mounted_at, FIFREEZE, 0)
-            .unwrap_or_else(|why| panic!("freezing {}: {why}", self.mounted_at.display()));
+            .unwrap_or_else(|why| no_fault(format!("freezing {}: {why}", self.mounted_at.display())));
         Frozen { _guard: guard }
     }
 
@@ -172,10 +174,9 @@ impl Volume {
             .output()
             .expect("e2fsck was looked for before");
         let output = String::from_utf8_lossy(&checked.stdout).into_owned();
-        assert!(
-            checked.status.code().is_some_and(|code| code <= FSCK_CORRECTED),
-            "the copied file system cannot be repaired: {output}"
-        );
+        if checked.status.code().is_none_or(|code| code > FSCK_CORRECTED) {
+            no_fault(format!("the copied file system cannot be repaired: {output}"));
+        }
         self.mount();
         output
     }

@@ -58,7 +58,7 @@ async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Result<Value, String>
 }
 
 /// Starts a cluster whose nodes share a backup target on the same disk, and returns the target's path.
-async fn begin(bench: &mut Bench, rate: &str) -> String {
+pub(super) async fn begin(bench: &mut Bench, rate: &str) -> String {
     let plan = Plan::default().setting("backup", "same_medium", true).setting("backup", "rate", rate);
     let cluster = bench.prepare(plan);
     let target = cluster.scratch().join("target").display().to_string();
@@ -69,7 +69,7 @@ async fn begin(bench: &mut Bench, rate: &str) -> String {
 }
 
 /// Takes a backup and returns its id, retrying while a node is busy with a backup of its own.
-async fn take(bench: &mut Bench) -> String {
+pub(super) async fn take(bench: &mut Bench) -> String {
     let cluster = bench.cluster();
     let made =
         eventually("a backup", BACKUP_WITHIN, async || oknoctl(cluster, &["backup", "now"]).await).await;

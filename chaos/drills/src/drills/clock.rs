@@ -3,7 +3,7 @@
 use crate::bench::Bench;
 use crate::clock::{self, Clock, Library};
 use crate::disk::Folder;
-use crate::drill::{Drill, Need};
+use crate::drill::{Drill, Need, no_fault};
 use crate::harness::plan::{Launch, Plan};
 use okno_checks::invariants::Invariant;
 use rand::Rng;
@@ -162,7 +162,9 @@ async fn monotonic(bench: &mut Bench) {
         bench.redundant(fault, REDUNDANT_WITHIN).await;
         let process = bench.cluster().pid(node).expect("it was just started");
         let offset = clock::monotonic_offset(process);
-        assert_eq!(offset, i64::try_from(ahead_s).ok(), "node {node} has this machine's monotonic clock");
+        if offset != i64::try_from(ahead_s).ok() {
+            no_fault(format!("the monotonic clock of node {node} was not moved"));
+        }
         bench.injected("monotonic-clocks-moved", 1);
         bench.fault_ended(fault);
     }

@@ -6,7 +6,7 @@
 
 use crate::bench::{Bench, Fault};
 use crate::disk::corrupt::{self, Kind, SavedData};
-use crate::drill::Drill;
+use crate::drill::{Drill, no_fault};
 use crate::fate::{Fate, NodeObserver};
 use crate::harness::plan::Plan;
 use okno_checks::invariants::Invariant;
@@ -179,7 +179,9 @@ async fn restore_follower(bench: &mut Bench, victim: Victim) {
 }
 
 fn newest(data: &Path, kind: Kind) -> PathBuf {
-    corrupt::files(data, kind).pop().unwrap_or_else(|| panic!("{} holds no {kind:?}", data.display()))
+    corrupt::files(data, kind)
+        .pop()
+        .unwrap_or_else(|| no_fault(format!("{} holds no {kind:?}", data.display())))
 }
 
 fn name(path: &Path) -> String {
@@ -218,7 +220,9 @@ async fn sst_rot(bench: &mut Bench) {
     let victim = stop_follower(bench, Plan::default(), true).await;
     damage(bench, &victim, "bits-flipped-in-every-table", Expect::EndAtStart, |bench, data| {
         let tables = corrupt::files(data, Kind::Table);
-        assert!(!tables.is_empty(), "an orderly end writes tables");
+        if tables.is_empty() {
+            no_fault("the node has written no table");
+        }
         for table in &tables {
             // The end of an SST file (properties and index) is read at every start.
             let place = bench.rng.gen_range(0.6..0.9);
@@ -229,8 +233,9 @@ async fn sst_rot(bench: &mut Bench) {
     })
     .await;
     damage(bench, &victim, "bit-flipped-in-rows-of-entities", Expect::EndWhenRead, |bench, data| {
-        let table =
-            corrupt::tables_of(data, "entity").pop().expect("an orderly end writes the entities' table");
+        let table = corrupt::tables_of(data, "entity")
+            .pop()
+            .unwrap_or_else(|| no_fault("the node has written no table of entities"));
         // An SST file starts with its data blocks.
         let offset = corrupt::flip_at(&table, bench.rng.gen_range(100..4_000), &mut bench.rng);
         format!("a bit flipped at {offset} of {}, which holds entities", name(&table))
@@ -246,8 +251,9 @@ async fn scrub_finds(bench: &mut Bench) {
     let plan = Plan::default().setting("scrub", "first_after", SCRUBS_AFTER);
     let victim = stop_follower(bench, plan, true).await;
     bench.injected("bit-flipped-in-rows-of-entities", 0);
-    let table =
-        corrupt::tables_of(&victim.data, "entity").pop().expect("an orderly end writes the entities' table");
+    let table = corrupt::tables_of(&victim.data, "entity")
+        .pop()
+        .unwrap_or_else(|| no_fault("the node has written no table of entities"));
     let offset = corrupt::flip_at(&table, bench.rng.gen_range(100..4_000), &mut bench.rng);
     bench.injected("bit-flipped-in-rows-of-entities", 1);
     bench.note(format!("a bit flipped at {offset} of {}, which holds entities", name(&table)));

@@ -1,7 +1,7 @@
 //! Drills in which disk system calls fail, are delayed, or kill the process.
 
 use crate::bench::Bench;
-use crate::drill::{Drill, Need};
+use crate::drill::{Drill, Need, no_fault};
 use crate::fate::{Fate, NodeObserver};
 use crate::harness::plan::Plan;
 use crate::trace::{RAFT_THREAD, SYNCS, Tamper, Threads, Tracer};
@@ -78,7 +78,9 @@ async fn kill_at_fsync(bench: &mut Bench) {
         let status = bench.cluster().ended(node, HAPPENS_WITHIN).await;
         let killed = tracer.killed();
         tracer.detach();
-        assert!(status.is_some(), "node {node} was not killed within {HAPPENS_WITHIN:?}");
+        if status.is_none() {
+            no_fault(format!("node {node} did not reach sync number {at} within {HAPPENS_WITHIN:?}"));
+        }
         bench.injected("kills-at-a-sync", u64::from(killed));
         let gone = Instant::now();
         let next = bench.served_since(gone, NEXT_WRITE_WITHIN).await;
@@ -186,10 +188,11 @@ async fn slow_disk(bench: &mut Bench) {
     bench.served_since(elsewhere, NEXT_WRITE_WITHIN).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     // A call appears in the trace only when it returns, which may be after another node has taken over.
-    crate::harness::eventually("a delayed sync has returned", NEXT_WRITE_WITHIN, async || {
+    crate::harness::in_time("a delayed sync has returned", NEXT_WRITE_WITHIN, async || {
         if tracer.injected() > 0 { Ok(()) } else { Err("none yet") }
     })
-    .await;
+    .await
+    .unwrap_or_else(|why| no_fault(why));
     bench.injected("syncs-delayed-1500-ms", tracer.detach());
     bench.fault_ended(slower);
     bench.redundant(slower, REDUNDANT_WITHIN).await;

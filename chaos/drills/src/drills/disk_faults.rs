@@ -3,7 +3,7 @@
 use super::power;
 use crate::bench::Bench;
 use crate::disk::volume::Journal;
-use crate::drill::Drill;
+use crate::drill::{Drill, no_fault};
 use crate::fate::NodeObserver;
 use crate::harness::http::get;
 use crate::harness::{desk, in_time, people};
@@ -177,7 +177,10 @@ async fn disk_full(bench: &mut Bench) {
     let observer = NodeObserver::begin(bench, node).await;
     let bytes = disk.fill();
     bench.measure("filled_mib", bytes as f64 / f64::from(1 << 20));
-    assert!(disk.available() < 1 << 20, "{} bytes are still free", disk.available());
+    let free = disk.available();
+    if free >= 1 << 20 {
+        no_fault(format!("the disk still has {free} free bytes"));
+    }
     bench.injected("disks-filled", 1);
     // The node either notices the full disk before writing, or a write fails.
     let until = Instant::now() + NOTICES_WITHIN;

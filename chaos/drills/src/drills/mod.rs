@@ -3,6 +3,7 @@
 use crate::drill::Drill;
 
 pub mod backups;
+pub mod bucket;
 pub mod certificates;
 pub mod clients;
 pub mod clock;
@@ -12,6 +13,7 @@ pub mod corruption;
 pub mod disk_calls;
 pub mod disk_faults;
 pub mod entity;
+pub mod erasure;
 pub mod files;
 pub mod input;
 pub mod journal;
@@ -24,6 +26,7 @@ pub mod power;
 pub mod power_supply;
 pub mod process;
 pub mod resources;
+pub mod site;
 pub mod snapshots;
 pub mod state;
 pub mod upgrade;
@@ -74,9 +77,12 @@ pub const ALL: &[Drill] = &[
     power::IMAGE_IN_FLIGHT,
     files::FILES_POWER_LOSS,
     files::FILES_ROT,
+    bucket::BUCKET_LOST,
     backups::BACKUP_CUT_OFF,
     backups::BACKUP_DAMAGED,
     backups::RESTORED_MEETS_OLD,
+    erasure::ERASE_AND_RESTORE,
+    site::SITE_LOST,
     power_supply::UPS_ON_BATTERY,
     power_supply::UPS_FLAPPING,
     power_supply::UPS_LOW,
@@ -147,7 +153,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     /// The number of faults listed in `docs/operator/drills.md`.
-    const FAULTS: u32 = 54;
+    const FAULTS: u32 = 57;
 
     #[test]
     fn names_are_unique_and_plain() {

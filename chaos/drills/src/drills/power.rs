@@ -105,7 +105,8 @@ const CANARY_BYTES: usize = 64 * 1024;
 
 impl Canary {
     fn write(volume: &Volume) -> Self {
-        let path = volume.path().join("canary");
+        // Each cut needs a new file, because ext4 writes a truncated file to the disk when it is closed.
+        let path = volume.path().join(format!("canary-{}", uuid::Uuid::new_v4()));
         std::fs::write(&path, vec![0x5a; CANARY_BYTES]).expect("the volume is mounted");
         Self { path }
     }
@@ -146,7 +147,12 @@ pub(super) fn mount_again(bench: &mut Bench, disks: &Disks, nodes: &[u64], canar
         disks.of(*node).mount();
     }
     let lost = canaries.iter().filter(|canary| canary.lost()).count();
-    assert_eq!(lost, canaries.len(), "unsynced files survived: the power was not lost");
+    if lost < canaries.len() {
+        let (kept, all) = (canaries.len() - lost, canaries.len());
+        bench.missed(format!(
+            "the host wrote the unsynced file of {kept} of {all} disks before the power cut"
+        ));
+    }
     bench.injected("unsynced-files-lost", lost as u64);
 }
 

@@ -1,7 +1,7 @@
 //! Drills in which a node runs out of file descriptors or memory.
 
 use crate::bench::{Bench, Fault};
-use crate::drill::Drill;
+use crate::drill::{Drill, no_fault};
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::plan::Plan;
 use crate::limits::{self, Resource};
@@ -31,7 +31,8 @@ async fn out_of_descriptors(bench: &mut Bench) {
     let has = limits::lowest_free_descriptor(process).expect("a process of ours");
     let before = limits::limit(process, Resource::Descriptors).expect("its limits are readable");
     let fault = bench.fault(format!("node {node}, the leader, has no descriptor left"));
-    limits::set_limit(process, Resource::Descriptors, has).expect("a limit can be lowered");
+    limits::set_limit(process, Resource::Descriptors, has)
+        .unwrap_or_else(|why| no_fault(format!("the limit cannot be lowered: {why}")));
     bench.measure("descriptors_max", has as f64);
     let address = bench.cluster().entry(node).clients;
     // The kernel completes each connection, but the node has no descriptor to accept it.
@@ -76,7 +77,8 @@ async fn out_of_memory(bench: &mut Bench) {
     let has = limits::address_space(process).expect("a process of ours");
     let before = limits::limit(process, Resource::AddressSpace).expect("its limits are readable");
     let fault = bench.fault(format!("node {node}, the leader, gets no more memory"));
-    limits::set_limit(process, Resource::AddressSpace, has).expect("a limit can be lowered");
+    limits::set_limit(process, Resource::AddressSpace, has)
+        .unwrap_or_else(|why| no_fault(format!("the limit cannot be lowered: {why}")));
     bench.measure("address_space_mib", (has >> 20) as f64);
     // New connections and the ongoing load both need more memory.
     let address = bench.cluster().entry(node).clients;

@@ -2,7 +2,7 @@
 //! ones, and two in a row.
 
 use crate::bench::Bench;
-use crate::drill::{Drill, Need};
+use crate::drill::{Drill, Need, no_fault};
 use crate::drills::membership::short_log_plan;
 use crate::drills::network;
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
@@ -181,12 +181,14 @@ async fn snapshot_damaged(bench: &mut Bench) {
     bench.cluster().start_node(node);
     incoming(bench, node).await;
     // Parts of the file that were already sent arrived intact, but anything sent from now on is corrupt.
-    let flipped = flip(bench, &copies, "_").expect("a copy is being sent");
+    let flipped = flip(bench, &copies, "_")
+        .unwrap_or_else(|| no_fault("the snapshot was sent before it could be damaged"));
     bench.note(format!("at the sender: {flipped}"));
     bench.injected("bytes-flipped-at-sender", 1);
     bench.cluster().kill(node);
     let place = bench.cluster().entry(node).data.join("incoming");
-    let flipped = flip(bench, &place, "_").expect("something had come");
+    let flipped = flip(bench, &place, "_")
+        .unwrap_or_else(|| no_fault("the receiver has no part of the snapshot to damage"));
     bench.note(format!("at the receiver: {flipped}"));
     bench.injected("bytes-flipped-at-receiver", 1);
     check_intact(bench, node, "with a damaged copy beside it");

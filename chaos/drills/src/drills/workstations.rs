@@ -201,6 +201,7 @@ async fn set_up(cluster: &Cluster) {
         number: SERVED.0.into(),
         ticket_groups: Vec::new(),
         workstation: SERVED.1.into(),
+        scanner: None,
     };
     admin
         .call(proto::PutWindowRequest { meta: None, window: Some(window) })

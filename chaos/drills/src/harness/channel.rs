@@ -218,7 +218,7 @@ impl RawConnector {
                 }
                 _ = beat.tick() => {
                     // Ignore send errors, because the receiving half reports the end of the stream.
-                    let _ended = self.up.try_send(request(Up::Heartbeat(proto::ConnectorHeartbeat { sequence: 1 })));
+                    let _ended = self.up.try_send(request(Up::Heartbeat(proto::ConnectorHeartbeat::default())));
                 }
                 () = tokio::time::sleep_until(until) => panic!("nothing came within {SOON:?}"),
             }

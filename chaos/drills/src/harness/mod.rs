@@ -8,9 +8,11 @@
 //! - Query a node's state through that node's own endpoint.
 //! - A failed expectation panics, which fails a test and is reported by the drill runner.
 
+pub mod bucket;
 pub mod channel;
 pub mod cluster;
 pub mod desk;
+pub mod erased;
 pub mod files;
 pub mod http;
 pub mod load;
@@ -22,6 +24,7 @@ pub mod plan;
 pub mod process;
 pub mod queue;
 pub mod rig;
+pub mod sites;
 pub mod slots;
 pub mod smev;
 pub mod station;

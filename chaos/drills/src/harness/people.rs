@@ -45,6 +45,7 @@ pub fn windows() -> Vec<proto::Window> {
         number: number.to_string(),
         ticket_groups: Vec::new(),
         workstation: workstation.into(),
+        scanner: None,
     };
     vec![
         window(QUIET_OFFICE, 1, "ws-tikhaya-1"),

@@ -25,9 +25,12 @@ const REDELIVER_MS: &str = "4000";
 const PROGRAMS: [&str; 3] = ["okno-signer", "okno-state", "okno-smev"];
 const LOG_LINES_SHOWN: usize = 30;
 
-/// Returns the directory of the shipped modules: `OKNO_MODULES` if set, otherwise the one in the source tree.
+/// Returns the directory of the shipped modules: `OKNO_MODULES` if set, otherwise the one that the package
+/// installs with these programs, otherwise the one in the source tree.
 pub fn modules() -> PathBuf {
-    let shipped = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ops/modules");
+    let packaged = binary_path("../share/okno/modules");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ops/modules");
+    let shipped = || if packaged.is_dir() { packaged } else { source };
     std::env::var_os("OKNO_MODULES").map_or_else(shipped, PathBuf::from)
 }
 

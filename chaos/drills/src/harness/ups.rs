@@ -17,9 +17,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, SystemTime};
 use tempfile::TempDir;
 
-/// The directories where Debian and `make setup-test` install the programs. `/sbin/upsd` is not used, because
-/// it is a script that checks whether the service is enabled.
-const PROGRAMS: [&str; 2] = ["/lib/nut", "/usr/local/lib/nut"];
+/// The directories where Debian, `make setup-test` and RED OS install the programs. `/usr/sbin` comes last, because
+/// Debian's `upsd` there is a script that checks whether the service is enabled.
+const PROGRAMS: [&str; 3] = ["/lib/nut", "/usr/local/lib/nut", "/usr/sbin"];
 /// The timeout for the drivers and the server to start, with a margin for a busy host.
 const STARTS_WITHIN: Duration = Duration::from_secs(20);
 /// The driver silence after which `upsd` reports its data as stale.

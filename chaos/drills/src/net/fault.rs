@@ -49,7 +49,7 @@ pub fn one_way(from: u64, to: u64, fault: Fault) -> Rule {
     }
     let rule = Rule { namespace: lab::namespace(to), tag, specification, removed: false };
     let ruled = rule.iptables(&["-I", "INPUT"], &rule.specification);
-    ruled.unwrap_or_else(|why| panic!("{why}"));
+    ruled.unwrap_or_else(|why| crate::drill::no_fault(why));
     rule
 }
 

@@ -91,10 +91,9 @@ impl Tracer {
             }
             let ended =
                 tracer.child.as_mut().expect("not ended").try_wait().expect("a child can be asked for");
-            assert!(
-                ended.is_none() && Instant::now() < until,
-                "strace did not attach to process {process}: {output}"
-            );
+            if ended.is_some() || Instant::now() >= until {
+                crate::drill::no_fault(format!("strace did not attach to process {process}: {output}"));
+            }
             tokio::time::sleep(crate::harness::POLL).await;
         }
     }

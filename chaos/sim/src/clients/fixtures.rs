@@ -102,6 +102,7 @@ fn entries() -> Vec<directory::Command> {
                 number: window.into(),
                 ticket_groups: prefixes_of(window).into_iter().map(String::from).collect(),
                 workstation: format!("ws-{office}-{window}"),
+                scanner: None,
             }));
         }
     }

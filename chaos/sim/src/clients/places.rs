@@ -92,6 +92,7 @@ pub fn entries() -> Vec<directory::Command> {
                 number: window.into(),
                 ticket_groups: prefixes(window).into_iter().map(String::from).collect(),
                 workstation: workstation(hall, window).id,
+                scanner: None,
             }));
         }
         all.push(directory::Command::PutQueueSettings(Box::new(settings(hall))));

@@ -9,7 +9,7 @@ mod host;
 mod leases;
 mod offices;
 mod raft;
-mod shards;
+pub(crate) mod shards;
 mod snapshots;
 mod streams;
 mod tasks;

@@ -4,6 +4,7 @@
 use super::{
     OfficeSim,
     calls::Pending,
+    erasure,
     link::unreadable,
     region::{self, OFFICE},
     server::OfficeServer,
@@ -127,7 +128,9 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
     fn events<V: DeserializeOwned>(kind: Kind, records: &[Record]) -> Result<Vec<V>, CodecError> {
         records.iter().map(|record| codec::decode(RecordKind::Event(kind), record)).collect()
     }
-    let Some(this) = entity_ref(&commit.entity) else { return Ok(()) };
+    let Some(this) = entity_ref(&commit.entity).filter(|this| !erasure::is_erasable(&this.id)) else {
+        return Ok(());
+    };
     let (kind, records, mut markers) = (this.kind, commit.events.as_slice(), Vec::new());
     match kind {
         Kind::Case => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
@@ -178,6 +181,9 @@ fn on_sync_event(ledger: &mut Ledger, event: &office_sync::Event) {
             if task.finding.warning.why == office_sync::ConflictKind::ClockWrong {
                 ledger.clock_wrong();
             }
+            if erasure::is_erasable(&task.finding.entry.entity) {
+                return;
+            }
             let request = task.finding.entry.request.as_ref();
             ledger.task(request.map(|request| request.id.as_u128()), task.finding.warning.stands);
         }
@@ -216,6 +222,9 @@ impl World {
             }
         }
         let live = self.ready_leader().and_then(|node| self.hosts[node].process.as_ref())?;
+        if let Some(reason) = office.erasure_unsettled_reason(live) {
+            return Some(reason);
+        }
         let root = live.source(&self.w, OFFICE, |source| Ok(source.office_sync()?.head().clone())).ok()?;
         (root.keeping != HallOwner::Cluster || root.unsettled > 0).then(|| format!("the outpost is {root:?}"))
     }
@@ -228,6 +237,7 @@ impl World {
             let Some(reader) = world.hosts[node].process.as_ref().map(|live| live.reader.clone()) else {
                 return;
             };
+            office.check_erasures(world);
             let replica =
                 office.current().and_then(|at| office.servers[at].program.as_ref()).map(Office::reader);
             let checked = Snapshot::of(reader.view()).and_then(|seen| {
@@ -336,7 +346,8 @@ fn share(this: &EntityRef, root: Option<&Record>) -> (bool, bool) {
         }
         Kind::Case => {
             codec::decode::<case::Root>(RecordKind::Root(Kind::Case), root).map_or((false, true), |root| {
-                let closed = matches!(root.life.state(), State::Issued | State::Withdrawn);
+                // The root of an erased case is unopened.
+                let closed = matches!(root.life.state(), State::Issued | State::Withdrawn | State::Unopened);
                 (root.office == OFFICE, root.office == OFFICE && !closed)
             })
         }

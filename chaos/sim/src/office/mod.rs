@@ -7,6 +7,7 @@
 
 pub mod calls;
 pub mod check;
+pub mod erasure;
 pub mod faults;
 pub mod link;
 pub mod owners;
@@ -90,6 +91,7 @@ pub struct OfficeSim {
     jobs: BTreeMap<u64, link::Job>,
     lease: link::Lease,
     owners: owners::OwnerCheck,
+    erasures: Option<erasure::Erasures>,
     /// True once a fault has given the cluster a legitimate reason to fence an office server.
     may_fence: bool,
     /// True once the faults have ended.
@@ -105,7 +107,7 @@ impl OfficeSim {
 
 impl World {
     /// Creates the run's office and schedules its first events.
-    pub fn begin_office(&mut self) {
+    pub fn begin_office(&mut self, erasure: bool) {
         let mut rng = stream(self.seed, OWN);
         let people = people::People::draw(&mut rng);
         for person in 0..people.all.len() {
@@ -121,6 +123,7 @@ impl World {
             jobs,
             lease,
             owners,
+            erasures: erasure.then(erasure::Erasures::default),
             may_fence: false,
             healed: false,
         }));
@@ -147,6 +150,7 @@ impl World {
                     world.office_later(TICK_US, OfficeEvent::Tick);
                     (0..office.servers.len()).for_each(|server| office.tick(world, server));
                     office.check_lease(world);
+                    office.erase(world);
                 }
                 OfficeEvent::Person(person) => office.start_call(world, person),
                 OfficeEvent::Up { server, node, tag, up } => office.at_node(world, (server, tag), node, up),

@@ -67,7 +67,13 @@ pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     let mut entries = vec![office(OFFICE, vec![kiosk().id]), office(NEIGHBOUR, Vec::new())];
     entries.extend((0..CLERKS).map(|clerk| {
         let (number, workstation) = (window(clerk), format!("ws-{OFFICE}-{clerk}"));
-        PutWindow(Window { office: OFFICE.into(), number, ticket_groups: Vec::new(), workstation })
+        PutWindow(Window {
+            office: OFFICE.into(),
+            number,
+            ticket_groups: Vec::new(),
+            workstation,
+            scanner: None,
+        })
     }));
     entries.extend((0..=CLERKS).map(|number| {
         let offices = vec![if number < CLERKS { OFFICE } else { NEIGHBOUR }.to_owned()];

@@ -151,13 +151,23 @@ impl OfficeServer {
         }
     }
 
+    pub(super) fn disk(&self) -> &dyn Read {
+        &*self.disk
+    }
+
     pub const fn is_confirmed(&self) -> bool {
         self.confirmed
     }
 
     pub fn now(&self, w: &Core) -> Now {
         let steady_ms = (w.now / 1_000).saturating_add_signed(w.global_jump_ms);
-        Now { wall_ms: w.true_ms() + self.offset_ms, monotonic_ms: steady_ms }
+        // The host's uptime runs on across a crash, so the office must keep the time whatever its wall clock says.
+        Now {
+            wall_ms: w.true_ms() + self.offset_ms,
+            monotonic_ms: steady_ms,
+            uptime_ms: w.true_ms(),
+            boot: 1,
+        }
     }
 
     pub fn route(&self, w: &Core) -> Option<Route> {

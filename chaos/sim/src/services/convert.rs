@@ -88,7 +88,9 @@ pub(super) const fn channel_move(what: channel::Move) -> exchange::Move {
         channel::Move::Asked => exchange::Move::Asked,
         channel::Move::SubAnswered => exchange::Move::SubAnswered,
         channel::Move::Withdrawn => exchange::Move::Withdrawn,
-        channel::Move::Leaving | channel::Move::Awaiting => panic!("{}", ANSWERS_AT_ONCE),
+        channel::Move::Leaving | channel::Move::Awaiting | channel::Move::Doubted => {
+            panic!("{}", ANSWERS_AT_ONCE)
+        }
     }
 }
 

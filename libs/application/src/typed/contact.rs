@@ -12,6 +12,10 @@ const EXTENSIONS: [&str; 9] =
 /// validate: other text is passed through.
 pub fn phone(text: &str) -> String {
     let text = separated(text);
+    // Business cards put the country code in brackets: (+7) 900.
+    let text = text
+        .strip_prefix("(+")
+        .map_or_else(|| text.clone(), |rest| format!("+{}", rest.replacen(')', "", 1)));
     let lower = text.to_lowercase();
     // Lower-casing preserves the byte offsets of Russian and Latin letters, and a number contains no others.
     let marker = EXTENSIONS.iter().find_map(|marker| Some((lower.find(marker)?, marker.len())));

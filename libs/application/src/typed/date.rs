@@ -25,6 +25,16 @@ const YEARS: std::ops::RangeInclusive<i16> = 1_000..=9_999;
 /// ignoring a trailing midnight as spreadsheets add. Returns `None` if the text is not a date or its century
 /// is ambiguous.
 pub fn date(text: &str) -> Option<Date> {
+    read(text, None)
+}
+
+/// Parses a date like [`date`], and also with two digits for the year, as in `1.2.26` or `010226`. Such a year
+/// gives the last date that is not after `latest`, so the caller must show the result to the person who typed it.
+pub fn date_until(text: &str, latest: Date) -> Option<Date> {
+    read(text, Some(latest))
+}
+
+fn read(text: &str, latest: Option<Date>) -> Option<Date> {
     let text = normalise(text).to_lowercase();
     let text = text.trim_end_matches('.');
     let text =
@@ -36,17 +46,22 @@ pub fn date(text: &str) -> Option<Date> {
         [year, month, day] if year.len() == 4 => (day, month, year),
         // The English order, as in "February 1, 2026".
         [month, day, year] if year.len() == 4 && month_by_name(month).is_some() => (day, month, year),
-        [day, month, year] if year.len() == 4 => (day, month, year),
+        [day, month, year] if matches!(year.len(), 2 | 4) => (day, month, year),
         // In eight digits, the fifth and sixth are either a month (YYYYMMDD) or a century (DDMMYYYY). No
         // plausible century is 12 or less.
         [all] if all.len() == 8 && all.is_ascii() && &all[4..6] <= "12" => (&all[6..], &all[4..6], &all[..4]),
-        [all] if all.len() == 8 && all.is_ascii() => (&all[..2], &all[2..4], &all[4..]),
+        [all] if matches!(all.len(), 6 | 8) && all.is_ascii() => (&all[..2], &all[2..4], &all[4..]),
         _ => return None,
     };
-    let year = number(year, 4)?;
-    let month = number(month, 2).or_else(|| month_by_name(month))?;
-    let date = Date::new(year, i8::try_from(month).ok()?, i8::try_from(number(day, 2)?).ok()?).ok()?;
-    YEARS.contains(&date.year()).then_some(date)
+    let month = i8::try_from(number(month, 2).or_else(|| month_by_name(month))?).ok()?;
+    let (day, is_short, year) = (i8::try_from(number(day, 2)?).ok()?, year.len() == 2, number(year, 4)?);
+    if !is_short {
+        return Date::new(year, month, day).ok().filter(|date| YEARS.contains(&date.year()));
+    }
+    let latest = latest?;
+    let century = latest.year() / 100 * 100;
+    let dates = [century + year, century - 100 + year].map(|year| Date::new(year, month, day).ok());
+    dates.into_iter().flatten().find(|date| *date <= latest)
 }
 
 /// Returns true for a midnight such as `0:00`, `00:00:00` or `00:00:00.000`.
@@ -59,7 +74,7 @@ fn number(text: &str, longest: usize) -> Option<i16> {
     digits.then(|| text.parse().ok()).flatten()
 }
 
-fn month_by_name(text: &str) -> Option<i16> {
+pub(super) fn month_by_name(text: &str) -> Option<i16> {
     let text = if text == "мая" { "май" } else { text };
     let is = |(russian, english): &(&str, &str)| text.starts_with(russian) || text.starts_with(english);
     MONTHS.iter().position(is).and_then(|month| i16::try_from(month + 1).ok())
@@ -69,6 +84,19 @@ fn month_by_name(text: &str) -> Option<i16> {
 mod tests {
     use super::*;
     use jiff::civil::date as day;
+
+    #[test]
+    fn a_short_year_is_the_last_one_that_fits() {
+        let today = day(2026, 12, 22);
+        for text in ["1.2.26", "010226", "1/2/26", "1 февраля 26 г.", "01.02.2026"] {
+            assert_eq!(date_until(text, today), Some(day(2026, 2, 1)), "{text:?}");
+        }
+        assert_eq!(date_until("1.2.27", today), Some(day(1927, 2, 1)), "nobody was born tomorrow");
+        assert_eq!(date_until("1.2.15", day(2012, 12, 22)), Some(day(1915, 2, 1)));
+        for text in ["", "31.02.26", "1.2", "1.2.126", "вчера", "0102"] {
+            assert_eq!(date_until(text, today), None, "{text:?}");
+        }
+    }
 
     #[test]
     fn dates_are_read_as_people_write_them() {

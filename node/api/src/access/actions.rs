@@ -30,20 +30,22 @@ pub fn of(rule: &Rule) -> Recorded {
         (_, "SignOut") => Action::SignOut,
         (_, "GetReport" | "GetReportFile" | "ListReportFacts" | "ListJournalLines")
         | (_, "GetFileContent" | "GetSheet" | "PrintCaseForm" | "PrintPaymentDocument" | "PrintTransfer")
-        | (_, "CreateBackup" | "GetSupportData") => Action::Exported,
+        | (_, "GetPersonExport")
+        | (_, "CreateBackup" | "GetSupportData" | "GetCaseProof") => Action::Exported,
         ("AuditService", _) => Action::Read,
         (_, "AttachConnector" | "PullMessages" | "SettleMessages") => return Recorded::Deliveries,
         _ if reads || rule.personal && rule.class.is_none() => return Recorded::Reads,
         // Queue traffic, autosaves and the programs' own traffic are too frequent, and the journal has their changes.
         ("QueueService" | "WorkstationService" | "DraftService" | "OfficeLineService", _)
         | (_, "AcknowledgeMessages" | "NoteMessages" | "UploadPiece" | "ReturnFile")
-        | (_, "BeginEsia" | "ExportService" | "PlaceMarker") => return Recorded::Never,
+        | (_, "BeginEsia" | "ExportService" | "PlaceMarker" | "WriteCanary") => return Recorded::Never,
         ("AccessService" | "AccountService" | "EsiaService", _)
         | (_, "PutPerson" | "RemovePerson" | "PutSignatory")
         | (_, "InviteMachine" | "AdmitMachine" | "GiveUpMachine") => Action::RightsChanged,
         ("DirectoryService" | "CatalogueService" | "ClusterService" | "OperationsService", _)
         | ("BlankService" | "GuideService" | "ReportService", _)
         | (_, "InstallModule" | "PauseChannel" | "ResumeChannel" | "DrainChannel" | "PutRegister")
+        | (_, "PutRetentionTerm" | "PutPrivacySettings")
         | (_, "PutForm" | "ResetForm" | "LoadMarkRules" | "LoadNoticeRules") => Action::SettingsChanged,
         _ => Action::Changed,
     })

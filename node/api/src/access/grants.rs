@@ -8,7 +8,7 @@ use okno_domain::{
     grant::{Action, Grant, Grantee},
     refusal::{ACCESS_DENIED, refuse},
 };
-use okno_infra::identity::Caller;
+use okno_infra::identity::{Caller, Kind};
 
 /// Returns the refusal for something that the caller's grant does not allow.
 pub fn not_granted() -> Failure {
@@ -66,15 +66,19 @@ impl Backend {
     /// tell a case beyond its reach from one that does not exist.
     pub fn check_case(&self, context: &CallContext, case: &Case) -> Result<(), Failure> {
         match self.reach(context.caller(), case) {
-            None => self.check_scope(context, &self.scope(context)?, &case.head().office),
-            Some(Reach::Exchange | Reach::Whole) => {
-                context.audit.access_granted();
-                Ok(())
-            }
+            None => self.check_scope(context, &self.scope(context)?, &case.head().office)?,
+            Some(Reach::Exchange | Reach::Whole) => context.audit.access_granted(),
             Some(Reach::None | Reach::Progress) => {
                 self.record_denial(context, "CASE_UNKNOWN");
-                Err(case_unknown())
+                return Err(case_unknown());
             }
+        }
+        // Staff read a blocked case to settle the dispute. Outside systems do not.
+        match context.caller().kind {
+            Kind::Portal | Kind::Connector => {
+                case.restrictions().expect_unblocked().map_err(Failure::Refused)
+            }
+            _ => Ok(()),
         }
     }
 

@@ -57,6 +57,9 @@ pub fn of(request: &dyn Any) -> String {
         GetReportFileRequest(one) => one.query.as_ref().map(report).unwrap_or_default(),
         ListReportFactsRequest(one) => one.query.as_ref().map(report).unwrap_or_default(),
         ListAuditRecordsRequest(one) => format!("{} {}", holder(&one.principal), case(&one.case)).trim(),
+        EraseRecordRequest(one) => format!("{} open={} despite_hold={}", record(&one.record), one.confirm_open, one.confirm_hold),
+        PutHoldRequest(one) => format!("{} release={}", record(&one.record), one.release),
+        PutRetentionTermRequest(one) => one.term.as_ref().map(term).unwrap_or_default(),
         ListAffectedPeopleRequest(one) => holder(&one.principal),
     }
     String::new()
@@ -93,6 +96,16 @@ fn case(text: &str) -> String {
     named.map(|case| format!("case={case}")).unwrap_or_default()
 }
 
+/// Names a case, a complaint or a register entry in a typed text.
+fn record(text: &str) -> String {
+    let is_named = text.is_ascii() && (text.starts_with("complaint/") || text.starts_with("entry/"));
+    if is_named { format!("record={text}") } else { case(text) }
+}
+
+fn term(term: &v1::RetentionTerm) -> String {
+    format!("kind={} scope={} term={}", term.kind, term.scope, term.term)
+}
+
 fn person(person: &v1::OfficePerson) -> String {
     format!("person={} role={} offices={}", person.person_id, person.role, person.offices.join(","))
 }
@@ -109,7 +122,8 @@ fn office(office: &v1::Office) -> String {
 }
 
 fn window(window: &v1::Window) -> String {
-    format!("office={} window={} workstation={}", window.office, window.number, window.workstation)
+    let scanner = window.scanner.as_ref().map(|one| format!(" scanner={}", one.address)).unwrap_or_default();
+    format!("office={} window={} workstation={}{scanner}", window.office, window.number, window.workstation)
 }
 
 fn report(query: &v1::ReportQuery) -> String {

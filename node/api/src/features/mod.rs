@@ -17,6 +17,7 @@ pub mod connectors;
 pub(crate) mod correspondence;
 pub(crate) mod directory;
 pub(crate) mod drafts;
+pub(crate) mod drills;
 pub(crate) mod early_warnings;
 pub(crate) mod exchanges;
 pub mod files;
@@ -25,6 +26,8 @@ pub(crate) mod guides;
 pub(crate) mod handover;
 pub(crate) mod notices;
 pub mod offices;
+pub(crate) mod privacy;
+pub mod proofs;
 pub(crate) mod publication;
 pub mod queue;
 pub(crate) mod ratings;
@@ -39,8 +42,8 @@ pub mod workstations;
 use crate::{rpc::Routes, sessions::Sessions, web::settings::WebSection};
 use std::sync::Arc;
 
-/// Registers the handlers of this crate, except [`offices::link::routes`] and [`access::routes`], which need a node's
-/// tables of office servers and of callers.
+/// Registers the handlers of this crate, except [`offices::link::routes`], [`access::routes`] and [`proofs::routes`],
+/// which need a node's tables of office servers and of callers, and its key.
 pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     accounts::routes(routes, sessions, web);
     // Both features accept a receipt code. They share one limit, so that a caller does not get two sets of guesses.
@@ -58,6 +61,7 @@ pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     correspondence::routes(routes);
     directory::routes(routes);
     drafts::routes(routes);
+    drills::routes(routes);
     early_warnings::routes(routes);
     exchanges::routes(routes);
     files::routes(routes);
@@ -66,6 +70,7 @@ pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     handover::routes(routes);
     notices::routes(routes);
     offices::routes(routes);
+    privacy::routes(routes);
     publication::routes(routes);
     queue::routes(routes);
     registers::routes(routes);

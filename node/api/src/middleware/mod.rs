@@ -8,14 +8,15 @@
 //!   of that person or device.
 //! - Check that this kind of caller may call the method. Denials go to the security log.
 //! - Check that a person still works here, and end a stream whose holder loses a right (`rights`).
-//! - Check that the node is currently serving.
+//! - Check that the node is currently serving, and end its calls when it closes for a standby ([`site`]).
 //! - Run the handler under its deadline, and catch panics.
 
 pub(crate) mod bounded;
 pub mod office_proxy;
 mod rights;
+pub mod site;
 
-use self::rights::StreamRights;
+use self::{rights::StreamRights, site::SiteIds};
 use crate::{
     access::{self, Listener, Rule, audit::Audit, recorder::Recorder},
     failure::{Failure, Language},
@@ -103,6 +104,7 @@ pub struct MiddlewareState {
     pub security: Recorder,
     pub metrics: MethodMetrics,
     pub served_by: HeaderValue,
+    pub site: SiteIds,
     /// The leader's id, if it is known.
     pub leader: ArcSwap<Option<HeaderValue>>,
     /// Admission control, which decides which classes of work are currently accepted.
@@ -110,6 +112,8 @@ pub struct MiddlewareState {
     pub traces: Arc<Traces>,
     /// Resolves the sessions in web servers' calls. `None` on the peer listener.
     pub sessions: Option<Arc<Sessions>>,
+    /// The connectors that their grants have recently refused.
+    pub refused_connectors: crate::features::connectors::refusals::Refusals,
 }
 
 #[derive(Clone)]
@@ -227,6 +231,9 @@ where
         let refused = |failure: Failure| {
             if matches!(failure, Failure::Refused(_)) {
                 state.denied(&connection, rule.method, failure.reason());
+                if rule.method.starts_with("/okno.v1.Connectors/") {
+                    state.refused_connectors.note(&caller.id, None);
+                }
             }
             Ok(state.finish(failure.status(language).into_http()))
         };
@@ -276,7 +283,9 @@ where
             let outcome =
                 if rule.stream { Ok(call.await) } else { tokio::time::timeout_at(latest.into(), call).await };
             let response = match outcome {
-                Ok(Ok(Ok(response))) => state.translate(response, language),
+                Ok(Ok(Ok(response))) => {
+                    state.unless_closed(rule, state.translate(response, language), language)
+                }
                 Ok(Ok(Err(never))) => match never {},
                 Ok(Err(_)) => {
                     tracing::error!(method = rule.method, "a call panicked");
@@ -387,7 +396,7 @@ impl MiddlewareState {
                 &format!("a certificate of kind {} may not call this", caller.kind.name()),
             ));
         }
-        if let Err(failure) = self.serving() {
+        if let Err(failure) = self.serving().and_then(|()| self.site.check(request.headers())) {
             if !rule.always {
                 return Err(failure);
             }
@@ -444,6 +453,7 @@ impl MiddlewareState {
             NodePhase::Quarantined { reason, .. } => {
                 Err(Failure::not_applied("NODE_QUARANTINED", pause, reason.clone()))
             }
+            NodePhase::Closed { reason } => Err(site::closed(reason)),
             other => {
                 Err(Failure::not_applied("NODE_NOT_READY", pause, format!("the node is {}", other.name())))
             }
@@ -494,6 +504,9 @@ impl MiddlewareState {
         headers.insert(okno_proto::metadata::SERVED_BY, self.served_by.clone());
         if let Some(leader) = self.leader.load().as_ref() {
             headers.insert(okno_proto::metadata::LEADER, leader.clone());
+        }
+        if let Some(replaced) = &self.site.replaces {
+            headers.insert(okno_proto::metadata::REPLACES, replaced.clone());
         }
         response
     }

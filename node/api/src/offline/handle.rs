@@ -1,6 +1,7 @@
 //! The shared handle of an office server's [`Office`]. The office blocks on disk I/O, so one thread owns it
 //! and runs submitted work in order.
 
+use okno_infra::uptime;
 use okno_runtime::{
     call::{Call, CallResult, Cause},
     office::{Notes, Now, Office, Route},
@@ -30,8 +31,8 @@ type Work = Box<dyn FnOnce(&mut Office) + Send>;
 /// The office's status as of the last [`OfficeHandle::with`], which can be read without waiting for the thread.
 struct CachedStatus {
     route: watch::Sender<Route>,
-    /// How far the office's time is ahead of the host's clock, in milliseconds.
-    ahead_ms: AtomicI64,
+    /// The office's time minus the host's uptime, in milliseconds.
+    booted_ms: AtomicI64,
     /// True if the replica is complete.
     ready: AtomicBool,
     /// The number of offline periods that have ended.
@@ -46,7 +47,7 @@ const fn is_offline(route: Route) -> bool {
 
 impl CachedStatus {
     fn update(&self, office: &Office, now: Now) {
-        self.ahead_ms.store(office.time(now) - now.wall_ms, Ordering::Relaxed);
+        self.booted_ms.store(office.time(now) - now.uptime_ms, Ordering::Relaxed);
         self.ready.store(office.is_ready(), Ordering::Release);
         let (before, route) = (is_offline(*self.route.borrow()), office.route(now));
         if before && !is_offline(route) {
@@ -88,7 +89,7 @@ impl OfficeHandle {
         let (work, mut waiting) = mpsc::channel::<Work>(WAITING_MAX);
         let status = CachedStatus {
             route: watch::Sender::new(Route::Cluster),
-            ahead_ms: AtomicI64::default(),
+            booted_ms: AtomicI64::default(),
             ready: AtomicBool::default(),
             offline_periods: AtomicU64::default(),
             offline_from: AtomicU64::default(),
@@ -117,11 +118,16 @@ impl OfficeHandle {
         Arc::new(handle)
     }
 
-    /// Reads the host's wall clock and monotonic clock.
+    /// Reads the host's clocks.
     pub fn now() -> Now {
         static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
         let steady_ms = u64::try_from(BEGAN.elapsed().as_millis()).unwrap_or(u64::MAX);
-        Now { wall_ms: crate::sessions::now_ms(), monotonic_ms: steady_ms }
+        Now {
+            wall_ms: crate::sessions::now_ms(),
+            monotonic_ms: steady_ms,
+            uptime_ms: uptime::millis(),
+            boot: uptime::boot_id(),
+        }
     }
 
     /// Runs work on the office, and then notifies [`OfficeHandle::changes`]. Queued work runs even if the caller
@@ -187,7 +193,7 @@ impl OfficeHandle {
 
     /// Returns the office server's estimate of the cluster's time, in milliseconds since the Unix epoch.
     pub fn time_ms(&self) -> i64 {
-        crate::sessions::now_ms() + self.status.ahead_ms.load(Ordering::Relaxed)
+        uptime::millis() + self.status.booted_ms.load(Ordering::Relaxed)
     }
 
     /// Returns whether the office is offline: it decides commands itself, or holds calls during a

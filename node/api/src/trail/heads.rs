@@ -3,17 +3,16 @@
 
 use super::ClusterTrail;
 use crate::{node_backend::NodeBackend, sessions::now_ms};
-use okno_domain::{entity::Principal, level, time::DAY_MS};
+use okno_domain::{level, time::DAY_MS};
 use okno_infra::{
     alarms::kinds,
     error_chain,
     security_log::trail::{Anchor, SegmentName, Trail},
 };
 use okno_runtime::{
-    call::{SystemCall, SystemResult},
+    call::SystemResult,
     sys::{TrailHead, TrailLoss},
 };
-use sha2::{Digest, Sha256};
 use std::time::{Duration, Instant};
 
 /// The interval between comparisons of the log with its committed head.
@@ -96,18 +95,7 @@ async fn commit(backend: &NodeBackend) -> Result<(), String> {
     // A node that has just started may not have applied its own last head, and must not replace it unchecked.
     backend.platform.read_index(deadline).await.map_err(|error| error.to_string())?;
     let Some(head) = backend.trail.compare().await? else { return Ok(()) };
-    let request_id = backend.query.request_id();
-    let call = SystemCall {
-        principal: Principal { kind: "node".to_owned(), id: backend.node_id.to_string() },
-        workstation: String::new(),
-        request_id,
-        attempt: 1,
-        hash: Sha256::digest(request_id.as_bytes()).into(),
-        op: head.op().ok_or("it is larger than a commit")?,
-        deadline,
-        trace: String::new(),
-    };
-    match backend.gateway.system(call).await {
+    match backend.internal_system(head.op().ok_or("it is larger than a commit")?, deadline).await {
         SystemResult::Done { .. } => Ok(()),
         other => Err(format!("{other:?}")),
     }

@@ -6,8 +6,17 @@ use self::settings::WebSection;
 use okno_infra::tls::Finding;
 use okno_pki::{Role, diagnostics, now};
 
-/// Checks the certificate files that the settings name, before the server starts.
+/// Checks the files that the settings name, before the server starts.
 pub fn check_files(web: &WebSection) -> Vec<Finding> {
+    let voice = server_settings(web).board_voice.and_then(|folder| {
+        let text = format!("web.board_voice: {} {}", folder.display(), okno_web::check_voice(&folder)?);
+        Some(Finding { fault: false, text })
+    });
+    check_certificates(web).into_iter().chain(voice).collect()
+}
+
+/// Checks the certificate files that the settings name.
+pub fn check_certificates(web: &WebSection) -> Vec<Finding> {
     let esia = crate::features::accounts::esia::protocol::certificates(&web.esia).err().map(Finding::fault);
     let proxy = crate::features::accounts::esia::protocol::proxy(&web.esia).err().map(Finding::fault);
     esia.into_iter().chain(proxy).chain(check_certificate(web)).collect()
@@ -37,10 +46,12 @@ pub fn server_settings(web: &WebSection) -> okno_web::Settings {
     okno_web::Settings {
         addresses: web.addresses.clone(),
         domain: web.domain.clone(),
+        public_address: web.public_address.clone(),
         proxies: web.proxy_addresses(),
         esia: web.esia.is_enabled(),
         address_register: (!web.address_register.as_os_str().is_empty())
             .then(|| okno_web::AddressRegister::at(Some(web.address_register.clone())).into()),
+        board_voice: (!web.board_voice.as_os_str().is_empty()).then(|| web.board_voice.clone()),
         office: None,
         public: false,
         limits: okno_web::Limits {
@@ -63,5 +74,23 @@ pub fn public_settings(web: &WebSection) -> okno_web::Settings {
             per_address_max: web.public_connections_per_address_max,
         },
         ..server_settings(web)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use okno_domain::queue::spoken;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn boards_have_a_recording_of_every_announced_word() {
+        let recorded: BTreeSet<&str> = okno_web::recorded_words().collect();
+        let letters = ('А'..='Я').chain(['Ё']).chain('A'..='Z').cycle();
+        for (number, letter) in (0..1_000).zip(letters) {
+            let call = spoken::call(&format!("{letter}{number:03}"), "1").to_lowercase();
+            for word in call.split([' ', ',']).filter(|word| !word.is_empty()) {
+                assert!(recorded.contains(word), "scripts/board-voice.sh lacks {word:?}");
+            }
+        }
     }
 }

@@ -22,8 +22,9 @@ section! {
         /// A second address that serves only the pages that need no sign-in: case status, ratings, public data
         /// and public registers. Expose it to the internet instead of `listen`. It uses the same certificate.
         public_listen: Option<SocketAddr> = None;
-        /// The URL at which applicants reach `public_listen`, e.g. "https://status.mfc.example". Receipts print
-        /// it. If empty, they print the first of `addresses`.
+        /// The URL at which applicants reach the public pages, directly or through a proxy, e.g.
+        /// "https://status.mfc.example". Their forms are accepted from it, and receipts print it. If empty,
+        /// receipts print the first of `addresses`.
         public_address: String = String::new();
         /// The maximum number of connections to `public_listen`, and at most an eighth of the process's file
         /// descriptors.
@@ -47,10 +48,13 @@ section! {
         /// The folder that `okno-smev addresses import` wrote, or a copy of it. The reception suggests addresses
         /// from it, and holds it in memory once a clerk has asked. If empty, addresses are only typed.
         address_register: PathBuf = PathBuf::new();
+        /// A folder with the region's own recordings for hall boards, one file for each word, such as "окно.wav".
+        /// Words that it lacks keep the default voice.
+        board_voice: PathBuf = PathBuf::new();
         /// The IP addresses of trusted proxies, e.g. "10.0.0.5". For a request from one of them, the
         /// browser's address is the last entry of `X-Forwarded-For` that is not a trusted proxy. That address
-        /// is used for limits, failed attempts and the security log. The header is ignored in all other
-        /// requests.
+        /// is used for limits, failed attempts and the security log. `X-Forwarded-Host` and
+        /// `X-Forwarded-Proto` give the host and scheme for cookies. All other requests have these headers ignored.
         proxies: Vec<String> = Vec::new();
         /// A person's session ends after it has been idle for this long, and always at the end of the day.
         session_idle: Duration = Duration::from_secs(3_600), between(Duration::from_secs(60), Duration::from_secs(86_400));

@@ -76,6 +76,11 @@ impl Kind {
         self.declared.connector.feed
     }
 
+    /// Returns true if a request may be sent a second time, because that changes nothing at the authority.
+    pub fn is_repeatable(&self) -> bool {
+        self.declared.connector.repeatable || self.is_local()
+    }
+
     /// Returns true if outbound requests of this kind can be sent.
     pub fn can_request(&self) -> bool {
         self.declared.connector.request.is_some()

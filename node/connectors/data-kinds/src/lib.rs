@@ -63,6 +63,7 @@ impl Setup {
 #[derive(Debug)]
 pub struct Kinds {
     kinds: BTreeMap<String, Kind>,
+    without_schemas: bool,
 }
 
 impl Kinds {
@@ -96,7 +97,7 @@ impl Kinds {
             Some(code) => {
                 Err(Error::at(&setup.modules, format!("settings name a module {code}, and there is none")))
             }
-            None => Ok(Self { kinds }),
+            None => Ok(Self { kinds, without_schemas: setup.without_schemas }),
         }
     }
 
@@ -107,6 +108,27 @@ impl Kinds {
     /// Iterates over the kinds in order of their codes.
     pub fn iter(&self) -> impl Iterator<Item = &Kind> {
         self.kinds.values()
+    }
+
+    /// Fails if the messages of a kind cannot be sent, because its schema is broken, or is missing and required.
+    pub fn check_schemas(&self) -> Result<(), Error> {
+        let remote: Vec<&Kind> = self.iter().filter(|kind| !kind.is_local()).collect();
+        let mut missing = Vec::new();
+        for kind in &remote {
+            if !kind.has_schema()? && !self.without_schemas {
+                missing.push(kind.code());
+            }
+        }
+        if missing.is_empty() {
+            return Ok(());
+        }
+        Err(Error::Setup(format!(
+            "{} of {} kinds have no schema, so their messages become dead letters; run `okno-smev schemas install FOLDER` \
+             for {}",
+            missing.len(),
+            remote.len(),
+            missing.join(", ")
+        )))
     }
 
     /// Returns the kind that serves inbound requests with this namespace and root element, if any.

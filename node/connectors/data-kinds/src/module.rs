@@ -76,6 +76,8 @@ pub(crate) struct ConnectorSpec {
     pub respond: Option<String>,
     pub local: Option<Local>,
     pub feed: bool,
+    /// True if a request changes nothing at the authority, so that a restored cluster may send it again.
+    pub repeatable: bool,
     /// Kind-specific parameters for templates that several kinds share, available as `with`.
     pub with: toml::Table,
     /// Sample fields for `module try`.
@@ -99,7 +101,7 @@ pub(crate) fn read(folder: &Path, setup: &Setup, addresses: &Arc<gar::Register>)
     let path = folder.join(FILE);
     let text =
         okno_client::text::read_text(&path, FILE_BYTES_MAX).map_err(|error| Error::at(&path, error))?;
-    let mut file: File = toml::from_str(&text).map_err(|error| Error::at(&path, error))?;
+    let mut file: File = okno_client::from_toml(&text).map_err(|error| Error::at(&path, error))?;
     for (key, value) in setup.settings.get(&file.module.code).into_iter().flatten() {
         match (file.connector.get_mut(key), value) {
             (Some(toml::Value::Table(old)), toml::Value::Table(new)) => old.extend(new.clone()),

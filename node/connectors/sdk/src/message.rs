@@ -159,6 +159,8 @@ pub struct Work {
     pub token: String,
     /// The external id and stored bytes of an earlier send, if the message may have been sent before.
     pub left: Option<(String, v1::BodyReference)>,
+    /// True if the cluster was restored, and the former one may have sent the message and consumed its answer.
+    pub doubted: bool,
 }
 
 impl Work {
@@ -170,6 +172,7 @@ impl Work {
             alias: None,
             token: String::new(),
             left: None,
+            doubted: false,
         }
     }
 
@@ -202,6 +205,12 @@ impl Work {
 /// is lost.
 pub trait Handler: Send + Sync + 'static {
     fn handle(&self, message: Message, work: Work) -> impl Future<Output = Verdict> + Send;
+
+    /// Returns what an operator must fix on this host, if anything. It is called at every heartbeat and must not block.
+    /// The node shows the text in an alarm, so it must contain no personal data.
+    fn problem(&self) -> Option<String> {
+        None
+    }
 }
 
 #[cfg(test)]

@@ -310,12 +310,13 @@ impl Session {
     }
 
     /// Checks that the node is alive, then sends a heartbeat and queues progress reports for long jobs.
-    fn on_beat<H>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
+    fn on_beat<H: Handler>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
         if self.heard.elapsed() > self.heartbeat * 3 {
             return Err(StreamLost("nothing was heard of the node for three heartbeats".into()));
         }
         self.beats += 1;
-        self.send(Up::Heartbeat(v1::ConnectorHeartbeat { sequence: self.beats }))?;
+        let problem = runner.handler.problem().unwrap_or_default();
+        self.send(Up::Heartbeat(v1::ConnectorHeartbeat { sequence: self.beats, problem }))?;
         self.report(&mut runner.book);
         if runner.book.has_unsaid() && !runner.book.is_settling() {
             self.gather();
@@ -406,8 +407,15 @@ fn begin_job<H: Handler>(runner: &Runner<H>, delivery: v1::Delivery) -> Job {
     let (id, token) = (delivery.message_id.clone(), delivery.token.clone());
     let (handler, finished) = (runner.handler.clone(), runner.finished.clone());
     let left = delivery.left.clone().map(|body| (delivery.outside_id.clone(), body));
-    let work = Work { progress, cancelled: cancelled.clone(), alias: None, token: token.clone(), left }
-        .with_alias(&delivery.case, &delivery.case_alias);
+    let work = Work {
+        progress,
+        cancelled: cancelled.clone(),
+        alias: None,
+        token: token.clone(),
+        left,
+        doubted: delivery.doubted,
+    }
+    .with_alias(&delivery.case, &delivery.case_alias);
     let stopped = cancelled.clone();
     tokio::spawn(async move {
         let job = AssertUnwindSafe(handler.handle(Message::of(delivery), work)).catch_unwind();

@@ -5,7 +5,6 @@ use crate::{
     envelope::{Attached, Transport},
     ftp::Session,
     heavy, ids,
-    mtom::Parts,
     receive::VerifiedMessage,
     received::Signed,
     send::Stop,
@@ -19,6 +18,7 @@ use okno_client::{
     v1,
 };
 use okno_connectors::{Message, Work};
+use okno_mtom::Parts;
 use okno_signing::{Reason, streebog256};
 use roxmltree::Node;
 use std::time::Duration;

@@ -26,8 +26,8 @@ fn as_text(bytes: &[u8]) -> Option<String> {
 impl Connector {
     /// Uploads bytes as a file and returns its id. The inner error is the reason code of a permanent refusal.
     pub(crate) async fn upload(&self, bytes: &[u8]) -> Result<Result<String, String>, Transient> {
-        // Upload without a file name, because the cluster would check that the content's type matches the
-        // name.
+        // Upload without a file name, because the cluster refuses content that is no document under a
+        // document's name.
         match self.client.upload_file("", "", bytes).await {
             Ok(file) => Ok(Ok(file.id)),
             Err(error)

@@ -14,9 +14,9 @@ pub mod dsig;
 pub mod envelope;
 pub mod fault;
 mod ftp;
+mod health;
 mod http;
 pub mod ids;
-pub mod mtom;
 mod poll;
 mod provide;
 mod receive;
@@ -32,6 +32,7 @@ use okno_data_kinds::Kinds;
 use okno_signing::Signer;
 use settings::{Ftp, Smev};
 use std::{sync::Arc, time::Duration};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// Message size from which processing must not block the async runtime.
@@ -52,6 +53,8 @@ pub struct Connector {
     smev: Smev,
     ftp: Option<Ftp>,
     http: http::Http,
+    /// The result of the latest check of this host, which heartbeats carry to the node.
+    problem: watch::Sender<Option<String>>,
 }
 
 /// A temporary failure; the operation may succeed later. The message is in Russian, for users, and includes
@@ -96,12 +99,14 @@ impl Connector {
             http: http::Http::new(&own.smev)?,
             smev: own.smev,
             ftp: own.ftp,
+            problem: watch::Sender::new(None),
         })
     }
 
-    /// Checks with the signer that our key signs and its certificate is valid, and returns the certificate's
-    /// subject. Sends nothing to SMEV.
+    /// Checks that every kind has its schema, and that our key signs and its certificate is valid. Returns the
+    /// certificate's subject. Sends nothing to SMEV.
     pub async fn check(&self) -> anyhow::Result<String> {
+        self.kinds.check_schemas()?;
         let probe = b"okno-smev --check";
         let certificate = self.signer.certificate(&self.key).await?;
         let signature = self.signer.sign_raw(&self.key, probe).await?;
@@ -117,7 +122,8 @@ impl Connector {
         let sender = send::Sender(connector.clone());
         tokio::join!(
             okno_connectors::run(connector.client.clone(), setup, sender, stop.clone()),
-            poll::run(connector, stop)
+            poll::run(connector.clone(), stop.clone()),
+            health::run(connector, stop)
         );
     }
 

@@ -14,7 +14,7 @@ struct Arguments {
     /// The connector's settings file
     #[arg(long, value_name = "FILE", global = true, default_value = "/etc/okno/smev.toml")]
     config: PathBuf,
-    /// Check the settings, the modules, the certificates and the signer, then exit
+    /// Check the settings, the modules and their schemas, the certificates and the signer, then exit
     #[arg(long)]
     check: bool,
     #[command(subcommand)]
@@ -33,6 +33,9 @@ fn start(Arguments { config, check, command }: Arguments) -> Result<()> {
     }
     let (attachment, own) = settings::load(&config)?;
     program::look_over(&attachment.client.tls, check)?;
+    if own.kinds.without_schemas {
+        tracing::warn!("kinds.without_schemas is set, so messages that have no schema leave unchecked");
+    }
     attachment.serve_by(concat!("okno-smev ", env!("CARGO_PKG_VERSION")), async |client, setup, stop| {
         let connector = Connector::new(client, &setup.channel, own)?;
         if check {

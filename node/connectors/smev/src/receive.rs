@@ -6,7 +6,6 @@ use crate::{
     envelope::Queue,
     heavy,
     http::Reply,
-    mtom::Parts,
     received::{self, Signed},
     soap,
     xml::{self, Invalid},
@@ -16,6 +15,7 @@ use okno_client::{
     state::{Answer, Outcome},
     v1::{self, message_note::Said},
 };
+use okno_mtom::Parts;
 use roxmltree::Node;
 use sha2::{Digest, Sha256};
 use std::time::Duration;

@@ -1,5 +1,8 @@
 //! Sends outbound requests. A request is built and signed, its id and bytes are stored in the channel, and
 //! only then is it sent. A redelivery resends the stored bytes unchanged.
+//!
+//! After a restore that would not help: SMEV rejects a repeated id with `MessageIsAlreadySent`, and never delivers an
+//! acknowledged answer again. A doubted request therefore gets a new id, if its kind is repeatable.
 
 use crate::{
     Connector, Transient, dsig,
@@ -18,6 +21,10 @@ use okno_client::{
 use okno_connectors::{Handler, Message, Verdict, Work, message::BODY_BYTES_MAX};
 use okno_data_kinds::{Kind, MessageInfo};
 use std::sync::Arc;
+
+/// The reason for which a doubted request that is not repeatable becomes a dead letter.
+const DOUBTED: &str = "После восстановления системы неизвестно, исполнен ли этот запрос, а повторять его без проверки нельзя. \
+                       Уточните в ведомстве";
 
 /// The connector as a handler of the channel's messages.
 pub struct Sender(pub Arc<Connector>);
@@ -50,6 +57,10 @@ fn postponed(reason: String) -> v1::PostponeMessage {
 }
 
 impl Handler for Sender {
+    fn problem(&self) -> Option<String> {
+        self.0.problem.borrow().clone()
+    }
+
     async fn handle(&self, message: Message, work: Work) -> Verdict {
         let is_feed = self.0.kinds.get(&message.kind).is_some_and(Kind::is_feed);
         let verdict = match self.0.deliver(&message, &work).await {
@@ -72,6 +83,9 @@ impl Handler for Sender {
 
 impl Connector {
     async fn deliver(&self, message: &Message, work: &Work) -> Result<Verdict, Stop> {
+        if work.doubted && !self.kinds.get(&message.kind).is_some_and(Kind::is_repeatable) {
+            return Err(Stop::Operator(DOUBTED.to_owned()));
+        }
         let (id, envelope) = match self.earlier_send(message, work).await? {
             Some(left) => left,
             None => {
@@ -133,7 +147,7 @@ impl Connector {
         message: &Message,
         work: &Work,
     ) -> Result<Option<(String, Bytes)>, Transient> {
-        let Some((id, body)) = work.left.clone() else { return Ok(None) };
+        let Some((id, body)) = work.left.clone().filter(|_| !work.doubted) else { return Ok(None) };
         let request = v1::FetchBodyRequest {
             channel: self.channel.clone(),
             message_id: message.id.clone(),
@@ -158,7 +172,8 @@ impl Connector {
         extras: &Extras,
     ) -> Result<(String, Bytes), Stop> {
         let (now, test) = (Timestamp::now(), self.smev.test || extras.test);
-        let id = work.left.as_ref().map_or_else(|| ids::fresh(now, test), |(id, _)| id.clone());
+        let earlier = work.left.as_ref().filter(|_| !work.doubted);
+        let id = earlier.map_or_else(|| ids::fresh(now, test), |(id, _)| id.clone());
         let (content, personal_signature) = if extras.content.is_empty() && extras.signature.is_empty() {
             (
                 kind.request(fields, &MessageInfo { id: id.clone(), now, test }).map_err(of_kind)?,

@@ -189,11 +189,11 @@ pub fn kinds(path: &Path) -> Result<okno_data_kinds::Setup> {
     struct Part {
         kinds: okno_data_kinds::Setup,
     }
-    read(path, |text, folder| Ok(toml::from_str::<Part>(text)?.kinds.relative_to(folder)))
+    read(path, |text, folder| Ok(okno_client::from_toml::<Part>(text)?.kinds.relative_to(folder)))
 }
 
 fn parse(text: &str, folder: &Path) -> Result<(Attachment, SmevSettings)> {
-    let FileV1 { format, okno, connector, mut signer, kinds, mut smev, ftp } = toml::from_str(text)?;
+    let FileV1 { format, okno, connector, mut signer, kinds, mut smev, ftp } = okno_client::from_toml(text)?;
     ensure!(format == FORMAT, "format: expected {FORMAT}");
     let bounds: [(&str, u64, RangeInclusive<u64>); 9] = [
         ("answers_a_second", smev.answers_a_second.into(), 1..=100_000),

@@ -6,11 +6,11 @@ use crate::{
     fault::{Fault, Reaction},
     heavy,
     http::Reply,
-    mtom::Parts,
     received::{self, Signed},
     xml::{self, Invalid},
 };
 use bytes::Bytes;
+use okno_mtom::Parts;
 use okno_signing::Verified;
 
 /// The result of sending a message.
@@ -110,5 +110,5 @@ pub fn parts(reply: &Reply) -> Result<Parts, Invalid> {
     if reply.oversized.is_some() {
         return Err(Invalid(format!("в нём {} байт, это больше допустимого", reply.size)));
     }
-    Parts::of(&reply.content_type, &reply.body)
+    Parts::of(&reply.content_type, &reply.body).map_err(|error| Invalid(error.to_string()))
 }

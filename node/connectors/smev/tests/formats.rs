@@ -7,12 +7,12 @@
 )]
 
 use bytes::Bytes;
+use okno_mtom::Parts;
 use okno_smev::{
     canonical, dsig,
     envelope::{Queue, Request, Response, Writer},
     fault::{Fault, Reaction},
     ids,
-    mtom::Parts,
     received::{self, IdScanner, Signed},
     xml,
 };

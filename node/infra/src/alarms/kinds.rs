@@ -1,8 +1,8 @@
 //! The table of alarm kinds. Each row has a severity, a Russian text, a flag for notifying workstations, and
 //! a runbook.
 //!
-//! A new alarm needs a row in [`KINDS`], which also defines its constant, and a page in `docs/runbooks/`. A
-//! test checks that the page exists.
+//! A new alarm needs a row in [`KINDS`], which also defines its constant, a page in `docs/runbooks/`, advice in
+//! `okno_client::advice`, and a rule in `ops/prometheus/rules.yml`. Tests check all three.
 
 /// The urgency of an alarm. The numeric values are sent between nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,14 +74,31 @@ kinds! {
     FILES_CLOSED: Alarm, false, "files", "Сервер не может открыть хранилище файлов: сканы через него не принимаются";
     FILES_LACKING: Warning, false, "files", "На сервере есть не все файлы";
     FILES_LOST: Alarm, false, "files", "Целой копии некоторых файлов нет ни на одном доступном сервере";
+    BUCKET_FAILS: Warning, false, "bucket", "Объектное хранилище старых сканов работает со сбоями: приём продолжается, но старые сканы могут не открываться";
+    BUCKET_DAMAGED: Alarm, false, "bucket", "В объектном хранилище пропали или повреждены сканы";
     SCANNER_DOWN: Alarm, false, "virus-scanner", "Антивирус недоступен: файлы через этот сервер не принимаются";
     SCANNER_LIMIT: Warning, false, "virus-scanner", "Файл не принят: он слишком велик для проверки антивирусом";
+    SCAN_PROGRAM_MISSING: Warning, false, "scan-host", "На сервере нет программы для обработки сканов: часть файлов не принимается";
+    LANDLOCK_MISSING: Warning, false, "scan-host", "Обработка сканов на сервере не изолирована от его ключей и данных";
     // Backups (R-R6).
     BACKUP_OVERDUE: Alarm, false, "backup-overdue", "Резервная копия старше 24 часов";
     BACKUP_DAMAGED: Alarm, false, "backup-damaged", "Проверка нашла повреждения в резервных копиях";
+    BACKUP_ABSENT: Warning, false, "backup-overdue", "На сервере не настроено резервное копирование";
     BACKUP_FAILED: Warning, false, "backup-overdue", "Резервное копирование не удалось";
     BACKUP_TARGET: Warning, false, "backup-overdue", "Место для резервных копий недоступно или лежит на том же диске";
     ARCHIVE_BEHIND: Warning, false, "archive-behind", "Архив журнала отстаёт";
+    // The second site.
+    STANDBY_BEHIND: Warning, false, "standby", "Резервная площадка отстаёт или не готова принять работу";
+    STANDBY_SILENT: Warning, false, "standby", "Резервная площадка не отвечает";
+    SITE_UNCONFIRMED: Alarm, true, "site-fenced", "Сервер закрыт: он не может проверить, не приняла ли работу резервная площадка";
+    SITE_FENCED: Alarm, true, "site-fenced", "Эта площадка закрыта: работу принимает резервная";
+    SITE_CONFLICT: Alarm, false, "site-fenced", "Работу могут принимать две площадки одновременно";
+    // Erasure, encryption and proof (R-S4, R-S7, R-I21).
+    ERASURE_LEDGER_BEHIND: Alarm, false, "erasure-ledger", "Сведения об уничтоженных данных не записываются в хранилище резервных копий";
+    ERASURES_PENDING: Alarm, false, "erasure-ledger", "Восстановленный сервер не работает, пока снова не уничтожит уничтоженные ранее данные";
+    DATA_UNENCRYPTED: Warning, false, "unencrypted", "Данные сервера или резервные копии хранятся без шифрования";
+    PURGE_FAILS: Warning, false, "purge-fails", "Остатки уничтоженных данных не удаётся стереть с диска сервера";
+    CHECKPOINTS_FAIL: Warning, false, "checkpoints", "Контрольные точки журнала не подписываются";
     // The cluster.
     NO_LEADER: Alarm, false, "no-leader", "Нет ведущего сервера: запись временно недоступна";
     MEMBER_DOWN: Warning, false, "member-down", "Нет связи с сервером";
@@ -89,6 +106,7 @@ kinds! {
     CLOCK_DEVIATES: Warning, false, "clock-deviates", "Часы сервера расходятся с часами остальных";
     CLOCK_STEP: Alarm, true, "clock-deviates", "Часы серверов разошлись: изменения не принимаются, пока они не согласованы";
     HASH_DIFFERS: Alarm, false, "damaged-data", "Данные серверов расходятся";
+    ENTITIES_QUARANTINED: Warning, false, "entity-quarantined", "Дело или очередь закрыты после сбоя программы";
     HASH_TIE: Alarm, true, "damaged-data", "Данные серверов расходятся: приём остановлен";
     // Certificates.
     TLS_CLIENTS_FILES: Warning, false, "certificates", "Новые файлы сертификатов для клиентов не приняты";
@@ -101,8 +119,19 @@ kinds! {
     TLS_PEERS_CERTIFICATE: Warning, false, "certificates", "Сертификат сервера для связи с другими скоро истекает";
     TLS_PAGES_CERTIFICATE: Warning, false, "certificates", "Сертификат страниц для браузеров скоро истекает или не подходит";
     TLS_CLIENTS_CALLERS: Warning, false, "certificates", "Сертификат киоска, рабочего места или сотрудника скоро истекает";
+    // The signer (R-S5).
+    SIGNER_DOWN: Alarm, false, "signer", "Средство электронной подписи не отвечает: запросы в ведомства ждут, подписи не проверяются";
+    SIGNER_KEY_INVALID: Alarm, false, "signer", "Сертификат ключа электронной подписи истёк или отозван";
+    SIGNER_NEEDS_RENEWAL: Warning, false, "signer", "Нужно обновить ключ электронной подписи или список отозванных сертификатов";
     // Integration channels (R-I1).
     CONNECTOR_FAILS: Warning, false, "connector-fails", "Программа обмена с внешней системой завершается снова и снова: запросы этой системе ждут";
+    CONNECTOR_ABSENT: Warning, false, "channel-unserved", "Программа обмена с внешней системой не подключена";
+    CONNECTOR_REFUSED: Warning, false, "channel-unserved", "Программе обмена с внешней системой отказано в подключении";
+    CONNECTOR_PROBLEM: Warning, false, "connector-problem", "Программа обмена с внешней системой сообщает о неполадке";
+    CHANNEL_UNSERVED: Warning, false, "channel-unserved", "Запросы во внешнюю систему никто не отправляет";
+    CHANNEL_BEHIND: Warning, false, "channel-behind", "Запросы во внешнюю систему ждут больше четырёх часов";
+    CHANNEL_BREAKER_OPEN: Warning, false, "channel-breaker", "Внешняя система отвечает ошибками: запросы ждут";
+    CHANNEL_DEAD_LETTERS: Warning, false, "channel-dead-letters", "Некоторые запросы во внешнюю систему не доставлены";
     FEED_BEHIND: Warning, false, "feed-behind", "Статусы для портала или факты для мониторинга давно не уходят";
     // Office servers (R-R8).
     OFFICE_WORKS_ALONE: Warning, false, "office-alone", "Офис работает без связи с центром, или его сервер выключен";
@@ -119,6 +148,9 @@ kinds! {
     SECURITY_LOG_FILES: Warning, false, "security-log", "Заполненные файлы журнала событий безопасности не уходят в архив";
     SIEM_BEHIND: Warning, false, "siem-behind", "События безопасности не уходят в SIEM";
 }
+
+/// The kinds that describe a choice which an installation may have made on purpose, so that settings can turn them off.
+pub const ACCEPTABLE: [&str; 3] = [BACKUP_ABSENT, CONNECTOR_ABSENT, LANDLOCK_MISSING];
 
 /// Looks up the definition of an alarm kind by its name.
 pub fn find(kind: &str) -> Option<&'static Kind> {

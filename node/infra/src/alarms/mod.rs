@@ -16,7 +16,9 @@ use std::{borrow::Cow, collections::BTreeMap, time::SystemTime};
 const REASON_CHARS_MAX: usize = 500;
 /// The maximum number of active alarms. [`KINDS`] has fewer rows, so this only limits kinds that are not in
 /// that table.
-const ACTIVE_MAX: usize = 64;
+const ACTIVE_MAX: usize = 128;
+/// The maximum number of offices, channels or other items that one alarm lists.
+const LISTED_MAX: usize = 10;
 
 /// A condition that needs an operator's attention.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,12 +70,21 @@ pub struct ActiveAlarm {
 #[derive(Debug, Default)]
 pub struct Alarms {
     active: Mutex<BTreeMap<Cow<'static, str>, ActiveAlarm>>,
+    /// The kinds that are never raised, because the operator has accepted their conditions.
+    accepted: Vec<String>,
 }
 
 impl Alarms {
+    pub fn accepting(accepted: Vec<String>) -> Self {
+        Self { accepted, ..Self::default() }
+    }
+
     /// Raises an alarm. If one of the same kind is already active, updates it and retains its start time.
     pub fn raise(&self, alarm: impl Into<Alarm>) {
         let mut alarm: Alarm = alarm.into();
+        if self.accepted.iter().any(|kind| *kind == alarm.kind) {
+            return;
+        }
         truncate(&mut alarm.reason);
         truncate(&mut alarm.text_ru);
         let mut active = self.active.lock();
@@ -112,6 +123,14 @@ impl Alarms {
     }
 }
 
+/// Formats a reason that lists the first of `items` after `what`. Returns `None` if there are none.
+pub fn listing(what: &str, items: impl IntoIterator<Item = String>) -> Option<String> {
+    let items: Vec<_> = items.into_iter().collect();
+    let (listed, others) = items.split_at(items.len().min(LISTED_MAX));
+    let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+    (!listed.is_empty()).then(|| format!("{what}: {}{more}", listed.join(", ")))
+}
+
 fn truncate(text: &mut String) {
     if let Some((offset, _)) = text.char_indices().nth(REASON_CHARS_MAX) {
         text.truncate(offset);
@@ -138,6 +157,14 @@ mod tests {
         alarms.set(kinds::DISK_FULL, None);
         alarms.clear("MADE_UP");
         assert!(alarms.list().is_empty());
+    }
+
+    #[test]
+    fn an_accepted_kind_is_not_raised() {
+        let alarms = Alarms::accepting(vec![kinds::BACKUP_ABSENT.into()]);
+        alarms.raise((kinds::BACKUP_ABSENT, "x"));
+        alarms.raise((kinds::DISK_LOW, "x"));
+        assert!(!alarms.is_active(kinds::BACKUP_ABSENT) && alarms.is_active(kinds::DISK_LOW));
     }
 
     #[test]

@@ -11,16 +11,44 @@ use self::catalogue::Kind;
 use prometheus::{
     Encoder, Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, Opts, Registry, TextEncoder,
 };
-use std::{borrow::Cow, collections::BTreeMap, fmt::Write, sync::Arc, time::Duration};
+use std::{
+    borrow::Cow,
+    collections::BTreeMap,
+    fmt::Write,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 /// The number of gRPC status codes (0 to 16).
 const CODES: usize = 17;
 
-/// A latency histogram and status code counters for each gRPC method. Labels are resolved once, at
-/// registration, so recording a call takes only atomic updates.
+/// The methods that the shipped rules and dashboards select by name. Their series exist from the start, because `rate`
+/// cannot see the first increase of a new series.
+const WATCHED: [&str; 8] = [
+    "OpenCase",
+    "AddDocument",
+    "RemoveDocument",
+    "AdvanceCase",
+    "TakeTicket",
+    "CallNext",
+    "BeginService",
+    "FinishService",
+];
+
+/// A latency histogram and status code counters for each gRPC method. A series is created at its first use, after which
+/// recording a call takes only atomic updates.
 #[derive(Clone)]
 pub struct MethodMetrics {
-    methods: Arc<Vec<(Histogram, [IntCounter; CODES])>>,
+    seconds: HistogramVec,
+    ended: IntCounterVec,
+    methods: Arc<Vec<MethodSeries>>,
+}
+
+#[derive(Default)]
+struct MethodSeries {
+    path: String,
+    seconds: OnceLock<Histogram>,
+    codes: [OnceLock<IntCounter>; CODES],
 }
 
 impl MethodMetrics {
@@ -44,21 +72,32 @@ impl MethodMetrics {
         )?;
         registry.register(Box::new(seconds.clone()))?;
         registry.register(Box::new(ended.clone()))?;
-        let methods = methods.map(|method| {
-            let codes = std::array::from_fn(|code| {
-                let code = tonic::Code::from_i32(i32::try_from(code).unwrap_or_default());
-                ended.with_label_values(&[method, &format!("{code:?}")])
-            });
-            (seconds.with_label_values(&[method]), codes)
+        let methods = methods.map(|path| MethodSeries { path: path.to_owned(), ..MethodSeries::default() });
+        let metrics = Self { seconds, ended, methods: Arc::new(methods.collect()) };
+        for method in metrics.methods.iter() {
+            if method.path.rsplit('/').next().is_some_and(|name| WATCHED.contains(&name)) {
+                for code in 0..CODES {
+                    metrics.series(method, code);
+                }
+            }
+        }
+        Ok(metrics)
+    }
+
+    fn series<'a>(&self, method: &'a MethodSeries, code: usize) -> (&'a Histogram, &'a IntCounter) {
+        let path = method.path.as_str();
+        let counter = method.codes[code].get_or_init(|| {
+            let code = tonic::Code::from_i32(i32::try_from(code).unwrap_or_default());
+            self.ended.with_label_values(&[path, &format!("{code:?}")])
         });
-        Ok(Self { methods: Arc::new(methods.collect()) })
+        (method.seconds.get_or_init(|| self.seconds.with_label_values(&[path])), counter)
     }
 
     /// Counts a call of the method at position `index` in the list given to [`Self::register`].
     pub fn observe(&self, index: usize, code: u8, elapsed: Duration) {
-        let (seconds, codes) = &self.methods[index];
+        let (seconds, ended) = self.series(&self.methods[index], usize::from(code).min(CODES - 1));
         seconds.observe(elapsed.as_secs_f64());
-        codes[usize::from(code).min(CODES - 1)].inc();
+        ended.inc();
     }
 }
 
@@ -147,6 +186,21 @@ impl Metrics {
 mod tests {
     use super::*;
     use okno_ops::exposition::Exposition;
+
+    #[test]
+    fn only_watched_methods_have_series_before_their_first_call() {
+        let metrics = Metrics::new().expect("registry");
+        let paths = ["/okno.v1.CaseService/OpenCase", "/okno.v1.CaseService/GetCase"];
+        let calls = MethodMetrics::register(&metrics.registry, paths.into_iter()).expect("registered");
+        let counters = |method: &str| {
+            let text = metrics.render();
+            text.lines().filter(|line| line.starts_with("okno_calls_total") && line.contains(method)).count()
+        };
+        assert_eq!(counters("OpenCase"), CODES);
+        assert!(!metrics.render().contains("GetCase"));
+        calls.observe(1, 0, Duration::from_millis(1));
+        assert_eq!(counters("GetCase"), 1);
+    }
 
     #[test]
     fn calls_and_sources_are_shown() {

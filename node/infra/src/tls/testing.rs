@@ -18,7 +18,6 @@ pub struct Authority {
 }
 
 pub struct Leaf {
-    pub der: Vec<u8>,
     pub section: TlsSection,
     pub serial: u64,
 }
@@ -56,7 +55,7 @@ impl Authority {
             key: file("key"),
             revocation_lists: Vec::new(),
         };
-        Leaf { der: leaf.der().to_vec(), section, serial }
+        Leaf { section, serial }
     }
 
     /// Writes a revocation list for `serials` to `crl.pem`. The list is dated `age` ago and expires `valid`
@@ -84,10 +83,4 @@ impl Authority {
             .expect("written");
         path
     }
-}
-
-/// Returns a DER certificate with `uris` as its subject alternative names.
-pub fn leaf_with_uris(uris: &[&str]) -> Vec<u8> {
-    let directory = tempfile::tempdir().expect("directory");
-    Authority::new(directory.path(), "test").issue("leaf", uris, 1).der
 }

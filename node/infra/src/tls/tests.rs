@@ -284,8 +284,8 @@ fn a_revocation_list_near_expiry_raises_a_warning() {
     };
     assert!(!warned(2 * HOUR, 4 * HOUR), "half of its time is left");
     assert!(warned(Duration::from_secs(3_700 * 3), 4 * HOUR), "less than a quarter is");
-    assert!(!warned(100 * DAY, 108 * DAY), "more than a week is");
-    assert!(warned(102 * DAY, 108 * DAY));
+    assert!(!warned(334 * DAY, 365 * DAY), "more than 30 days are");
+    assert!(warned(336 * DAY, 365 * DAY));
     assert!(!warned(2 * HOUR, HOUR), "it has ended: that is another alarm");
 }
 

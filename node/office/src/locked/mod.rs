@@ -55,7 +55,7 @@ impl UnlockError {
                 "the disk could not be opened, and the program ends: see `journalctl -u okno-office`, and keep the disk".into()
             }
             Self::OfflineTooLong => {
-                "this machine has been alone for ten days: what it holds is safe, and it opens when the line is back".into()
+                "this machine has been alone for ten days: what it holds is safe, and it opens when the line is back; if it has not been so long, set the host's clock and try again".into()
             }
         }
     }

@@ -7,6 +7,7 @@ use okno_api::{
     failure::{Failure, Language},
     features::files::store::in_transit,
 };
+use okno_client::Call as _;
 use okno_domain::file::{FileId, FileRef, Media};
 use okno_proto::v1;
 use okno_runtime::office::Route;
@@ -49,6 +50,16 @@ fn file_ids(message: &[u8]) -> impl Iterator<Item = FileId> {
     strings.filter_map(|string| FileId::parse(std::str::from_utf8(&string[1..]).ok()?))
 }
 
+/// Returns the files that the cluster must have for a call, or `None` if its method needs none. Arranging a scan needs
+/// only the files that it adds, so turning a page does not wait for an upload.
+fn needed_files(path: &str, body: &[u8]) -> Option<Vec<FileId>> {
+    if path == v1::ArrangeScanRequest::PATH {
+        let request = v1::ArrangeScanRequest::decode(body.get(PREFIX_BYTES..)?).ok()?;
+        return Some(request.more.iter().filter_map(|file| FileId::parse(&file.id)).collect());
+    }
+    FILE_COMMANDS.contains(&path).then(|| file_ids(body).collect())
+}
+
 impl Services {
     /// Decides how to handle a call before it is proxied. `body` is the encoded request. If a command refers
     /// to a file that is pending here, the file is uploaded first, and the call is refused with
@@ -57,10 +68,8 @@ impl Services {
         if methods::is_file_read(path) && file_ids(body).any(|id| self.pending_files.is_waiting(id)) {
             return Routing::Local;
         }
-        if !FILE_COMMANDS.contains(&path) {
-            return Routing::Cluster;
-        }
-        let wanted: Vec<FileId> = file_ids(body).filter(|id| self.pending_files.prioritize(*id)).collect();
+        let Some(mut wanted) = needed_files(path, body) else { return Routing::Cluster };
+        wanted.retain(|id| self.pending_files.prioritize(*id));
         let mut changes = self.shared.changes();
         let over = changes.wait_for(|route| {
             *route != Route::Cluster || !wanted.iter().any(|id| self.pending_files.is_waiting(*id))
@@ -89,8 +98,8 @@ impl Services {
 }
 
 fn file_of(file: v1::FileRef) -> Option<FileRef> {
-    use Media::{Html, Jpeg, Other, Pdf, Png, Signature, Tiff, Xml};
-    let all = [Pdf, Jpeg, Png, Tiff, Signature, Html, Xml, Other];
+    use Media::{Avif, Bmp, Gif, Heif, Html, Jpeg, Other, Pdf, Png, Signature, Tiff, Webp, Xml};
+    let all = [Pdf, Jpeg, Png, Tiff, Signature, Html, Xml, Other, Heif, Avif, Webp, Bmp, Gif];
     let media = all.into_iter().find(|media| media.name() == file.media_type)?;
     Some(FileRef { id: FileId::parse(&file.id)?, size: file.size, media, pages: file.pages, name: file.name })
 }
@@ -98,6 +107,19 @@ fn file_of(file: v1::FileRef) -> Option<FileRef> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn arranging_a_scan_waits_only_for_the_files_that_it_adds() {
+        let (old, new) = (FileId([1; 32]), FileId([2; 32]));
+        let request = v1::ArrangeScanRequest {
+            pages: vec![v1::ScanPage { file: old.to_string(), page: 1, turn: 0 }],
+            more: vec![v1::NamedFile { id: new.to_string(), name: String::new() }],
+            ..Default::default()
+        };
+        let body = crate::call::framed(&request);
+        assert_eq!(needed_files(v1::ArrangeScanRequest::PATH, &body), Some(vec![new]));
+        assert_eq!(needed_files(v1::GetCaseRequest::PATH, &body), None);
+    }
 
     #[test]
     fn files_are_found_in_any_field_of_a_request() {

@@ -157,10 +157,12 @@ impl Services {
             security: access::recorder::Recorder::new(security, true),
             metrics: MethodMetrics::register(&registry, access::methods())?,
             served_by: HeaderValue::from(NO_NODE),
+            site: Default::default(),
             leader: ArcSwap::from_pointee(None),
             intake: Arc::default(),
             traces: Arc::default(),
             sessions: Some(sessions),
+            refused_connectors: Default::default(),
         };
         let services = Self {
             caller: Caller::new(&cluster, Kind::Web, &format!("office.{}", shared.code())),

@@ -284,7 +284,10 @@ impl Uploader<'_> {
             name: if file.media == Media::Html { SHEET_NAME.to_owned() } else { String::new() },
         });
         if received.is_some_and(|received| received >= file.size) {
-            let meta = v1::RequestMeta { request_id: uuid::Uuid::now_v7().to_string(), ..Default::default() };
+            let meta = v1::RequestMeta {
+                request_id: okno_client::new_request_id().to_string(),
+                ..Default::default()
+            };
             let request = v1::FinishUploadRequest { meta: Some(meta), upload, sha256: id.to_string() };
             // A node discards the pieces once the file is complete, so after a lost response only this call
             // is repeated.

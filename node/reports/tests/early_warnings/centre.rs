@@ -34,6 +34,8 @@ pub struct Environment {
     pub directory: Directory,
     commits: u64,
     extractor: Extractor,
+    /// Reads the same events as an erasure would leave them.
+    of_redacted: Extractor,
     pub facts: Vec<Fact>,
 }
 
@@ -80,7 +82,12 @@ impl Environment {
         let events: Vec<AnyEvent> = decision.events.into_iter().map(E::event_into).collect();
         let entry =
             Entry { index: self.commits, time_ms: self.now_ms, delay_ms: 0, entity: &this, events: &events };
+        let known = self.facts.len();
         self.extractor.process(entry, &NoHistory, &mut self.facts).unwrap();
+        let kept: Vec<_> = events.iter().filter_map(okno_domain::erasure::redact::event).collect();
+        let mut facts = Vec::new();
+        self.of_redacted.process(Entry { events: &kept, ..entry }, &NoHistory, &mut facts).unwrap();
+        assert_eq!(facts, self.facts[known..], "redacted events give other facts");
         decision.reply
     }
 }
@@ -115,6 +122,7 @@ impl Centre {
             directory,
             commits: 0,
             extractor: Extractor::new(&NoHistory, 0).unwrap(),
+            of_redacted: Extractor::new(&NoHistory, 0).unwrap(),
             facts: Vec::new(),
         };
         let office = directory::Office {

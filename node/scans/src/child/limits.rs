@@ -1,8 +1,13 @@
-//! The resource limits that the worker process sets on itself before reading a file. `pdftoppm` inherits the
+//! The resource limits that the worker process sets on itself before reading a file. The decoders inherit the
 //! limits and the priority.
 
 use crate::Limits;
 use std::io;
+
+#[cfg(target_env = "gnu")]
+type Resource = libc::__rlimit_resource_t;
+#[cfg(not(target_env = "gnu"))]
+type Resource = libc::c_int;
 
 /// The process's nice value: well below the node's priority, but still with some CPU on a busy host.
 const NICE: libc::c_int = 10;
@@ -23,23 +28,14 @@ pub fn enter(limits: &Limits) -> io::Result<()> {
         (libc::RLIMIT_AS, memory, memory),
         // Set the soft limit lower, so that the process ends with SIGXCPU, which tells the node the cause.
         (libc::RLIMIT_CPU, cpu, cpu + 2),
-        // Keep plaintext off the disk by forbidding both files and core dumps.
-        (libc::RLIMIT_FSIZE, 0, 0),
+        // Keep plaintext off the disk by forbidding both files and core dumps. The limit also applies to files in
+        // memory, so it is raised while one is written.
+        (libc::RLIMIT_FSIZE, 0, limits.memory),
         (libc::RLIMIT_CORE, 0, 0),
     ];
     for (resource, soft, hard) in all {
-        let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-        // SAFETY: both calls get a pointer to a struct that lives through them.
-        let failed = unsafe {
-            libc::getrlimit(resource, &mut limit) != 0 || {
-                limit =
-                    libc::rlimit { rlim_cur: soft.min(limit.rlim_max), rlim_max: hard.min(limit.rlim_max) };
-                libc::setrlimit(resource, &limit) != 0
-            }
-        };
-        if failed {
-            return Err(io::Error::last_os_error());
-        }
+        let most = get(resource)?.rlim_max;
+        set(resource, soft.min(most), hard.min(most))?;
     }
     let alarm = u32::try_from(limits.time.as_secs()).unwrap_or(u32::MAX).saturating_add(5);
     // SAFETY: system calls without pointers, in a process of one thread.
@@ -54,4 +50,49 @@ pub fn enter(limits: &Limits) -> io::Result<()> {
         libc::alarm(alarm);
     }
     Ok(())
+}
+
+#[allow(unsafe_code)]
+fn get(resource: Resource) -> io::Result<libc::rlimit> {
+    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: the call gets a pointer to a struct that lives through it.
+    if unsafe { libc::getrlimit(resource, &mut limit) } == 0 {
+        Ok(limit)
+    } else {
+        Err(io::Error::last_os_error())
+    }
+}
+
+#[allow(unsafe_code)]
+fn set(resource: Resource, soft: u64, hard: u64) -> io::Result<()> {
+    let limit = libc::rlimit { rlim_cur: soft, rlim_max: hard };
+    // SAFETY: the call gets a pointer to a struct that lives through it.
+    if unsafe { libc::setrlimit(resource, &limit) } == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+}
+
+/// Allows files while `write` fills one in memory.
+pub fn while_writing(write: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    let most = get(libc::RLIMIT_FSIZE)?.rlim_max;
+    set(libc::RLIMIT_FSIZE, most, most)?;
+    let written = write();
+    set(libc::RLIMIT_FSIZE, 0, most).and(written)
+}
+
+/// Forbids files irrevocably in a program that is about to start, unless it `writes` its output to one in memory.
+pub fn fix_file_size(writes: bool) -> io::Result<()> {
+    let most = if writes { get(libc::RLIMIT_FSIZE)?.rlim_max } else { 0 };
+    set(libc::RLIMIT_FSIZE, most, most)
+}
+
+/// Returns true if the programs of this job have together used the CPU time that the kernel allows each of them.
+#[allow(unsafe_code)]
+pub fn programs_used_up_cpu() -> bool {
+    // SAFETY: the struct consists of integers, and the call gets a pointer to it that lives through it.
+    let usage = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        libc::getrusage(libc::RUSAGE_CHILDREN, &mut usage);
+        usage
+    };
+    let seconds = (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec).unsigned_abs();
+    get(libc::RLIMIT_CPU).is_ok_and(|limit| seconds >= limit.rlim_cur)
 }

@@ -3,23 +3,38 @@
 mod archive;
 mod blank;
 mod draw;
+mod emptiness;
 mod limits;
 mod pdf;
 mod picture;
+mod program;
 mod sandbox;
 mod signature;
-mod sniff;
-mod tiff;
+pub mod sniff;
+mod xml;
 
 use crate::{
-    Content, Kind, Limits, Others, Page, Recognised, Refusal,
+    Content, Kind, Limits, Others, Page, Recognised, Refusal, Size,
     wire::{self, Answer, Job, JobRequest},
 };
-use pdf::Composed;
+use pdf::{Composed, Source};
+use picture::Pictures;
 use std::{
+    collections::BTreeMap,
     io::{self, BufRead, Read, Write},
     process::ExitCode,
 };
+
+/// What pages are converted for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// They are rendered and discarded.
+    Drawing(Size),
+    /// They are stored, with the attachments of their files.
+    Document,
+    /// They become the background of a filled blank, which has no form fields.
+    Blank,
+}
 
 /// Why a job has no result.
 enum Fault {
@@ -62,7 +77,7 @@ pub fn serve() -> ExitCode {
 fn work(input: &mut impl BufRead) -> Result<(Answer, Vec<u8>), Fault> {
     let mut line = String::new();
     input.read_line(&mut line)?;
-    let JobRequest { limits, job } = serde_json::from_str(&line).map_err(io::Error::from)?;
+    let JobRequest { limits, counted, job } = serde_json::from_str(&line).map_err(io::Error::from)?;
     limits::enter(&limits)?;
     sandbox::enter().map_err(io::Error::other)?;
     let made = match job {
@@ -71,11 +86,21 @@ fn work(input: &mut impl BufRead) -> Result<(Answer, Vec<u8>), Fault> {
             return Ok((Answer::Recognised(recognised), Vec::new()));
         }
         Job::Draw { number, turn, size } => {
-            let mut composed = Composed::new();
-            let page = add(&mut composed, &wire::read_file(input)?, &[Page { file: 0, number, turn }])?;
-            draw::draw(&composed.finish(&page)?, size)?
+            let page = [Page { file: 0, number, turn }];
+            draw::draw(&compose(input, (1, &counted), &page, Purpose::Drawing(size), &limits)?, size)?
         }
-        Job::Compose { files, pages } => compose(input, files, &pages)?,
+        Job::IsEmpty { number } => {
+            let page = [Page { file: 0, number, turn: 0 }];
+            let pdf = compose(input, (1, &counted), &page, Purpose::Drawing(Size::Full), &limits)?;
+            vec![u8::from(draw::is_empty(&pdf)?)]
+        }
+        Job::Compose { files, pages } => {
+            compose(input, (files, &counted), &pages, Purpose::Document, &limits)?
+        }
+        Job::Extras => {
+            let extras = Source::open(&wire::read_file(input)?, limits.pages)?.extras();
+            serde_json::to_vec(&extras).map_err(io::Error::from)?
+        }
         Job::InspectBlank => {
             serde_json::to_vec(&blank::inspect(&wire::read_file(input)?)?).map_err(io::Error::from)?
         }
@@ -87,62 +112,79 @@ fn work(input: &mut impl BufRead) -> Result<(Answer, Vec<u8>), Fault> {
     Ok((Answer::Made(made.len() as u64), made))
 }
 
-fn recognise(bytes: &[u8], name: &str, others: Others, limits: &Limits) -> Result<Recognised, Refusal> {
+/// Returns the kind of a picture format, or `None` for any other content.
+fn picture_kind(is: Content) -> Option<Kind> {
+    Some(match is {
+        Content::Jpeg => Kind::Jpeg,
+        Content::Png => Kind::Png,
+        Content::Tiff => Kind::Tiff,
+        Content::Heif => Kind::Heif,
+        Content::Avif => Kind::Avif,
+        Content::Webp => Kind::Webp,
+        Content::Bmp => Kind::Bmp,
+        Content::Gif => Kind::Gif,
+        _ => return None,
+    })
+}
+
+fn recognise(bytes: &[u8], name: &str, others: Others, limits: &Limits) -> Result<Recognised, Fault> {
     if bytes.is_empty() {
-        return Err(Refusal::Empty);
+        return Err(Refusal::Empty.into());
     }
     let is = sniff::content(bytes);
-    if let Some(named) = sniff::by_extension(name).filter(|named| !sniff::is_compatible(*named, is)) {
-        return Err(Refusal::Misnamed { named, is });
+    if let Some(named) = sniff::by_extension(name).filter(|named| sniff::is_misleading(*named, is)) {
+        return Err(Refusal::Misnamed { named, is }.into());
     }
-    let (kind, pages) = match is {
-        Content::Pdf => (Kind::Pdf, pdf::check(bytes, limits.pages)?),
-        Content::Tiff => (Kind::Tiff, tiff::check(bytes, limits.pages)?),
-        Content::Jpeg => (Kind::Jpeg, picture::check_jpeg(bytes, true).map(|()| 1)?),
-        Content::Png => (Kind::Png, picture::decode_png(bytes).map(|_| 1)?),
-        Content::Signature => (Kind::Signature, signature::check(bytes).map(|()| 0)?),
-        Content::Xml if sniff::declares_entities(bytes) => return Err(Refusal::Inflates),
-        Content::Xml => (Kind::Xml, 0),
-        Content::Zip => (Kind::Other, archive::check(bytes).map(|()| 0)?),
+    let (kind, pages) = match (is, picture_kind(is)) {
+        (_, Some(kind)) => (kind, Pictures::open(bytes, is, None, limits)?.check()?),
+        (Content::Pdf, _) => (Kind::Pdf, pdf::check(bytes, limits.pages)?),
+        (Content::Signature, _) => (Kind::Signature, signature::check(bytes).map(|()| 0)?),
+        (Content::Xml, _) => (Kind::Xml, xml::check(bytes).map(|()| 0)?),
+        (Content::Zip, _) => (Kind::Other, archive::check(bytes).map(|()| 0)?),
         _ => (Kind::Other, 0),
     };
     if kind == Kind::Other && others == Others::Refused {
-        return Err(Refusal::Unknown { is });
+        return Err(Refusal::Unknown { is }.into());
     }
     Ok(Recognised { kind, pages })
 }
 
 /// Composes pages into one PDF. Only one input file is in memory at a time, besides the pages already added.
-fn compose(input: &mut impl Read, files: usize, pages: &[Page]) -> Result<Vec<u8>, Fault> {
+fn compose(
+    input: &mut impl Read,
+    (files, counted): (usize, &[u32]),
+    pages: &[Page],
+    purpose: Purpose,
+    limits: &Limits,
+) -> Result<Vec<u8>, Fault> {
     let mut composed = Composed::new();
-    let mut order = vec![None; pages.len()];
+    // The new page for each place in `pages`.
+    let mut made = BTreeMap::new();
     for file in 0..files {
         let bytes = wire::read_file(input)?;
-        let (places, own): (Vec<usize>, Vec<Page>) =
-            pages.iter().copied().enumerate().filter(|(_, page)| page.file == file).unzip();
-        for (place, id) in places.into_iter().zip(add(&mut composed, &bytes, &own)?) {
-            order[place] = Some(id);
+        let own = || pages.iter().copied().enumerate().filter(|(_, page)| page.file == file);
+        match sniff::content(&bytes) {
+            _ if own().next().is_none() => {}
+            Content::Pdf => {
+                let (places, own): (Vec<usize>, Vec<Page>) = own().unzip();
+                let ids = composed.copy(&Source::open(&bytes, limits.pages)?, &own, purpose)?;
+                made.extend(places.into_iter().zip(ids));
+            }
+            is if picture_kind(is).is_some() => {
+                let pictures = Pictures::open(&bytes, is, counted.get(file).copied(), limits)?;
+                for (number, picture) in
+                    pictures.convert(&own().map(|(_, page)| page.number).collect(), purpose)?
+                {
+                    let uses = || own().filter(|(_, page)| page.number == number);
+                    let ids = composed.picture(picture, uses().map(|(_, page)| page.turn));
+                    made.extend(uses().map(|(place, _)| place).zip(ids));
+                }
+            }
+            _ => return Err(Refusal::NoSuchPage { pages: 0 }.into()),
         }
     }
-    let order: Option<Vec<_>> = order.into_iter().collect();
-    Ok(composed.finish(&order.ok_or_else(|| io::Error::other("a page of a file that was not sent"))?)?)
-}
-
-/// Adds pages of one file to `composed` and returns their object ids.
-fn add(composed: &mut Composed, bytes: &[u8], pages: &[Page]) -> Result<Vec<lopdf::ObjectId>, Refusal> {
-    let is = sniff::content(bytes);
-    if is == Content::Pdf {
-        return composed.copy(&pdf::open(bytes)?, pages);
+    if made.len() != pages.len() {
+        return Err(io::Error::other("a page of a file that was not sent").into());
     }
-    let one = |page: &Page| {
-        let picture = match is {
-            Content::Tiff => tiff::page(bytes, page.number)?,
-            Content::Jpeg if page.number == 1 => picture::jpeg(bytes)?,
-            Content::Png if page.number == 1 => picture::png(bytes)?,
-            Content::Jpeg | Content::Png => return Err(Refusal::NoSuchPage { pages: 1 }),
-            _ => return Err(Refusal::NoSuchPage { pages: 0 }),
-        };
-        Ok(composed.picture(picture, page.turn))
-    };
-    pages.iter().map(one).collect()
+    Ok(composed.finish(&made.into_values().collect::<Vec<_>>())?)
 }

@@ -1,5 +1,5 @@
 //! A Landlock sandbox that cuts the worker process off from the node's keys and data, so that a file
-//! exploiting a decoder cannot read them. `pdftoppm` inherits the sandbox.
+//! exploiting a decoder cannot read them. The decoders inherit the sandbox.
 
 use landlock::{
     ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, RulesetStatus,
@@ -44,6 +44,10 @@ mod tests {
         fs::write(&key, "00").unwrap();
         let fenced = || {
             let enforced = super::enter().unwrap();
+            assert_eq!(
+                crate::missing_on_host().iter().all(|missing| !missing.contains("Landlock")),
+                enforced
+            );
             assert_eq!(fs::read(&key).is_err(), enforced);
             let child = Command::new("cat").arg(&key).output().unwrap();
             assert_eq!(child.stdout.is_empty(), enforced);

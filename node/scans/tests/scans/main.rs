@@ -1,6 +1,10 @@
 //! Tests the real worker process: recognising files, rendering pages and refusing bad files.
 
 mod blanks;
+mod detection;
+mod likeness;
+mod pdfs;
+mod pictures;
 mod samples;
 
 use base64::Engine;
@@ -47,6 +51,15 @@ fn render(file: &[u8], number: u32, turn: u8) -> (Vec<usize>, bool) {
     let black = |(x, y): (u32, u32)| picture.get_pixel(width * x / 4, height * y / 4).0[0] < 100;
     let quarters = [(1, 1), (3, 1), (3, 3), (1, 3)];
     ((0..4).filter(|quarter| black(quarters[*quarter])).collect(), height > width)
+}
+
+#[test]
+fn only_a_page_without_content_is_empty() {
+    let mut white = io::Cursor::new(Vec::new());
+    image::GrayImage::from_pixel(620, 877, image::Luma([240])).write_to(&mut white, Jpeg).expect("encoded");
+    let is_empty = |file: &[u8], page| worker().is_empty(file, page).expect("judged");
+    assert!(is_empty(white.get_ref(), 1));
+    assert!(!is_empty(&samples::picture(Jpeg), 1) && !is_empty(&samples::pdf(2), 2));
 }
 
 #[test]
@@ -159,9 +172,9 @@ fn signatures_xml_and_other_files_are_told_apart() {
 #[test]
 fn bad_files_get_a_clear_answer_each() {
     assert_eq!(refused("a.pdf", b""), Refusal::Empty);
-    let misnamed = refused("паспорт.PDF", &samples::picture(Jpeg));
-    assert_eq!(misnamed, Refusal::Misnamed { named: Content::Pdf, is: Content::Jpeg });
-    assert!(misnamed.russian().contains("на самом деле — изображение JPEG"));
+    let misnamed = refused("паспорт.PDF", b"<!DOCTYPE html><title>404</title>");
+    assert_eq!(misnamed, Refusal::Misnamed { named: Content::Pdf, is: Content::WebPage });
+    assert!(misnamed.russian().contains("на самом деле — веб-страница"));
     assert_eq!(
         refused("a.jpg", b"MZ\x90\0"),
         Refusal::Misnamed { named: Content::Jpeg, is: Content::Program }
@@ -191,7 +204,8 @@ fn decompression_bombs_are_refused() {
     assert_eq!(refused("a.zip", &samples::zip(&bomb, 1)), Refusal::Inflates);
     assert_eq!(refused("a.pdf", &samples::long_pdf(b" ", 80)), Refusal::Inflates);
     assert_eq!(refused("a.png", &samples::huge_png(50_000)), Refusal::Inflates);
-    assert_eq!(refused("a.xml", br#"<!DOCTYPE a [<!ENTITY b "bb">]><a>&b;</a>"#), Refusal::Inflates);
+    let nested = br#"<!DOCTYPE a [<!ENTITY b "bb"><!ENTITY c "&b;&b;">]><a>&c;</a>"#;
+    assert_eq!(refused("a.xml", nested), Refusal::Inflates);
 }
 
 #[test]

@@ -99,7 +99,7 @@ pub fn recoded(tiff: &[u8], arguments: &str) -> Vec<u8> {
     std::fs::read(to).expect("read")
 }
 
-fn document(pages: u32, content: Stream) -> Document {
+pub fn document(pages: u32, content: Stream) -> Document {
     let mut document = Document::with_version("1.5");
     let (tree, content) = (document.new_object_id(), document.add_object(content));
     let page = dictionary! { "Type" => "Page", "Parent" => tree, "Contents" => content };
@@ -113,11 +113,11 @@ fn document(pages: u32, content: Stream) -> Document {
     document
 }
 
-fn quarter() -> Stream {
+pub fn quarter() -> Stream {
     Stream::new(dictionary! {}, b"0 280 200 280 re f".to_vec())
 }
 
-fn saved(mut document: Document) -> Vec<u8> {
+pub fn saved(mut document: Document) -> Vec<u8> {
     let mut bytes = Vec::new();
     document.save_to(&mut bytes).expect("saved");
     bytes

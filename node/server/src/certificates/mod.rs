@@ -3,11 +3,9 @@
 
 pub mod listeners;
 
-mod folder;
-
-use self::folder::Folder;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
+use okno_ops::certificates::{AUTHORITY_VALIDITY, Folder};
 use okno_pki::format_time;
 use std::{path::PathBuf, time::Duration};
 
@@ -95,7 +93,7 @@ struct ListValidityArgs {
 /// Parses a validity period, which must be between one hour and the lifetime of an authority.
 fn parse_validity(text: &str) -> Result<Duration, String> {
     let time = humantime::parse_duration(text).map_err(|error| error.to_string())?;
-    let bounds = Duration::from_secs(3_600)..=folder::AUTHORITY_VALIDITY;
+    let bounds = Duration::from_secs(3_600)..=AUTHORITY_VALIDITY;
     if bounds.contains(&time) { Ok(time) } else { Err("expected 1h to 10y".to_owned()) }
 }
 

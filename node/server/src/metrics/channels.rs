@@ -12,7 +12,7 @@ use okno_storage::error::StorageError;
 use std::collections::BTreeMap;
 
 /// The maximum number of channels exported, far more than a region has.
-const CHANNELS_MAX: usize = 500;
+pub const CHANNELS_MAX: usize = 500;
 
 pub fn collect(query: &Query) -> Result<Vec<Sample>, StorageError> {
     let view = query.snapshot()?;
@@ -26,14 +26,18 @@ pub fn collect(query: &Query) -> Result<Vec<Sample>, StorageError> {
     Ok(samples)
 }
 
+/// Returns the number of the channel's messages that wait for a connector.
+pub fn waiting(head: &ChannelHead) -> u32 {
+    let counts = &head.root.counts;
+    counts.live.saturating_sub(counts.out).saturating_sub(counts.asking).saturating_sub(counts.awaiting)
+}
+
 fn channel_samples(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
     let counts = &head.root.counts;
     let oldest_ms = counts.oldest_ms.map_or(0, |at| now_ms.saturating_sub(at).max(0));
     let label = format!("channel=\"{}\"", head.code);
-    let waiting =
-        counts.live.saturating_sub(counts.out).saturating_sub(counts.asking).saturating_sub(counts.awaiting);
     let states = [
-        ("waiting", waiting),
+        ("waiting", waiting(head)),
         ("out", counts.out),
         ("asking", counts.asking),
         ("awaiting", counts.awaiting),

@@ -4,11 +4,7 @@
 use okno_domain::queue::{Subset, TicketState, WindowState};
 use okno_runtime::query::Query;
 use okno_storage::error::StorageError;
-use parking_lot::Mutex;
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
 /// The interval between counts, which is half of a typical scrape interval.
@@ -16,9 +12,9 @@ const COUNT_INTERVAL: Duration = Duration::from_secs(15);
 /// The limit at which counting quarantined entities or dead letters stops, because a larger number adds no
 /// information.
 const COUNT_MAX: usize = 1_000;
-/// The time budget of one count, enough for the queues of 2,000 offices. Offices not reached in time are
-/// omitted from that count.
-const TIME_MAX: Duration = Duration::from_secs(2);
+/// The shortest pause after a count, as a multiple of the time that it took. A slow count is repeated less often,
+/// because one that stopped early would hide the same offices every time.
+const PAUSE_FACTOR: u32 = 4;
 
 /// The results of one count of the stored rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -33,35 +29,32 @@ pub struct RowCounts {
     pub windows: Vec<(&'static str, u64)>,
 }
 
-/// Runs `collect` every [`COUNT_INTERVAL`] until `stop` is cancelled, and stores its result in `counts`. `what`
+/// Runs `collect` every [`COUNT_INTERVAL`] until `stop` is cancelled, and gives its result to `publish`. `what`
 /// names the count in the log.
 pub async fn run<T: Send + 'static>(
     query: Query,
     what: &'static str,
     collect: fn(&Query) -> Result<T, StorageError>,
-    counts: Arc<Mutex<T>>,
+    publish: impl Fn(T),
     stop: CancellationToken,
 ) {
-    let mut ticker = tokio::time::interval(COUNT_INTERVAL);
-    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            _ = ticker.tick() => {}
-        }
-        let query = query.clone();
+        let (query, begun) = (query.clone(), Instant::now());
         match tokio::task::spawn_blocking(move || collect(&query)).await {
-            Ok(Ok(counted)) => *counts.lock() = counted,
+            Ok(Ok(counted)) => publish(counted),
             // Corruption is only logged here. The code that needs these rows detects it too, and quarantines
             // the node.
             Ok(Err(error)) => tracing::warn!(%error, what, "cannot be counted"),
             Err(_) => return,
         }
+        let pause = tokio::time::sleep(COUNT_INTERVAL.max(begun.elapsed() * PAUSE_FACTOR));
+        if stop.run_until_cancelled(pause).await.is_none() {
+            return;
+        }
     }
 }
 
 pub fn collect(query: &Query) -> Result<RowCounts, StorageError> {
-    let begun = Instant::now();
     let (_, now_ms) = query.applied();
     let mut counts = RowCounts {
         quarantined: query.quarantines(COUNT_MAX)?.len(),
@@ -71,9 +64,6 @@ pub fn collect(query: &Query) -> Result<RowCounts, StorageError> {
         windows: ["open", "break", "unattended"].map(|state| (state, 0)).to_vec(),
     };
     for office in query.world().directory.offices() {
-        if begun.elapsed() > TIME_MAX {
-            break;
-        }
         let Some(read) = query.queue(&office.code, Subset::Hall)? else { continue };
         // A closed window is not counted, even if its workstation is attached.
         let desks = read

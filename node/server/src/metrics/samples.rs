@@ -59,6 +59,7 @@ fn phase_name(phase: &NodePhase) -> &'static str {
         NodePhase::Pinning { .. } => "pinning",
         NodePhase::Serving => "serving",
         NodePhase::Quarantined { .. } => "quarantined",
+        NodePhase::Closed { .. } => "closed",
         NodePhase::Stopping => "stopping",
     }
 }

@@ -1,4 +1,4 @@
-//! Sets up a node's metric sources and the health checks behind `/livez` and `/readyz`.
+//! Sets up a node's metric sources, the health checks behind `/livez` and `/readyz`, and the checks of its surroundings.
 
 use super::{
     APPLY_LAG_MAX, Arc, CATCHING_UP_MIN, Checks, DatabaseHome, Instant, ListenerMetrics, Metrics, Mutex,
@@ -6,10 +6,12 @@ use super::{
 };
 use crate::{
     metrics::{channels, row_counts, samples},
-    tasks::backups,
+    tasks::{backups, channel_alarms, host_alarms, signer_alarms},
 };
+use okno_api::middleware::MiddlewareState;
 use okno_domain::command::Class;
-use okno_infra::metrics::Sample;
+use okno_infra::{alarms::kinds, metrics::Sample};
+use tokio::sync::watch;
 
 impl Node {
     /// Registers the metric sources, starts the background counts, and builds the state that the operations
@@ -19,17 +21,27 @@ impl Node {
         mut metrics: Metrics,
         backend: &Arc<NodeBackend>,
         listeners: [(&'static str, Arc<ListenerMetrics>); 2],
+        phases: watch::Receiver<NodePhase>,
     ) -> Arc<Ops> {
         self.add_sources(&mut metrics, backend, listeners);
         let latest: Arc<Mutex<RowCounts>> = Arc::default();
         // A quarantined node has no rows to count.
         if self.home.is_some() {
             let (query, stop) = (backend.query.clone(), self.stop.clone());
-            self.tasks.spawn(row_counts::run(query, "rows", row_counts::collect, latest.clone(), stop));
+            let (stored, alarms) = (latest.clone(), self.alarms.clone());
+            let publish = move |counts: RowCounts| {
+                let reason =
+                    format!("entities in quarantine: {}; `oknoctl journal` names them", counts.quarantined);
+                alarms.set(kinds::ENTITIES_QUARANTINED, (counts.quarantined > 0).then_some(reason));
+                *stored.lock() = counts;
+            };
+            self.tasks.spawn(row_counts::run(query, "rows", row_counts::collect, publish, stop));
             metrics.add_samples(Box::new(move || samples::row_counts(&latest.lock())));
             let latest: Arc<Mutex<Vec<Sample>>> = Arc::default();
             let (query, stop) = (backend.query.clone(), self.stop.clone());
-            self.tasks.spawn(row_counts::run(query, "channels", channels::collect, latest.clone(), stop));
+            let stored = latest.clone();
+            let publish = move |samples: Vec<Sample>| *stored.lock() = samples;
+            self.tasks.spawn(row_counts::run(query, "channels", channels::collect, publish, stop));
             metrics.add_samples(Box::new(move || latest.lock().clone()));
             let traffic = backend.traffic.clone();
             metrics.add_samples(Box::new(move || {
@@ -43,17 +55,38 @@ impl Node {
             started: Instant::now(),
             metrics,
             live: self.live(),
-            ready: self.ready(),
+            ready: self.ready(phases),
             alarms: self.alarms.clone(),
             logs: self.logs.clone(),
             callers: self.sides.clients.callers.clone(),
             settings: self.settings.to_toml(),
+            client_addresses: (self.settings.cluster.client_addresses.iter())
+                .filter_map(|(node, address)| Some((node.parse().ok()?, address.clone())))
+                .collect(),
+            connectors: self.connectors.clone(),
         })
     }
 
-    fn ready(&self) -> Checks {
+    /// Starts the tasks that raise alarms about the host, the signer and the connectors.
+    pub(super) fn start_checks(&self, backend: &Arc<NodeBackend>, clients: &Arc<MiddlewareState>) {
+        let (alarms, stop) = (&self.alarms, &self.stop);
+        let absent = "neither backup.target nor backup.bucket is set, so this node takes no backups";
+        alarms.set(kinds::BACKUP_ABSENT, (!self.settings.backup.has_target()).then(|| absent.to_owned()));
+        self.tasks.spawn(host_alarms::run(alarms.clone(), stop.clone()));
+        if let Some(socket) = &self.settings.signer.socket {
+            self.tasks.spawn(signer_alarms::run(
+                okno_signing::Signer::new(socket),
+                alarms.clone(),
+                stop.clone(),
+            ));
+        }
+        if self.home.is_some() {
+            self.tasks.spawn(channel_alarms::run(backend.clone(), clients.clone(), alarms.clone()));
+        }
+    }
+
+    fn ready(&self, phases: watch::Receiver<NodePhase>) -> Checks {
         let mut checks = Checks::default();
-        let phases = self.cluster.phases();
         checks.add(
             "phase",
             Box::new(move || match &*phases.borrow() {
@@ -174,6 +207,11 @@ impl Node {
         );
         if let Some(supplies) = &*self.supplies.lock() {
             metrics.add("power", Box::new(supplies.metrics()));
+        }
+        if self.settings.signer.socket.is_some() {
+            let alarms = self.alarms.clone();
+            let up = move || vec![("up", f64::from(u8::from(!alarms.is_active(kinds::SIGNER_DOWN))))];
+            metrics.add("signer", Box::new(up));
         }
         let traces = self.traces.metrics();
         metrics.add("traces", Box::new(move || traces.list()));

@@ -3,7 +3,7 @@
 use http::HeaderValue;
 use okno_api::{middleware::MiddlewareState, rpc};
 use okno_cluster::{
-    ClusterHandle,
+    ClusterHandle, NodePhase,
     api::{Proposer, Role},
 };
 use okno_infra::tls::Side;
@@ -39,11 +39,10 @@ pub async fn follow_leader(
 
 /// Updates gRPC health. Cluster and operations services are always up, the others only while the node serves.
 pub async fn report_health(
-    cluster: Arc<ClusterHandle>,
+    mut phases: tokio::sync::watch::Receiver<NodePhase>,
     reporter: tonic_health::server::HealthReporter,
     stop: CancellationToken,
 ) {
-    let mut phases = cluster.phases();
     loop {
         let serving = phases.borrow_and_update().is_serving() && !stop.is_cancelled();
         let status = if serving { ServingStatus::Serving } else { ServingStatus::NotServing };

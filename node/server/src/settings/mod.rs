@@ -14,11 +14,13 @@ mod page;
 mod tests;
 pub mod warnings;
 
-use crate::tasks::{connectors::ConnectorSection, scrub::ScrubSection};
+use crate::tasks::{
+    connectors::ConnectorSection, encryption::EncryptionSection, purge::PurgeSection, scrub::ScrubSection,
+};
 use okno_api::{
     features::{
-        connectors::dispatch::ChannelsSection, files::store::FilesSection, reports::facts::ReportsSection,
-        signatures::signer::SignerSection,
+        connectors::dispatch::ChannelsSection, files::store::FilesSection, proofs::notary::ProofSection,
+        reports::facts::ReportsSection, signatures::signer::SignerSection,
     },
     settings::ClientsSection,
     web::settings::WebSection,
@@ -31,7 +33,7 @@ use okno_infra::{
     tls::TlsSection,
     traces::TracingSection,
 };
-use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection};
+use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection, standby::StandbySection};
 use okno_runtime::ActorsSection;
 use okno_settings::{InvalidSetting, between, section};
 use okno_storage::{files::KEY_NAME, rocks::StorageSection};
@@ -62,10 +64,14 @@ section! {
         security: SecuritySection = SecuritySection::default();
         disk: DiskSection = DiskSection::default();
         scrub: ScrubSection = ScrubSection::default();
+        purge: PurgeSection = PurgeSection::default();
         reports: ReportsSection = ReportsSection::default();
         files: FilesSection = FilesSection::default();
         signer: SignerSection = SignerSection::default();
         backup: BackupSection = BackupSection::default();
+        standby: StandbySection = StandbySection::default();
+        encryption: EncryptionSection = EncryptionSection::default();
+        proof: ProofSection = ProofSection::default();
         power: PowerSection = PowerSection::default();
         channels: ChannelsSection = ChannelsSection::default();
         /// Connector processes that this node supervises, at most 64. They start and stop with the node, and
@@ -73,10 +79,18 @@ section! {
         /// characters from a-z, 0-9, '.', '-' and '_'.
         connectors: BTreeMap<String, ConnectorSection> = BTreeMap::new();
     }
-    check = check_connectors;
+    check = check_sections;
 }
 
-fn check_connectors(settings: &Settings) -> Result<(), InvalidSetting> {
+fn check_sections(settings: &Settings) -> Result<(), InvalidSetting> {
+    if settings.files.bucket.overlaps(&settings.backup.bucket) {
+        return Err(InvalidSetting::new(
+            "files.bucket.url",
+            "expected another bucket or prefix than backup.bucket.url",
+        ));
+    }
+    crate::standby::check_settings(settings)?;
+    crate::tasks::encryption::check_backups(settings)?;
     crate::tasks::connectors::check_names(settings.connectors.keys())
 }
 
@@ -146,11 +160,26 @@ section! {
 }
 
 section! {
-    /// The HTTP endpoints for metrics and health checks.
+    /// Alarms, and the HTTP endpoints for metrics and health checks.
     pub struct OpsSection {
         /// The address of the metrics and health endpoints. They use plain HTTP and expose no personal data.
         /// The default accepts only local connections.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 7402));
+        /// Alarms that this node does not raise, because their condition is intended. Only `BACKUP_ABSENT`,
+        /// `CONNECTOR_ABSENT` and `LANDLOCK_MISSING` can be listed.
+        accepted_alarms: Vec<String> = Vec::new();
+    }
+    check = check_ops;
+}
+
+fn check_ops(ops: &OpsSection) -> Result<(), InvalidSetting> {
+    let acceptable = okno_infra::alarms::kinds::ACCEPTABLE;
+    match ops.accepted_alarms.iter().find(|kind| !acceptable.contains(&kind.as_str())) {
+        Some(kind) => {
+            let detail = format!("{kind:?}: expected one of {}", acceptable.join(", "));
+            Err(InvalidSetting::new("accepted_alarms", detail))
+        }
+        None => Ok(()),
     }
 }
 

@@ -49,7 +49,7 @@ fn errors_name_line_key_and_what_was_expected() {
     check(
         &GOOD.replace("id = 1", "id = \"one\""),
         &[],
-        "okno.toml:6: node.id: invalid type: string \"one\", expected u64",
+        "okno.toml:6: node.id: invalid type: string \"one\", expected a whole number",
     );
     check(
         &GOOD.replace("data_dir", "datadir"),
@@ -156,6 +156,7 @@ fn flag_beats_environment_beats_file() {
             ("OKNO_NODE__ID", "2"),
             ("OKNO_NODE__WORKER_THREADS", "3"),
             ("OKNO_CONFIG", "x"),
+            ("OKNO_NODE", "3"),
             ("OKNO_BACKTRACE", "1"),
             ("PATH", "y"),
         ]
@@ -182,4 +183,16 @@ fn overrides_are_named_in_errors() {
     };
     check(GOOD, &[variable], "environment variable OKNO_ACTORS__SHARDS: actors.shards: expected at most 256");
     assert!(Override::from_flag("nonsense").is_err());
+}
+
+#[test]
+fn a_new_installation_requires_encrypted_backups_and_older_settings_do_not() {
+    const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
+    let (path, backup) = (Path::new("okno.toml"), "[backup]\ntarget = \"/mnt/backup\"\n");
+    load_text(path, &format!("{GOOD}{backup}"), &[]).expect("released settings");
+    let packaged = include_str!("../../../../ops/packaging/okno.toml");
+    load_text(path, &format!("{packaged}{GOOD}"), &[]).expect("no backups yet");
+    check(&format!("{packaged}{GOOD}{backup}"), &[], "backup.recipients: required");
+    load_text(path, &format!("{packaged}{GOOD}{backup}recipients = [\"{PUBLIC}\"]\n"), &[])
+        .expect("encrypted");
 }

@@ -5,7 +5,7 @@
 use super::Settings;
 use okno_infra::{logs, tls::Finding};
 use okno_proto::address::Address;
-use std::path::Path;
+use std::{os::unix::fs::MetadataExt, path::Path};
 
 /// Returns a finding for each setting that cannot work. The text of each finding starts with the setting's
 /// key.
@@ -37,15 +37,53 @@ pub fn warnings(settings: &Settings) -> Vec<Finding> {
             fault(key, format!("there is no directory {}, or the medium is not mounted", path.display()));
         }
     }
+    if !settings.backup.same_medium && share_device(&settings.backup.target, &settings.node.data_dir) {
+        let target = settings.backup.target.display();
+        let detail = format!(
+            "{target} is on the same device as node.data_dir, so the node will refuse it: mount another medium there, \
+             or set backup.same_medium"
+        );
+        fault("backup.target", detail);
+    }
+    for (key, bucket) in
+        [("backup.bucket", &settings.backup.bucket), ("files.bucket", &settings.files.bucket)]
+    {
+        if let Err(detail) = bucket.check_files() {
+            fault(key, detail);
+        }
+    }
     for path in settings.backup.more_files.iter().filter(|path| !exists(path)) {
         fault("backup.more_files", format!("there is no {}", path.display()));
     }
+    found.extend(crate::standby::fault(settings).map(Finding::fault));
     found
+}
+
+/// Returns true if `target` exists on the device that holds `data`, or that will hold it once it is created.
+fn share_device(target: &Path, data: &Path) -> bool {
+    let device = |path: &Path| path.metadata().ok().map(|found| found.dev());
+    device(target).is_some_and(|target| data.ancestors().find_map(device) == Some(target))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_backup_target_on_the_device_of_the_data_is_a_fault() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let mut settings = Settings::default();
+        settings.backup.target = folder.path().to_owned();
+        let is_fault = |settings: &Settings| {
+            warnings(settings).iter().any(|finding| finding.fault && finding.text.contains("same device"))
+        };
+        settings.node.data_dir = "/proc/absent".into();
+        assert!(!is_fault(&settings));
+        settings.node.data_dir = folder.path().join("not/created/yet");
+        assert!(is_fault(&settings));
+        settings.backup.same_medium = true;
+        assert!(!is_fault(&settings));
+    }
 
     #[test]
     fn unworkable_settings_warn_without_blocking_startup() {

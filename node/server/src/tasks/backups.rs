@@ -1,17 +1,27 @@
 //! Connects `okno_ops::backup` to this node: implements the traits that it requires, and starts its threads.
 
+use super::backup_software;
 use crate::settings::Settings;
-use okno_api::{features::files::store::BlobStore, trail::ClusterTrail};
+use okno_api::{
+    features::files::store::{self, BlobStore, Retained},
+    trail::ClusterTrail,
+};
 use okno_cluster::{ClusterHandle, api::Role};
 use okno_infra::alarms::{Alarms, kinds};
 use okno_ops::backup::{
     BackupError,
     archive::{LogSource, Position},
+    files::copy::FileSource,
+    software::{LEFT_OUT, SETTINGS},
     take::{BackupInfo, Source},
-    tasks::{self, BackupAlarm, BackupTasks, Figures, MemberView},
+    tasks::{self, BackupAlarm, Figures, MemberView, Targets},
 };
 use okno_storage::{
-    error::StorageError, files::Files, identity::IdentityRecord, log::LogEntry, snapshot::RocksHome,
+    error::StorageError,
+    files::{Id, Reader},
+    identity::IdentityRecord,
+    log::LogEntry,
+    snapshot::RocksHome,
     state::StateView,
 };
 use std::{
@@ -22,6 +32,8 @@ use uuid::Uuid;
 
 /// The file in the data directory that receives the effective settings, so that a backup can include them.
 const SETTINGS_FILE: &str = "backup-settings.toml";
+/// The file in the data directory that lists what this node's last backup left out.
+const LEFT_OUT_FILE: &str = "backup-left-out.txt";
 
 /// Gives the backup code access to this node's data, cluster status and alarms.
 pub struct BackupSource {
@@ -34,9 +46,10 @@ pub struct BackupSource {
     /// The network threads, on which the trail is copied.
     network: tokio::runtime::Handle,
     alarms: Arc<Alarms>,
+    writing_settings: parking_lot::Mutex<()>,
 }
 
-pub type Backups = BackupTasks<BackupSource>;
+pub type Backups = Targets<BackupSource>;
 
 /// Creates the backup service. Returns `None` if no target is configured, or if the node is quarantined and
 /// its data must not be touched.
@@ -50,7 +63,7 @@ pub fn new(
     alarms: &Arc<Alarms>,
 ) -> Result<Option<Arc<Backups>>, BackupError> {
     let (Some(home), Some(record)) = (home, record) else { return Ok(None) };
-    if settings.backup.target.as_os_str().is_empty() {
+    if !settings.backup.has_target() {
         return Ok(None);
     }
     let source = BackupSource {
@@ -62,22 +75,61 @@ pub fn new(
         trail: trail.clone(),
         network: tokio::runtime::Handle::current(),
         alarms: alarms.clone(),
+        writing_settings: parking_lot::Mutex::default(),
     };
-    BackupTasks::new(source, settings.backup.clone()).map(Some)
+    Ok(Some(Arc::new(Targets::new(source, &settings.backup)?)))
 }
 
-/// Starts the backup, archive and scrub threads. Shutdown does not wait for them, because the target may
+/// Starts the backup, archive and scrub threads of each target. Shutdown does not wait for them, because the target may
 /// hang. The next run cleans up whatever they leave behind.
 pub fn start(backups: &Arc<Backups>) -> std::io::Result<()> {
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("backup".into()).spawn(move || keeper.run_backups())?;
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("archive".into()).spawn(move || keeper.run_archive())?;
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("archive-files".into()).spawn(move || keeper.run_file_archive())?;
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("backup-scrub".into()).spawn(move || keeper.run_scrubs())?;
+    for backups in backups.each() {
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("backup".into()).spawn(move || keeper.run_backups())?;
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("archive".into()).spawn(move || keeper.run_archive())?;
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("archive-files".into()).spawn(move || keeper.run_file_archive())?;
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("backup-scrub".into()).spawn(move || keeper.run_scrubs())?;
+    }
     Ok(())
+}
+
+impl BackupSource {
+    /// Writes a text unless the file has it, because a backup to another target may be reading it.
+    fn write_text(&self, path: &Path, text: &str) -> std::io::Result<()> {
+        let _writing = self.writing_settings.lock();
+        if std::fs::read(path).is_ok_and(|found| found == text.as_bytes()) {
+            Ok(())
+        } else {
+            std::fs::write(path, text)
+        }
+    }
+}
+
+/// Returns the function by which the cold tier learns what the retained backups may still name.
+pub fn retained(backups: Option<Arc<Backups>>, settings: &Settings) -> store::Backups {
+    let kept_ms = i64::try_from(settings.files.removed_kept.as_millis()).unwrap_or(i64::MAX);
+    Arc::new(move || {
+        let (oldest_ms, of_others) = match &backups {
+            Some(backups) => backups.oldest()?,
+            None => (okno_ops::backup::now_ms().saturating_sub(kept_ms), false),
+        };
+        Some(Retained { oldest_ms, of_others })
+    })
+}
+
+/// A backup reads a file that has left the node from the bucket, by way of the node's cache.
+impl FileSource for BackupSource {
+    fn has(&self, id: &Id) -> bool {
+        self.files.store().is_ok_and(|files| files.has(id))
+            || self.files.recall(self.cluster.state().view(), id)
+    }
+
+    fn read(&self, id: &Id) -> Option<Reader> {
+        self.files.store().ok().filter(|_| self.has(id))?.read(id).ok()
+    }
 }
 
 impl LogSource for BackupSource {
@@ -130,28 +182,20 @@ impl tasks::Node for BackupSource {
     }
 
     fn info(&self) -> BackupInfo {
-        let mut software = Vec::new();
-        if let Ok(program) = std::env::current_exe() {
-            let tool = program.with_file_name("oknoctl");
-            software.push(("okno".to_owned(), program));
-            software.push(("oknoctl".to_owned(), tool));
-        }
-        let written = self.data().join(SETTINGS_FILE);
-        match std::fs::write(&written, self.settings.to_toml()) {
-            Ok(()) => software.push(("okno.toml".to_owned(), written)),
-            Err(error) => tracing::warn!(%error, "settings are not in the backup"),
-        }
-        for path in &self.settings.backup.more_files {
-            let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-            software.push((name, path.clone()));
-        }
-        software.retain(|(name, path)| {
-            let exists = path.is_file();
-            if !exists {
-                tracing::warn!(name, path = %path.display(), "not there, and not in the backup");
+        let collected =
+            backup_software::collect(&self.settings, &std::env::current_exe().unwrap_or_default());
+        let texts = [
+            (SETTINGS, SETTINGS_FILE, self.settings.to_toml()),
+            (LEFT_OUT, LEFT_OUT_FILE, collected.left_out_text()),
+        ];
+        let mut software = collected.files;
+        for (name, file, text) in texts {
+            let path = self.data().join(file);
+            match self.write_text(&path, &text) {
+                Ok(()) => software.push((name.to_owned(), path)),
+                Err(error) => tracing::warn!(name, %error, "a file is not in the backup"),
             }
-            exists
-        });
+        }
         BackupInfo {
             cluster_name: self.settings.cluster.name.clone(),
             generation: tasks::Node::generation(self),
@@ -172,8 +216,8 @@ impl tasks::Node for BackupSource {
         self.settings.node.data_dir.clone()
     }
 
-    fn store(&self) -> Option<&Files> {
-        self.files.store().ok()
+    fn store(&self) -> Option<&dyn FileSource> {
+        self.files.store().is_ok().then_some(self as &dyn FileSource)
     }
 
     fn view(&self) -> StateView {

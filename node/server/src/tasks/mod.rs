@@ -1,16 +1,26 @@
 //! The background tasks of a node. Each task has one responsibility and runs until the node stops.
 
 pub mod access_alarm;
+pub mod after_restore;
+mod backup_software;
 pub mod backups;
 pub mod case_migration;
+pub mod channel_alarms;
 pub mod cluster_key;
 pub mod connectors;
 pub mod disk;
+pub mod encryption;
+pub mod erasure_ledger;
 pub mod feeds;
+pub mod host_alarms;
 pub mod office_alarms;
 pub mod office_leases;
 pub mod power;
 pub mod power_notes;
+pub mod purge;
 pub mod report_mail;
+pub mod retention;
 pub mod scrub;
+pub mod signer_alarms;
+pub mod site;
 pub mod watchdog;

@@ -18,6 +18,7 @@ use okno_infra::{
             OFFICE_CASE_TOO_LARGE, OFFICE_EXCHANGE_FAILS, OFFICE_NUMBERS_LOW, OFFICE_TASKS_WAIT,
             OFFICE_WORKS_ALONE,
         },
+        listing,
     },
     error_chain,
     metrics::Sample,
@@ -32,8 +33,6 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const OFFLINE_ALARM_MS: i64 = 5 * MINUTE_MS;
 /// How long an office's task may stay open before the alarm is raised. It is longer than a weekend.
 const TASK_ALARM_MS: i64 = 3 * DAY_MS;
-/// The maximum number of offices listed in one alarm.
-const LISTED_MAX: usize = 10;
 
 /// The monitored state of one office. Durations are in milliseconds, and 0 means that the condition does not
 /// apply.
@@ -65,11 +64,9 @@ pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>, alarms: Arc
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         let failing = servers.repeats.lock().failing(servers.now_ms());
-        alarms.set(OFFICE_EXCHANGE_FAILS, alarm_text("the exchange fails", failing.into_iter()));
+        alarms.set(OFFICE_EXCHANGE_FAILS, listing("the exchange fails", failing));
         match tokio::task::block_in_place(|| servers.owners.left_out(&backend.query.snapshot()?)) {
-            Ok(cases) => {
-                alarms.set(OFFICE_CASE_TOO_LARGE, alarm_text("served only online", cases.into_iter()))
-            }
+            Ok(cases) => alarms.set(OFFICE_CASE_TOO_LARGE, listing("served only online", cases)),
             Err(error) => tracing::warn!(error = error_chain(&error), "an oversized case cannot be read"),
         }
         let read = match servers.cluster().role().leading_term() {
@@ -83,27 +80,19 @@ pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>, alarms: Arc
         let offline = statuses.iter().filter(|one| one.offline_ms >= OFFLINE_ALARM_MS);
         let offline =
             offline.map(|one| format!("{} for {} min", one.sync.office(), one.offline_ms / MINUTE_MS));
-        alarms.set(OFFICE_WORKS_ALONE, alarm_text("without its line", offline));
+        alarms.set(OFFICE_WORKS_ALONE, listing("without its line", offline));
         let waiting = statuses.iter().filter(|one| one.oldest_task_ms >= TASK_ALARM_MS);
         let waiting =
             waiting.map(|one| format!("{} for {} days", one.sync.office(), one.oldest_task_ms / DAY_MS));
-        alarms.set(OFFICE_TASKS_WAIT, alarm_text("tasks are open", waiting));
+        alarms.set(OFFICE_TASKS_WAIT, listing("tasks are open", waiting));
         let syncs = statuses.iter().map(|one| &one.sync).filter(|sync| sync.in_charge().is_some());
         let short: Vec<_> =
             syncs.filter(|sync| reserved_numbers(sync) * 2 < u64::from(sync.head().reserve)).collect();
         let still = short.iter().filter(|sync| short_before.contains(sync.office()));
         let still = still.map(|sync| format!("{} has {}", sync.office(), reserved_numbers(sync)));
-        alarms.set(OFFICE_NUMBERS_LOW, alarm_text("under half of the reserve of case numbers", still));
+        alarms.set(OFFICE_NUMBERS_LOW, listing("under half of the reserve of case numbers", still));
         short_before = short.iter().map(|sync| sync.office().to_owned()).collect::<BTreeSet<String>>();
     }
-}
-
-/// Formats an alarm text that lists the offices. Returns `None` if there are none.
-fn alarm_text(what: &str, offices: impl Iterator<Item = String>) -> Option<String> {
-    let offices: Vec<_> = offices.collect();
-    let (listed, others) = offices.split_at(offices.len().min(LISTED_MAX));
-    let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-    (!listed.is_empty()).then(|| format!("{what}: {}{more}", listed.join(", ")))
 }
 
 /// Returns the metrics of every office that has or had an office server.

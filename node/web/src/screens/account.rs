@@ -40,7 +40,7 @@ async fn show(signed: SignedIn) -> Markup {
     let offset = signed.me.works_in.first().map_or(0, |office| office.utc_offset_minutes);
     let content = html! {
         h1 { (signed.me.name) }
-        @if signed.me.password_due && expires.is_some_and(|at| at.seconds <= jiff::Timestamp::now().as_second()) {
+        @if signed.me.password_due && expires.is_some_and(|at| at.seconds <= crate::ui::time::now_ms() / 1_000) {
             p.note { (l.t("Срок действия пароля истёк: придумайте новый, и можно работать.", "Your password has expired: choose a new one, then you can work.")) }
         } @else if signed.me.password_due {
             p.note { (l.t("Пароль задал администратор: придумайте свой, и можно работать.", "An administrator gave you this password: choose your own, then you can work.")) }

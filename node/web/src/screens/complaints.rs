@@ -289,7 +289,9 @@ async fn one(signed: SignedIn, Path(complaint_id): Path<String>) -> PageResult<M
                     form method="post" action=(format!("/complaints/{}", one.complaint_id)) {
                         (request())
                         (drop_down(l, "outcome", l.t("Итог", "Outcome"), &outcomes))
-                        div.forwarded { (field(Field { name: "forwarded_to", label: l.t("Куда направлена", "Forwarded to"), ..Field::default() })) }
+                        div data-when="outcome" data-equals=(format!("[\"{}\"]", i32::from(Outcome::Forwarded))) {
+                            (field(Field { name: "forwarded_to", label: l.t("Куда направлена", "Forwarded to"), ..Field::default() }))
+                        }
                         (text_area("answer", l.t("Ответ заявителю", "Answer to the complainant"), "", 6))
                         (field(Field { name: "reference", label: l.t("Исходящий номер", "Outgoing number"), ..Field::default() }))
                         (field(Field { name: "ended_on", label: l.t("День решения, если не сегодня", "Day of the decision, unless today"), ..Field::default() }))

@@ -5,7 +5,7 @@ mod admin;
 mod applicant;
 pub mod audit;
 mod blanks;
-mod board;
+pub mod board;
 mod cases;
 mod complaints;
 pub mod desk;
@@ -21,11 +21,13 @@ pub mod names;
 mod notices;
 pub mod office;
 pub mod prints;
+pub mod privacy;
 mod public;
 mod ratings;
 mod reception;
 mod registers;
 mod requests;
+pub mod scanner;
 mod scans;
 mod sign_in;
 mod signing;
@@ -59,6 +61,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(desk::routes())
         .merge(files::routes())
         .merge(scans::routes())
+        .merge(scanner::case::routes())
         .merge(signing::routes())
         .merge(handover::routes())
         .merge(head::routes())
@@ -66,6 +69,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(ratings::routes())
         .merge(public::routes())
         .merge(prints::routes())
+        .merge(privacy::routes())
         .merge(requests::routes())
         .merge(notices::routes())
         .merge(office::routes())

@@ -40,13 +40,15 @@ const MENU: &[MenuItem] = &[
     ("/admin/machines", "Серверы офисов", "Office machines", ADMINS),
     ("/head/reports", "Отчёты", "Reports", &["administrator", "auditor"]),
     ("/audit", "Аудит", "Audit", audit::READERS),
+    ("/privacy", "Персональные данные", "Personal data", crate::screens::privacy::RESPONSIBLE),
     ("/admin/cluster", "Система", "System", ADMINS),
 ];
 
-fn document(l: Language, title: &str, body: Markup) -> Markup {
+/// `figures` selects the styles of reports, which are denser and follow the device's dark mode.
+fn document(l: Language, title: &str, figures: bool, body: Markup) -> Markup {
     html! {
         (DOCTYPE)
-        html lang=(l.tag()) {
+        html lang=(l.tag()) data-figures[figures] {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -62,7 +64,7 @@ fn document(l: Language, title: &str, body: Markup) -> Markup {
 
 /// Renders a page with no menu, for users who are not signed in.
 pub fn bare(l: Language, title: &str, content: Markup) -> Markup {
-    document(l, title, html! { body.bare { main #main tabindex="-1" { (content) } } })
+    document(l, title, false, html! { body.bare { main #main tabindex="-1" { (content) } } })
 }
 
 /// Renders a page for visitors: the kiosk, the board or a public page. `class` selects its styling, `live` is
@@ -82,11 +84,20 @@ pub fn visitors(
             p #offline hidden role="alert" { (lost) }
         }
     };
-    document(l, title, body)
+    document(l, title, false, body)
 }
 
 /// Renders a page for a signed-in person, with the role's menu and, for officers and heads, the queue strip.
 pub fn full(signed: &SignedIn, title: &str, content: Markup) -> Markup {
+    document(signed.l, title, false, staff_body(signed, content))
+}
+
+/// Like [`full`], for a page of figures.
+pub fn figures(signed: &SignedIn, title: &str, content: Markup) -> Markup {
+    document(signed.l, title, true, staff_body(signed, content))
+}
+
+fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     // Hide the menu until the password and second factor have been set up.
@@ -94,7 +105,8 @@ pub fn full(signed: &SignedIn, title: &str, content: Markup) -> Markup {
     let menu = MENU.iter().filter(|(.., roles)| working && roles.contains(&signed.me.role.as_str()));
     let officer = working && OFFICERS.contains(&signed.me.role.as_str());
     let line = LinkBanner::of(signed);
-    let body = html! {
+    let (tasks, at_tasks) = (line.count(), path == "/tasks");
+    html! {
         body data-live=[working.then_some("/live")] {
             a.skip href="#main" { (l.t("К содержанию", "To the content")) }
             header {
@@ -103,7 +115,9 @@ pub fn full(signed: &SignedIn, title: &str, content: Markup) -> Markup {
                         a href=(address) aria-current=[path.starts_with(address).then_some("page")] { (l.t(russian, english)) }
                     }
                     @if officer {
-                        a href="/tasks" aria-current=[(path == "/tasks").then_some("page")] { (l.t("Расхождения", "Tasks")) " " span #task-count { (line.count()) } }
+                        a href="/tasks" aria-current=[at_tasks.then_some("page")] data-unless-empty[!at_tasks] hidden[!at_tasks && tasks.0.is_empty()] {
+                            (l.t("Расхождения", "Tasks")) " " span #task-count { (tasks) }
+                        }
                     }
                 }
                 div.me {
@@ -119,6 +133,5 @@ pub fn full(signed: &SignedIn, title: &str, content: Markup) -> Markup {
             main #main tabindex="-1" { (content) }
             p #offline hidden role="alert" { (l.t("Нет связи. Введённое сохранится, страница продолжит сама.", "No connection. What you typed is kept; the page goes on by itself.")) }
         }
-    };
-    document(l, title, body)
+    }
 }

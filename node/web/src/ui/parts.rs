@@ -34,6 +34,8 @@ pub struct Field<'a> {
     pub find: Option<(&'a str, &'a str)>,
     /// True if the lookup's text is personal data, which is posted so that it stays out of URLs.
     pub personal: bool,
+    /// The id of a `datalist` with suggestions, or empty.
+    pub list: &'a str,
 }
 
 pub fn field(field: Field<'_>) -> Markup {
@@ -49,7 +51,7 @@ pub fn field(field: Field<'_>) -> Markup {
                 aria-describedby=[(!field.hint.is_empty()).then_some(&hint)] spellcheck="false"
                 aria-invalid=[(!field.error.is_empty()).then_some("true")] class=[field.filled.then_some("filled")]
                 data-find=[field.find.map(|(path, _)| path)] data-into=[field.find.map(|(_, place)| place)]
-                data-personal[field.personal];
+                data-personal[field.personal] list=[(!field.list.is_empty()).then_some(field.list)];
             @if !field.error.is_empty() { small.wrong { (field.error) } }
             @if !field.hint.is_empty() { small id=(hint) { (field.hint) } }
         }

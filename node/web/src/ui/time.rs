@@ -13,8 +13,9 @@ pub fn millis(moment: Option<&prost_types::Timestamp>) -> Option<i64> {
     moment.map(|moment| moment.seconds * 1_000 + i64::from(moment.nanos) / 1_000_000)
 }
 
+/// Returns the current time. On an office server it is the server's own, which ignores a wrong host clock.
 pub fn now_ms() -> i64 {
-    Timestamp::now().as_millisecond()
+    okno_client::clock::now_ms()
 }
 
 /// Converts a timestamp to an office's local date and time.
@@ -46,7 +47,8 @@ pub fn day(date: &str) -> String {
 
 /// Returns the current local date and time at an office.
 pub fn now(offset_minutes: i32) -> DateTime {
-    Offset::from_seconds(offset_minutes * 60).unwrap_or(Offset::UTC).to_datetime(Timestamp::now())
+    let now = Timestamp::from_millisecond(now_ms()).unwrap_or_default();
+    Offset::from_seconds(offset_minutes * 60).unwrap_or(Offset::UTC).to_datetime(now)
 }
 
 /// Parses a date as people type it: `1.2.2026`, `01/02/2026`, `2026-02-01` or `01022026`.

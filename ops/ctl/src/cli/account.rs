@@ -5,7 +5,7 @@ use super::{
     Failure, Session,
     directory::{self, PersonArgs},
     edit::SeenArgs,
-    output::{self, table},
+    output::{self, Format, table},
 };
 use clap::{Subcommand, ValueEnum};
 use okno_client::v1::{
@@ -78,14 +78,28 @@ async fn put(session: &Session, kind: AccountKind, id: &str) -> Result<(), Failu
     };
     let response = session.call(request).await?;
     let grouped_code = format!("{}-{}-{}", &password[..4], &password[4..8], &password[8..]);
-    output::print(session.format, &response, |_| match kind {
-        AccountKind::Operator | AccountKind::Unspecified => {
-            format!("{id} signs in with the password {password} and chooses another one")
-        }
-        _ => format!(
-            "open /device in the browser of {id} and type the code {grouped_code}; it works once, until tomorrow"
+    let (field, secret, text) = match kind {
+        AccountKind::Operator | AccountKind::Unspecified => (
+            "password",
+            &password,
+            format!("{id} signs in with the password {password} and chooses another one"),
         ),
-    });
+        _ => (
+            "code",
+            &grouped_code,
+            format!(
+                "open /device in the browser of {id} and type the code {grouped_code}; it works once, until tomorrow"
+            ),
+        ),
+    };
+    if session.format == Format::Json {
+        let mut json = output::to_json(&response);
+        json["id"] = id.into();
+        json[field] = secret.as_str().into();
+        output::line(&format!("{json:#}"));
+    } else {
+        output::line(&text);
+    }
     Ok(())
 }
 

@@ -12,7 +12,7 @@ use okno_client::v1::{Alarm, ListAlarmsRequest, ListAlarmsResponse};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The directory in which the package installs the runbooks.
-const RUNBOOKS: &str = "/usr/share/doc/okno/runbooks";
+pub const RUNBOOKS: &str = "/usr/share/doc/okno/runbooks";
 
 #[derive(Debug, Subcommand)]
 pub enum AlarmCommand {
@@ -24,28 +24,28 @@ pub async fn run(session: &Session, command: AlarmCommand) -> Result<(), Failure
     let AlarmCommand::List = command;
     let found = gather(session).await?;
     output::print(session.format, &found, |found| {
-        let rows = found.alarms.iter().map(|alarm| {
-            [
-                alarm.node_id.to_string(),
-                alarm.kind.clone(),
-                enum_name(alarm.severity().as_str_name(), "SEVERITY_"),
-                timestamp(alarm.since.as_ref()),
-                alarm.reason.clone(),
-                alarm.runbook.clone(),
-            ]
-        });
-        if found.alarms.is_empty() {
-            "no alarms".to_owned()
-        } else {
-            let alarms = table(["NODE", "ALARM", "SEVERITY", "SINCE", "REASON", "RUNBOOK"], rows);
-            format!("{alarms}\nrunbooks: {RUNBOOKS}/<RUNBOOK>.md")
-        }
+        if found.alarms.is_empty() { "no alarms".to_owned() } else { as_table(&found.alarms) }
     });
     if !found.unheard.is_empty() && session.format == Format::Table {
         let nodes: Vec<String> = found.unheard.iter().map(u64::to_string).collect();
         output::line(&format!("not heard of: node {}", nodes.join(", ")));
     }
     Ok(())
+}
+
+pub fn as_table(alarms: &[Alarm]) -> String {
+    let rows = alarms.iter().map(|alarm| {
+        [
+            alarm.node_id.to_string(),
+            alarm.kind.clone(),
+            enum_name(alarm.severity().as_str_name(), "SEVERITY_"),
+            timestamp(alarm.since.as_ref()),
+            alarm.reason.clone(),
+            alarm.runbook.clone(),
+        ]
+    });
+    let alarms = table(["NODE", "ALARM", "SEVERITY", "SINCE", "REASON", "RUNBOOK"], rows);
+    format!("{alarms}\nrunbooks: {RUNBOOKS}/<RUNBOOK>.md")
 }
 
 /// Collects the alarms of all nodes. Fails only if no endpoint responds.
@@ -66,7 +66,7 @@ pub async fn gather(session: &Session) -> Result<ListAlarmsResponse, Failure> {
 
 /// Merges the alarm lists of several nodes. A node's own report of its alarms overrides what its peers report
 /// about it.
-fn merge(answers: &[ListAlarmsResponse]) -> ListAlarmsResponse {
+pub fn merge(answers: &[ListAlarmsResponse]) -> ListAlarmsResponse {
     let responded: BTreeSet<u64> = answers.iter().map(|answer| answer.served_by).collect();
     let served_by = responded.first().copied().unwrap_or_default();
     let mut heard: BTreeSet<u64> = responded.clone();

@@ -2,6 +2,7 @@
 
 use super::{Failure, Session, output, registers::parse_enum};
 use clap::Args;
+use okno_application::typed;
 use okno_client::v1::{
     Applicant, AuthorisedRepresentative, Contact, CorrectApplicantsRequest, GetCaseRequest, IdentityDocument,
     Person, PersonName, PowerOfAttorney, RepresentationBasis, Sex, applicant,
@@ -19,7 +20,7 @@ pub struct PersonArgs {
     /// The citizen's СНИЛС
     #[arg(long)]
     pub snils: Option<String>,
-    /// The citizen's date of birth
+    /// The citizen's date of birth, or 00.00.1950 if the day and month are unknown
     #[arg(long, value_name = "YYYY-MM-DD")]
     pub birth_date: Option<String>,
     /// The citizen's place of birth, as written in the passport
@@ -160,17 +161,9 @@ pub fn from_file(path: &Path) -> Result<Applicant, Failure> {
     output::from_json(&text).map_err(usage)
 }
 
-/// Splits ten digits into a passport's series and number, ignoring separators. Returns `None` for any other
-/// input.
-fn passport(text: &str) -> Option<(String, String)> {
-    let digits: String = text.chars().filter(char::is_ascii_digit).collect();
-    let whole = digits.len() == 10 && !text.contains(|letter: char| letter.is_alphabetic());
-    whole.then(|| (digits[..4].to_owned(), digits[4..].to_owned()))
-}
-
 /// Returns `before` as a passport with the series and number that were given with `option`.
 fn identity(option: &str, text: &str, before: Option<IdentityDocument>) -> Result<IdentityDocument, Failure> {
-    let (series, number) = passport(text).ok_or_else(|| {
+    let (series, number) = typed::document("passport", text).ok_or_else(|| {
         Failure::Usage(format!(
             "{option} {text:?}: expected a series of 4 and a number of 6 digits, e.g. \"1234 567890\""
         ))
@@ -179,12 +172,8 @@ fn identity(option: &str, text: &str, before: Option<IdentityDocument>) -> Resul
 }
 
 fn person_name(name: &str) -> PersonName {
-    let mut words = name.split_whitespace();
-    PersonName {
-        last_name: words.next().unwrap_or_default().to_owned(),
-        first_name: words.next().unwrap_or_default().to_owned(),
-        middle_name: words.collect::<Vec<_>>().join(" "),
-    }
+    let [last_name, first_name, middle_name] = typed::split_name(name);
+    PersonName { last_name, first_name, middle_name }
 }
 
 /// Returns `before` as an applicant, with the fields given on the command line overwritten.
@@ -263,12 +252,17 @@ pub fn line(applicant: &Applicant) -> String {
     use applicant::Kind;
     let full = |name: &Option<PersonName>| {
         let name = name.clone().unwrap_or_default();
-        [name.last_name, name.first_name, name.middle_name].join(" ").trim().to_owned()
+        let parts = [name.last_name, name.first_name, name.middle_name];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
     };
     let who = match &applicant.kind {
         None => String::new(),
         Some(Kind::Person(p)) => format!("{} {}", full(&p.name), p.snils),
-        Some(Kind::ForeignPerson(p)) => format!("{} ({})", full(&p.name), p.citizenship),
+        Some(Kind::ForeignPerson(p)) => {
+            let born =
+                if p.birth_date.is_empty() { String::new() } else { format!(", born {}", p.birth_date) };
+            format!("{} ({}){born}", full(&p.name), p.citizenship)
+        }
         Some(Kind::SoleTrader(t)) => format!("ИП {} {}", full(&t.name), t.inn),
         Some(Kind::LegalEntity(e)) => format!("{} {}", e.name, e.inn),
         Some(Kind::ForeignEntityRepresentative(r)) => {
@@ -289,16 +283,6 @@ pub fn line(applicant: &Applicant) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_passport_is_ten_digits() {
-        for text in ["4512 123456", "4512123456", "45 12 № 123456", "45\u{a0}12\u{a0}123456"] {
-            assert_eq!(passport(text), Some(("4512".to_owned(), "123456".to_owned())), "{text:?}");
-        }
-        for text in ["", "4512", "4512 12345", "IV-АИ 123456 7890"] {
-            assert_eq!(passport(text), None, "{text:?}");
-        }
-    }
 
     #[test]
     fn parties_get_their_roles_and_a_representative_a_basis() {

@@ -3,11 +3,13 @@
 
 use super::{
     Failure, Session,
+    backup_extract::{self, ExtractArgs},
+    bucket::BucketArgs,
     output::{self, Format, key_values, table, timestamp},
     progress::Bar,
 };
 use clap::{Args, Subcommand};
-use okno_client::v1::{Backup, ListBackupsRequest, create_backup_response::Update};
+use okno_client::v1::{Backup, ListBackupsRequest, ListBackupsResponse, create_backup_response::Update};
 use okno_ops::backup::{
     BackupError, archive,
     crypt::Identities,
@@ -25,27 +27,34 @@ use uuid::Uuid;
 
 #[derive(Debug, Subcommand)]
 pub enum BackupCommand {
-    /// Initialize an empty directory on a separate medium as a backup target
+    /// Initialize an empty directory on a separate medium, or an empty bucket, as a backup target
     Init {
-        #[arg(long, value_name = "DIR")]
+        /// Directory, or URL of a bucket: https://HOST/BUCKET[/PREFIX]
+        #[arg(long, value_name = "DIR|URL")]
         target: PathBuf,
+        #[command(flatten)]
+        bucket: BucketArgs,
     },
     /// Take a backup now and wait for it; runs on a follower unless --node is given
     Now,
     /// List the backups on the node's target, or on --target without contacting a node
     List {
-        /// Directory of a target to read directly, without contacting a node
-        #[arg(long, value_name = "DIR")]
+        /// Directory or bucket URL of a target to read directly, without contacting a node
+        #[arg(long, value_name = "DIR|URL")]
         target: Option<PathBuf>,
         /// Cluster id; needed if the target holds backups of several clusters
         #[arg(long, value_name = "CLUSTER", requires = "target")]
         of: Option<Uuid>,
+        #[command(flatten)]
+        bucket: BucketArgs,
     },
     /// List the scans and forms that a node (chosen with --node) is missing; `restore-files` restores them
     MissingFiles,
     /// Verify a backup and the log archived after it: read every byte, open the snapshot, and recompute the
     /// hash chain and digest
     Verify(VerifyArgs),
+    /// Write the programs, settings and modules of a backup to an empty directory, and name the secrets that it lacks
+    Extract(ExtractArgs),
     /// Reread every stored byte of a target (no key needed) and record any damage on the target, where the
     /// nodes pick it up
     Scrub(TargetArgs),
@@ -56,17 +65,19 @@ pub enum BackupCommand {
 /// Selects a backup target and one cluster's backups on it.
 #[derive(Debug, Clone, Args)]
 pub struct TargetArgs {
-    /// Directory of the target
-    #[arg(long, value_name = "DIR")]
+    /// Directory or bucket URL of the target
+    #[arg(long, value_name = "DIR|URL")]
     pub target: PathBuf,
     /// Cluster id; needed if the target holds backups of several clusters
     #[arg(long, value_name = "CLUSTER")]
     pub of: Option<Uuid>,
+    #[command(flatten)]
+    bucket: BucketArgs,
 }
 
 impl TargetArgs {
-    fn folder(&self) -> Result<Folder, Failure> {
-        Ok(Target::open(&self.target)?.choose(self.of)?)
+    pub fn folder(&self) -> Result<Folder, Failure> {
+        Ok(self.bucket.open(&self.target)?.choose(self.of)?)
     }
 }
 
@@ -120,11 +131,12 @@ impl From<BackupError> for Failure {
 /// Runs a subcommand that works directly on a target. Returns `None` if the subcommand needs a node.
 pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Failure>> {
     match command {
-        BackupCommand::Init { target } => Some(init(target, format)),
-        BackupCommand::List { target: Some(target), of } => {
-            Some(list_target(&TargetArgs { target: target.clone(), of: *of }, format))
+        BackupCommand::Init { target, bucket } => Some(init(target, bucket, format)),
+        BackupCommand::List { target: Some(target), of, bucket } => {
+            Some(list_target(&TargetArgs { target: target.clone(), of: *of, bucket: bucket.clone() }, format))
         }
         BackupCommand::Verify(args) => Some(verify_one(args, format)),
+        BackupCommand::Extract(args) => Some(backup_extract::run(args, format)),
         BackupCommand::Scrub(place) => Some(scrub_target(place, format)),
         BackupCommand::Prune(args) => Some(prune_target(args, format)),
         BackupCommand::Now | BackupCommand::MissingFiles | BackupCommand::List { target: None, .. } => None,
@@ -137,11 +149,12 @@ pub async fn run(session: &Session, command: BackupCommand) -> Result<(), Failur
         BackupCommand::MissingFiles => super::restore_files::list(session).await,
         BackupCommand::List { .. } => {
             let response = session.call(ListBackupsRequest {}).await?;
-            output::print(session.format, &response, |r| format!("{}\n\n{}", r.target, backups(&r.backups)));
+            output::print(session.format, &response, by_target);
             Ok(())
         }
         BackupCommand::Init { .. }
         | BackupCommand::Verify(_)
+        | BackupCommand::Extract(_)
         | BackupCommand::Scrub(_)
         | BackupCommand::Prune(_) => Ok(()),
     }
@@ -188,11 +201,30 @@ fn details(backup: &Backup) -> String {
         ("cluster", format!("{}, generation {}", backup.cluster, backup.generation)),
         ("up to entry", format!("{} (term {})", backup.index, backup.term)),
         ("up to", timestamp(backup.cluster_time.as_ref())),
-        ("digest", backup.digest.clone()),
+        (
+            "digest",
+            if backup.digest.is_empty() {
+                "none: only the changes were read"
+            } else {
+                backup.digest.as_str()
+            }
+            .to_owned(),
+        ),
         ("bytes", format!("{}, {} of them new", backup.bytes, backup.new_bytes)),
         ("encrypted", if backup.encrypted { "yes" } else { "NO" }.to_owned()),
         ("seconds", format!("{:.1}", backup.seconds)),
     ])
+}
+
+/// Returns one table for each of the node's targets.
+fn by_target(response: &ListBackupsResponse) -> String {
+    let table = |of_one: &[Backup]| {
+        // An older node has one target, and names it only once.
+        let target = of_one.first().map(|backup| &backup.target).filter(|target| !target.is_empty());
+        format!("{}\n\n{}", target.unwrap_or(&response.target), backups(of_one))
+    };
+    let tables: Vec<String> = response.backups.chunk_by(|a, b| a.target == b.target).map(table).collect();
+    if tables.is_empty() { table(&[]) } else { tables.join("\n\n") }
 }
 
 fn backups(backups: &[Backup]) -> String {
@@ -215,8 +247,8 @@ fn backups(backups: &[Backup]) -> String {
     table(["BACKUP", "CREATED", "UP TO", "BYTES", "NEW", "ENCRYPTED", "STATE"], rows)
 }
 
-fn init(target: &std::path::Path, format: Format) -> Result<(), Failure> {
-    let target = Target::init(target)?;
+fn init(target: &std::path::Path, bucket: &BucketArgs, format: Format) -> Result<(), Failure> {
+    let target = Target::init(bucket.place(target)?)?;
     match format {
         Format::Json => output::line(&json!({"target": target.root()}).to_string()),
         Format::Table => output::line(&format!("{} is a backup target", target.root().display())),
@@ -230,14 +262,18 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
     let mut values = Vec::new();
     let listed = manifest::list(&folder)?;
     let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-    let damage = Damage::on(&folder);
+    let damage = Damage::on(&folder)?;
     let newest = listed.last().map(|(id, _)| id.clone());
+    let mut last_from = 0;
     for (id, manifest) in listed {
         match manifest {
             Ok(m) => {
                 let state = retention::state(&folder, &m, &stored, &damage);
-                let archived =
-                    archive::segments(&folder, m.generation)?.last().map_or(0, |name| name.to).max(m.index);
+                let last = archive::last_segment(&folder, m.generation, last_from)?;
+                // A rehearsal measures the archive's lag against this time.
+                let read_ms = std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
+                last_from = last.as_ref().map_or(0, |name| name.from);
+                let archived = last.map_or(0, |name| name.to).max(m.index);
                 let files_to = follow::reached(&folder).max(m.index);
                 // Missing files can be counted only for the newest backup. Errors are ignored here, because
                 // the scrub reports damage.
@@ -260,7 +296,7 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
                 let complete = state == BackupState::Complete;
                 let details = json!({
                     "manifest": m, "complete": complete, "state": state.name(), "archived_to": archived, "files_to": files_to,
-                    "files_lacking": lacking,
+                    "files_lacking": lacking, "archive_read_ms": read_ms, "bytes": m.bytes(), "encrypted": m.encrypted(),
                 });
                 values.push(details);
             }
@@ -283,7 +319,7 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
 
 /// Returns the id of the newest backup, even if it is unreadable, so that a damaged backup is never silently
 /// skipped.
-fn newest(folder: &Folder) -> Result<String, Failure> {
+pub fn newest(folder: &Folder) -> Result<String, Failure> {
     let last = manifest::list(folder)?.pop();
     last.map(|(id, _)| id).ok_or_else(|| Failure::Broken("there is no backup".to_owned()))
 }
@@ -309,6 +345,7 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
                 "backup": found.id, "files": found.files, "bytes": found.bytes, "index": found.index,
                 "archived_to": found.archived_to, "whole": found.blobs.lacking == 0,
                 "blobs": found.blobs.files, "blob_bytes": found.blobs.bytes, "blobs_lacking": found.blobs.lacking,
+                "blobs_in_bucket": found.blobs.in_bucket,
             })
             .to_string(),
         ),
@@ -317,6 +354,12 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
              with it {} scans, signatures and forms, {} bytes",
             found.id, found.files, found.bytes, found.index, found.archived_to, found.blobs.files, found.blobs.bytes
         )),
+    }
+    if format == Format::Table && found.blobs.in_bucket > 0 {
+        output::line(&format!(
+            "{} more are in the bucket of old files, and were not checked",
+            found.blobs.in_bucket
+        ));
     }
     match found.blobs.lacking {
         0 => Ok(()),

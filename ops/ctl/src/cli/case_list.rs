@@ -17,7 +17,7 @@ pub struct ListArgs {
     /// An applicant's СНИЛС, ИНН, or identity document series and number
     #[arg(long, conflicts_with_all = ["officer", "office", "state", "due_from", "due_to"])]
     applicant: Option<String>,
-    /// Beginning of an applicant's last name, optionally followed by the first and middle names; requires
+    /// Beginnings of any parts of an applicant's name, in any order; requires
     /// --office
     #[arg(long, requires = "office", conflicts_with_all = ["state", "due_from", "due_to"])]
     name: Option<String>,

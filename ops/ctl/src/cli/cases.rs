@@ -10,7 +10,7 @@ use super::{
     case_steps::{self, AdvanceArgs},
     exchanges::{self, ExchangeCommand},
     output::{self, enum_name, table, timestamp},
-    queue,
+    proof, queue,
 };
 use clap::{Args, Subcommand, ValueEnum};
 use okno_client::{
@@ -66,6 +66,14 @@ pub enum CaseCommand {
     History {
         /// Case id, or the case number on the receipt
         case: String,
+    },
+    /// Export a case's history with signed proofs, which `oknoctl proof verify` checks offline
+    Proof {
+        /// Case id, or the case number on the receipt
+        case: String,
+        /// New file to write; defaults to standard output
+        #[arg(long, value_name = "FILE")]
+        out: Option<PathBuf>,
     },
     /// Stream case changes as they happen
     Watch(WatchArgs),
@@ -172,6 +180,9 @@ pub async fn run(session: &Session, command: CaseCommand) -> Result<(), Failure>
         CaseCommand::Show { case } => case_show::run(session, resolve_case_id(session, case).await?).await,
         CaseCommand::List(args) => case_list::run(session, args).await,
         CaseCommand::History { case } => history(session, case).await,
+        CaseCommand::Proof { case, out } => {
+            proof::export(session, resolve_case_id(session, case).await?, out).await
+        }
         CaseCommand::Watch(args) => watch(session, args).await,
     }
 }
@@ -190,9 +201,17 @@ pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, 
         filter: Some(CaseFilter { by: Some(case_filter::By::Number(case.clone())) }),
         ..ListCasesRequest::default()
     };
-    // If no case has this number, return the input unchanged, so that the next call fails with the cluster's
-    // "no such case" error.
-    Ok(session.call(request).await?.cases.pop().map_or(case, |found| found.case_id))
+    let mut found = session.call(request).await?;
+    let erased = Some(found.erased_id).filter(|id| !id.is_empty());
+    found.cases.pop().map(|found| found.case_id).or(erased).ok_or_else(|| {
+        // Scripts get the same reason as for an unknown id.
+        let text = format!(
+            "no case that you may see has the number {case}; if the cluster was restored, look for it in dropped.csv in a node's \
+             data directory"
+        );
+        let problem = okno_client::Problem::local(tonic::Code::NotFound, "CASE_UNKNOWN", text);
+        okno_client::CallError::Refused(Box::new(problem)).into()
+    })
 }
 
 async fn open(session: &Session, args: OpenArgs) -> Result<(), Failure> {

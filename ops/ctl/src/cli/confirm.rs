@@ -25,9 +25,18 @@ impl Session {
     }
 
     fn prompt(&self, what: &str, no_terminal: NoTerminal) -> Result<(), Failure> {
-        let terminal = io::stdin().is_terminal() && io::stderr().is_terminal();
-        decide(what, self.yes, terminal.then(|| io::stdin().lock()), no_terminal)
+        prompt(what, self.yes, no_terminal)
     }
+}
+
+/// Like [`Session::confirm_strictly`], for a command that contacts no node.
+pub fn confirm_offline(what: &str, yes: bool) -> Result<(), Failure> {
+    prompt(what, yes, NoTerminal::Refuse)
+}
+
+fn prompt(what: &str, yes: bool, no_terminal: NoTerminal) -> Result<(), Failure> {
+    let terminal = io::stdin().is_terminal() && io::stderr().is_terminal();
+    decide(what, yes, terminal.then(|| io::stdin().lock()), no_terminal)
 }
 
 fn decide(

@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use okno_client::v1::{
     GetOfficeRequest, GetPersonRequest, ListOfficesRequest, ListPeopleRequest, ListWindowsRequest, Office,
     OfficeBoards, OfficePerson, PutOfficeRequest, PutPersonRequest, PutPersonResponse, PutWindowRequest,
-    RemoveOfficeRequest, RemovePersonRequest, RemoveWindowRequest, Window,
+    RemoveOfficeRequest, RemovePersonRequest, RemoveWindowRequest, Window, WindowScanner,
 };
 
 #[derive(Debug, Subcommand)]
@@ -122,8 +122,48 @@ pub struct WindowArgs {
     /// Id of the workstation installed at the window; "" for none
     #[arg(long)]
     stands: Option<String>,
+    /// Address of the window's eSCL scanner, such as 192.168.1.50 or http://desk5:9801/eSCL; "" for none
+    #[arg(long, value_name = "ADDRESS")]
+    scanner: Option<String>,
+    /// SHA-256 of the scanner's certificate, for an https:// address
+    #[arg(long, value_name = "SHA256")]
+    scanner_fingerprint: Option<String>,
+    /// Resolution of scans; 300 for a new scanner
+    #[arg(long, value_name = "DPI")]
+    scanner_dpi: Option<u32>,
+    /// Whether to scan in grey instead of colour
+    #[arg(long, value_name = "BOOL")]
+    scanner_grey: Option<bool>,
     #[command(flatten)]
     seen: SeenArgs,
+}
+
+impl WindowArgs {
+    /// Applies the scanner's options to the window's current scanner. Returns `None` if no option is given.
+    fn scanner(&self, before: Option<WindowScanner>) -> Result<Option<WindowScanner>, Failure> {
+        let details =
+            self.scanner_fingerprint.is_some() || self.scanner_dpi.is_some() || self.scanner_grey.is_some();
+        if self.scanner.is_none() && !details {
+            return Ok(None);
+        }
+        let before = before.unwrap_or_default();
+        let address = self.scanner.clone().unwrap_or(before.address);
+        if details && address.is_empty() {
+            return Err(Failure::Usage(format!(
+                "--scanner is missing: window {} has no scanner",
+                self.number
+            )));
+        }
+        // A fingerprint belongs only to an encrypted address.
+        let retained =
+            if address.to_lowercase().contains("https:") { before.fingerprint } else { String::new() };
+        Ok(Some(WindowScanner {
+            address,
+            fingerprint: self.scanner_fingerprint.clone().unwrap_or(retained),
+            dpi: self.scanner_dpi.unwrap_or(before.dpi),
+            grey: self.scanner_grey.unwrap_or(before.grey),
+        }))
+    }
 }
 
 #[derive(Debug, Args)]
@@ -246,6 +286,7 @@ async fn window(session: &Session, command: WindowCommand) -> Result<(), Failure
                 if let Some(stands) = &args.stands {
                     window.workstation.clone_from(stands);
                 }
+                window.scanner = args.scanner(window.scanner.take())?;
                 session.call(PutWindowRequest { meta: meta(found.version), window: Some(window) }).await
             });
             output::print(session.format, &response.await?, |r| {
@@ -329,7 +370,16 @@ pub async fn put_person(
 
 fn windows(windows: &[Window]) -> String {
     let rows = windows.iter().map(|w| [w.number.clone(), w.ticket_groups.join(" "), w.workstation.clone()]);
-    table(["WINDOW", "GROUPS", "WORKSTATION"], rows)
+    if windows.iter().all(|window| window.scanner.is_none()) {
+        return table(["WINDOW", "GROUPS", "WORKSTATION"], rows);
+    }
+    let scanner = |one: &WindowScanner| {
+        format!("{} ({} dpi, {})", one.address, one.dpi, if one.grey { "grey" } else { "colour" })
+    };
+    let rows = rows.zip(windows).map(|([number, groups, workstation], window)| {
+        [number, groups, workstation, window.scanner.as_ref().map(scanner).unwrap_or_default()]
+    });
+    table(["WINDOW", "GROUPS", "WORKSTATION", "SCANNER"], rows)
 }
 
 fn people(people: &[OfficePerson]) -> String {

@@ -102,7 +102,14 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
             output::print(session.format, &file, |file| format!("{}: {} bytes", out.display(), file.size));
         }
         FileCommand::Picture { id, page, turn, small, out } => {
-            let request = v1::GetPictureRequest { read: session.read(), file: id, page, turn, full: !small };
+            let request = v1::GetPictureRequest {
+                read: session.read(),
+                file: id,
+                page,
+                turn,
+                full: !small,
+                check_blank: false,
+            };
             let mut response = session.call(request).await?;
             let jpeg = std::mem::take(&mut response.jpeg);
             let to = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&out);
@@ -111,7 +118,7 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
         }
         FileCommand::Show { id } => {
             let response =
-                session.call(v1::GetFileRequest { id, read: session.read(), carried: None }).await?;
+                session.call(v1::GetFileRequest { id, read: session.read(), ..Default::default() }).await?;
             output::print(session.format, &response, |response| {
                 let mut rows = response.file.as_ref().map(describe).unwrap_or_default();
                 let kept = match &response.goes_at {
@@ -167,6 +174,12 @@ async fn status(session: &Session) -> Result<(), Failure> {
         if !node.closed.is_empty() {
             problems.push(format!("node {} keeps no files: {}", node.served_by, node.closed));
         }
+        if !node.bucket_problem.is_empty() {
+            problems.push(format!("node {}: {}", node.served_by, node.bucket_problem));
+        }
+        for missing in &node.missing_on_host {
+            eprintln!("oknoctl: node {}: {missing}", node.served_by);
+        }
         problems.extend(
             node.lost_ids.iter().map(|id| format!("node {} finds no sound copy of {id}", node.served_by)),
         );
@@ -183,6 +196,12 @@ async fn status(session: &Session) -> Result<(), Failure> {
             ["node", "compared", "files", "MiB", "lacking", "lost", "fetched", "damaged"],
             rows,
         ));
+        for node in nodes.iter().filter(|node| node.in_bucket > 0) {
+            let (id, count, cached) = (node.served_by, node.in_bucket, node.cache_bytes >> 20);
+            output::line(&format!(
+                "node {id} counts {count} files in the bucket, and caches {cached} MiB of them"
+            ));
+        }
     }
     if problems.is_empty() { Ok(()) } else { Err(Failure::Broken(problems.join("\n"))) }
 }

@@ -138,7 +138,7 @@ pub enum FormCommand {
         case: String,
         /// Number of the print, as listed by `form prints`
         print: u32,
-        /// Scan of the signed sheet: PDF, JPEG, PNG or TIFF
+        /// Scan of the signed sheet: a PDF or a picture
         file: PathBuf,
     },
 }

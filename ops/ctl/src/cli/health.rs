@@ -1,42 +1,51 @@
-//! `oknoctl health`: prints the health checks of every endpoint, and reports the result in the exit code for
-//! scripts.
+//! `oknoctl health`: prints the health checks of every member and the active alarms.
+//!
+//! The exit code says only whether the members are ready, because upgrades wait for it and an alarm may last for days.
 
 use super::{
-    Failure, Session, fan_out,
+    Failure, Session, alarms,
     output::{self, Format, table},
+    survey::{Metrics, Probe, Survey},
 };
-use okno_client::v1::{GetHealthRequest, GetHealthResponse, HealthCheck};
 use serde_json::json;
 
 pub async fn run(session: &Session) -> Result<(), Failure> {
-    let replies = fan_out::call_all(session, GetHealthRequest {}).await;
-    let mut unhealthy = Vec::new();
-    let mut rows = Vec::new();
-    let mut nodes = Vec::new();
-    for one in &replies {
-        match &one.answer {
-            Ok(health) => {
-                if !(health.live && health.ready) {
-                    unhealthy.push(one.endpoint.clone());
-                }
-                rows.push(row(&one.endpoint, health));
-                nodes.push(json!({"endpoint": one.endpoint, "health": output::to_json(health)}));
-            }
-            Err(error) => {
-                unhealthy.push(one.endpoint.clone());
-                let reason = format!("{}: {}", error.reason(), error.problem().message);
-                rows.push([one.endpoint.clone(), String::new(), "no".into(), "no".into(), reason]);
-                let mut node = output::error_json(error);
-                node["endpoint"] = json!(one.endpoint);
-                nodes.push(node);
-            }
-        }
-    }
+    // A caller that names nodes on the command line asks about those nodes.
+    let whole = session.endpoint().is_none() && session.connection.endpoints.is_empty();
+    let survey = if whole {
+        Survey::of_members(session, Metrics::Without).await
+    } else {
+        Survey::of_endpoints(session, Metrics::Without).await
+    };
+    let (unhealthy, active) = (unhealthy(&survey, whole), survey.alarms());
     match session.format {
         Format::Json => {
-            output::line(&format!("{:#}", json!({"healthy": unhealthy.is_empty(), "nodes": nodes})))
+            let nodes = survey.probes.iter().map(|probe| {
+                let mut node = match &probe.answer {
+                    Ok(node) => json!({"health": output::to_json(&node.health)}),
+                    Err(error) => output::error_json(error),
+                };
+                node["endpoint"] = json!(probe.endpoint);
+                node["member"] = json!(!survey.is_outsider(probe));
+                node
+            });
+            let nodes: Vec<_> = nodes.collect();
+            let alarms: Vec<_> = active.alarms.iter().map(output::to_json).collect();
+            output::line(&format!(
+                "{:#}",
+                json!({"healthy": unhealthy.is_empty(), "nodes": nodes, "alarms": alarms})
+            ));
         }
-        Format::Table => output::line(&table(["ENDPOINT", "NODE", "LIVE", "READY", "FAILING"], rows)),
+        Format::Table => {
+            let rows = survey.probes.iter().map(|probe| row(probe, survey.is_outsider(probe)));
+            output::line(&table(["ENDPOINT", "NODE", "LIVE", "READY", "FAILING"], rows));
+            if !active.alarms.is_empty() {
+                output::line(&format!(
+                    "\n{}\n`oknoctl doctor` says what to do",
+                    alarms::as_table(&active.alarms)
+                ));
+            }
+        }
     }
     if unhealthy.is_empty() {
         Ok(())
@@ -45,19 +54,45 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
     }
 }
 
-fn row(endpoint: &str, health: &GetHealthResponse) -> [String; 5] {
+/// Names the endpoints and members that are not ready. For the `whole` cluster, only members count.
+fn unhealthy(survey: &Survey, whole: bool) -> Vec<String> {
+    let counted = survey.probes.iter().filter(|probe| !(whole && survey.is_outsider(probe)));
+    let failing = counted.filter(|probe| !probe.answer.as_ref().is_ok_and(|node| node.is_ready()));
+    let down = survey.unanswered().filter(|member| whole && !member.connected);
+    failing
+        .map(|probe| probe.endpoint.clone())
+        .chain(down.map(|member| format!("node {}", member.node_id)))
+        .collect()
+}
+
+fn row(probe: &Probe, is_outsider: bool) -> [String; 5] {
     let yes = |holds: bool| if holds { "yes" } else { "no" }.to_owned();
-    let failing = |checks: &[HealthCheck]| {
-        let failed = checks.iter().filter(|check| !check.ok);
-        failed.map(|check| format!("{}: {}", check.name, check.reason)).collect::<Vec<_>>()
+    let (id, live, ready, reason) = match &probe.answer {
+        Ok(node) => (node.health.served_by.to_string(), node.health.live, node.health.ready, node.failing()),
+        Err(error) => {
+            (String::new(), false, false, format!("{}: {}", error.reason(), error.problem().message))
+        }
     };
-    let mut reasons = failing(&health.live_checks);
-    reasons.extend(failing(&health.ready_checks));
-    [
-        endpoint.to_owned(),
-        health.served_by.to_string(),
-        yes(health.live),
-        yes(health.ready),
-        reasons.join("; "),
-    ]
+    let reason = if is_outsider { format!("(not a member) {reason}") } else { reason };
+    [probe.endpoint.clone(), id, yes(live), yes(ready), reason]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::survey::samples::{node, silent};
+
+    #[test]
+    fn members_decide_the_result_and_not_endpoints() {
+        let now = [1, 2, 4];
+        let replaced =
+            Survey { probes: vec![node(1, &now, &[]), node(2, &now, &[]), silent(3), node(4, &now, &[])] };
+        assert!(unhealthy(&replaced, true).is_empty());
+        assert_eq!(unhealthy(&replaced, false), ["node3.example:7400"]);
+        let unlisted_is_down = Survey { probes: vec![node(1, &now, &[4]), node(2, &now, &[4])] };
+        assert_eq!(unhealthy(&unlisted_is_down, true), ["node 4"]);
+        let port_is_closed = Survey { probes: vec![node(1, &now, &[]), node(2, &now, &[]), silent(4)] };
+        assert_eq!(unhealthy(&port_is_closed, true), ["node4.example:7400"]);
+        assert_eq!(unhealthy(&Survey { probes: vec![silent(1)] }, true), ["node1.example:7400"]);
+    }
 }

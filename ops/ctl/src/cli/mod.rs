@@ -41,8 +41,10 @@ mod applicants;
 mod attend;
 mod audit;
 mod backup;
+mod backup_extract;
 mod blanks;
 mod bodies;
+mod bucket;
 mod call;
 mod case_answers;
 mod case_fee;
@@ -60,9 +62,13 @@ mod cluster;
 mod complaints;
 mod confirm;
 mod connection;
+mod connector;
 mod correspondence;
+mod deploy;
 mod desk;
 mod directory;
+mod doctor;
+mod dropped;
 mod early_warnings;
 mod edit;
 mod exchanges;
@@ -79,17 +85,23 @@ mod members;
 mod notify;
 mod offices;
 mod output;
+mod privacy;
 mod progress;
+mod proof;
 mod queue;
 mod ratings;
 mod recover;
+mod register_import;
 mod registers;
 mod reports;
 mod restore;
 mod restore_files;
 mod scans;
 mod signatures;
+mod spreadsheet;
+mod standby;
 mod support;
+mod survey;
 mod top;
 
 pub use connection::Connection;
@@ -120,6 +132,8 @@ pub struct Cli {
 pub enum Command {
     /// Show each node's status and its view of the cluster
     Status,
+    /// Check a topology file, and make the certificates, settings and Ansible inventory from it; works offline
+    Deploy(deploy::DeployArgs),
     /// Manage the members of the cluster
     #[command(subcommand)]
     Member(members::MemberCommand),
@@ -129,8 +143,13 @@ pub enum Command {
     Digest(cluster::DigestArgs),
     /// Live view of the cluster: members, load, latencies, queues, alarms
     Top(top::TopArgs),
-    /// Check that every node is live and ready; exit code 1 if one is not
+    /// Check the whole service and say what to do; exit code 1 if there is a problem, 3 if no node answers
+    Doctor(doctor::DoctorArgs),
+    /// Check that every member is live and ready, and list the alarms; exit code 1 if a member is not ready
     Health,
+    /// Control the connectors that nodes run
+    #[command(subcommand)]
+    Connector(connector::ConnectorCommand),
     /// Show the active alarms of all nodes
     #[command(subcommand)]
     Alarm(alarms::AlarmCommand),
@@ -182,6 +201,12 @@ pub enum Command {
     /// Search the audit trail and review rights; for security officers and auditors
     #[command(subcommand)]
     Audit(audit::AuditCommand),
+    /// Verify an exported history offline, and deposit the journal's signed checkpoints
+    #[command(subcommand)]
+    Proof(proof::ProofCommand),
+    /// Manage personal data: retention terms, legal holds, erasure and people's requests
+    #[command(subcommand)]
+    Privacy(privacy::PrivacyCommand),
     /// Record out-of-court complaints, and track their deadlines and outcomes
     #[command(subcommand)]
     Complaint(complaints::ComplaintCommand),
@@ -235,6 +260,9 @@ pub enum Command {
     Restore(restore::RestoreArgs),
     /// Upload the scans and forms that a running cluster is missing from a backup, newest first
     RestoreFiles(restore_files::RestoreFilesArgs),
+    /// Show, promote and rehearse the warm standby at a second site; works on the backup target
+    #[command(subcommand)]
+    Standby(standby::StandbyCommand),
     /// Benchmark the cluster through its public API
     Bench(bench::BenchArgs),
     /// Turn the only surviving member into a single-node cluster; works offline on its data directory
@@ -257,7 +285,7 @@ impl Command {
             Self::Signs(_) | Self::Blank(_) => None,
             Self::File(_) => Some("operator"),
             Self::Ask(_) | Self::Request(_) | Self::Complaint(_) => Some("operator"),
-            Self::Register(_) | Self::Guide(_) | Self::Grant(_) => None,
+            Self::Register(_) | Self::Guide(_) | Self::Grant(_) | Self::Privacy(_) => None,
             Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
             Self::Report(_) | Self::Audit(audit::AuditCommand::Check { .. }) => None,
             Self::Audit(_) => Some("auditor"),
@@ -274,7 +302,9 @@ impl Command {
             Self::Case(_) | Self::Queue(_) | Self::Bench(_) => Some("operator"),
             Self::Status
             | Self::Top(_)
+            | Self::Doctor(_)
             | Self::Health
+            | Self::Connector(_)
             | Self::Alarm(_)
             | Self::Certificate(_)
             | Self::Journal(_)
@@ -293,10 +323,13 @@ impl Command {
             | Self::Call(_)
             | Self::Entity(_)
             | Self::Level(_)
+            | Self::Proof(_)
+            | Self::Deploy(_)
             | Self::Recover(_)
             | Self::Backup(_)
             | Self::Restore(_)
             | Self::RestoreFiles(_)
+            | Self::Standby(_)
             | Self::Completion { .. }
             | Self::Paper { .. } => None,
         }
@@ -481,7 +514,12 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     }
     let command = match cli.command {
         // These commands contact no node, since none may be left.
+        Command::Deploy(args) => return deploy::run(&args, cli.output),
         Command::Restore(args) => return restore::run(args, cli.output),
+        Command::Standby(command) => return standby::run(command, cli.output, cli.yes),
+        Command::Proof(proof::ProofCommand::Verify(args)) => {
+            return proof::verify(&args, &cli.connection, cli.output);
+        }
         Command::Backup(command) => match backup::offline(&command, cli.output) {
             Some(done) => return done,
             None => Command::Backup(command),
@@ -497,6 +535,8 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status => cluster::status(session).await,
         Command::Top(args) => top::run(session, args).await,
+        Command::Doctor(args) => doctor::run(session, args).await,
+        Command::Connector(command) => connector::run(session, command).await,
         Command::Health => health::run(session).await,
         Command::Alarm(command) => alarms::run(session, command).await,
         Command::Certificate(command) => certificates::run(session, command).await,
@@ -517,6 +557,7 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Ask(command) => desk::run(session, command).await,
         Command::Request(command) => correspondence::request(session, command).await,
         Command::Audit(command) => audit::run(session, command).await,
+        Command::Privacy(command) => privacy::run(session, command).await,
         Command::Complaint(command) => complaints::complaint(session, command).await,
         Command::Register(command) => registers::register(session, command).await,
         Command::Report(command) => reports::run(session, command).await,
@@ -537,9 +578,15 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Level(command) => cluster::level(session, command).await,
         Command::Backup(command) => backup::run(session, command).await,
         Command::RestoreFiles(args) => restore_files::run(session, args).await,
+        Command::Proof(proof::ProofCommand::Deposit { directory }) => {
+            proof::deposit(session, &directory).await
+        }
         Command::Bench(_)
+        | Command::Proof(proof::ProofCommand::Verify(_))
+        | Command::Deploy(_)
         | Command::Recover(_)
         | Command::Restore(_)
+        | Command::Standby(_)
         | Command::Completion { .. }
         | Command::Paper { .. } => Ok(()),
     }

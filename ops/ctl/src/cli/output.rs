@@ -86,12 +86,19 @@ pub fn print_line<M: Message + Name>(format: Format, message: &M, text: impl FnO
     }
 }
 
+/// Replaces the control characters that a terminal would obey. Data of earlier releases may contain them.
+/// Replaces the control characters that a terminal would obey.
+pub fn printable(text: &str) -> String {
+    text.replace("\r\n", "\n")
+        .replace(|letter: char| letter.is_control() && !matches!(letter, '\n' | '\t'), "\u{fffd}")
+}
+
 /// Formats rows as a table with column headings.
 pub fn table<const N: usize>(headings: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING).set_header(headings);
     for row in rows {
-        table.add_row(row);
+        table.add_row(row.map(|cell| printable(&cell)));
     }
     table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
 }
@@ -102,7 +109,7 @@ pub fn key_values<'a>(rows: impl IntoIterator<Item = (&'a str, String)>) -> Stri
     table.load_preset(presets::NOTHING);
     for (name, value) in rows {
         if !value.is_empty() {
-            table.add_row([name.to_owned(), value]);
+            table.add_row([name.to_owned(), printable(&value)]);
         }
     }
     table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")

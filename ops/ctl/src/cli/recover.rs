@@ -3,7 +3,11 @@
 
 use super::{Failure, Format, restore::raise_level_advice};
 use clap::Args;
-use okno_ops::backup::{files::referenced, verify::DbSnapshot};
+use okno_ops::backup::{
+    files::referenced,
+    ledger::{Origin, Pending},
+    verify::DbSnapshot,
+};
 use okno_proto::address::Address;
 use okno_storage::{
     error::StorageError,
@@ -86,6 +90,11 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
             report.cluster
         )));
     }
+    // The other members may have erased records that this one still has. The node reads their ledger when it starts.
+    Pending::create(
+        &args.data_dir,
+        Origin { cluster: report.cluster, index: report.applied, has_ledger: false },
+    )?;
     let made = survivor
         .recover(Uuid::new_v4(), Uuid::new_v4(), args.peer_address.clone().map(String::from))
         .map_err(|e| failure(&e))?;
@@ -106,7 +115,7 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
              cluster id           {} (generation {}); set cluster.id in the settings, if it stands there\n\
              last index recovered {} (term {}), replicated time {} ms\n\
              given up             nodes {:?}: they never come back under these ids; remove their data\n\
-             kept                 {}: remove it when all is well",
+             kept                 {}: remove it when all is well; the node does so itself if records were erased",
                 identity.node_id,
                 identity.cluster,
                 identity.later.generation,

@@ -1,15 +1,12 @@
 //! `oknoctl register`, for a region's registers and their entries, and `oknoctl guide`, for guides to
 //! services.
 
-use super::{Failure, Session, output};
+use super::{Failure, Session, output, register_import, spreadsheet::file_error};
 use clap::Subcommand;
 use okno_client::v1::{self, ArticleKind, ColumnKind, ColumnSource};
 use okno_settings::read_text;
 use serde::Deserialize;
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, path::PathBuf};
 
 /// The maximum size of an input file. It is well above the limit for a register definition or a guide, in any
 /// encoding.
@@ -45,6 +42,8 @@ pub enum RegisterCommand {
         #[arg(long, default_value = "")]
         office: String,
     },
+    /// Add the rows of an XLSX, XLS, ODS or CSV file as entries; rows that the register already has are skipped
+    Import(register_import::ImportArgs),
     /// Correct an entry; omitted columns are unchanged
     Correct {
         register: String,
@@ -141,7 +140,7 @@ pub(super) fn parse_enum(
 
 fn definition(text: &str) -> Result<v1::Register, String> {
     let RegisterFile { code, name, public, closed, services, column } =
-        toml::from_str(text).map_err(|error| error.to_string())?;
+        okno_settings::from_toml(text).map_err(|error| error.to_string())?;
     let columns = column.into_iter().map(|column| {
         Ok(v1::RegisterColumn {
             kind: parse_enum(&column.kind, "COLUMN_KIND_", |n| {
@@ -158,10 +157,6 @@ fn definition(text: &str) -> Result<v1::Register, String> {
     });
     let columns = columns.collect::<Result<_, String>>()?;
     Ok(v1::Register { code, name, public, closed, columns, services, revision: 0, entries: 0 })
-}
-
-fn path_error(path: &Path, cause: impl std::fmt::Display) -> Failure {
-    Failure::Usage(format!("{}: {cause}", path.display()))
 }
 
 /// Formats an entry's values in column order, one per line.
@@ -185,8 +180,8 @@ pub async fn register(session: &Session, command: RegisterCommand) -> Result<(),
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
         RegisterCommand::Put { file } => {
-            let text = read_text(&file, FILE_MAX).map_err(|error| path_error(&file, error))?;
-            let register = definition(&text).map_err(|cause| path_error(&file, cause))?;
+            let text = read_text(&file, FILE_MAX).map_err(|error| file_error(&file, error))?;
+            let register = definition(&text).map_err(|cause| file_error(&file, cause))?;
             let done = format!("register {} is as the file says", register.code);
             let response = session.call(v1::PutRegisterRequest { meta, register: Some(register) }).await?;
             output::print(format, &response, |_| done);
@@ -271,6 +266,7 @@ pub async fn register(session: &Session, command: RegisterCommand) -> Result<(),
                 number => format!("entry {number}"),
             });
         }
+        RegisterCommand::Import(args) => register_import::run(session, args).await?,
         RegisterCommand::Correct { register, number, values, reason } => {
             let values = values.into_iter().collect();
             let request =
@@ -293,9 +289,9 @@ pub async fn guide(session: &Session, command: GuideCommand) -> Result<(), Failu
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
         GuideCommand::Put { file, service } => {
-            let text = read_text(&file, FILE_MAX).map_err(|error| path_error(&file, error))?;
+            let text = read_text(&file, FILE_MAX).map_err(|error| file_error(&file, error))?;
             if text.trim().is_empty() {
-                return Err(path_error(&file, "it is empty; `oknoctl guide remove` takes a guide away"));
+                return Err(file_error(&file, "it is empty; `oknoctl guide remove` takes a guide away"));
             }
             let response = session.call(v1::PutGuideRequest { meta, service, text, revision: None }).await?;
             output::print(format, &response, |r| {

@@ -4,10 +4,14 @@
 use super::{
     Failure, Session,
     output::{self, table, timestamp},
+    spreadsheet::{self, file_error},
 };
 use clap::{Args, Subcommand, ValueEnum};
 use okno_client::{CallOptions, v1};
-use std::{io::Write, path::PathBuf};
+use std::{
+    io::Write,
+    path::{Path, PathBuf},
+};
 
 /// The maximum size of an input file. It fits the largest file that the cluster accepts, in any encoding.
 const FILE_MAX: u64 = 256 * 1024;
@@ -48,7 +52,11 @@ pub enum ReportCommand {
     Put {
         #[arg(value_enum)]
         kind: SettingKind,
+        /// A TOML file; for a plan, an XLSX, XLS, ODS or CSV file
         file: PathBuf,
+        /// Sheet that holds the plan, if the workbook has several
+        #[arg(long)]
+        sheet: Option<String>,
         /// Validate the file without storing it
         #[arg(long)]
         dry_run: bool,
@@ -135,6 +143,15 @@ impl Query {
     }
 }
 
+/// Returns a plan as CSV. A CSV file is sent as it is, so that `report files` prints it as it was loaded.
+fn plan_text(file: &Path, sheet: Option<&str>) -> Result<String, Failure> {
+    let is_month = |cell: &String| okno_application::typed::month(cell, Some(2_000)).is_some();
+    let sheet =
+        spreadsheet::read(file, sheet, |sheet| sheet.rows.iter().flat_map(|row| &row.cells).any(is_month))?;
+    let original = okno_settings::read_text(file, FILE_MAX).ok().filter(|_| sheet.name.is_empty());
+    Ok(original.unwrap_or_else(|| sheet.to_csv()))
+}
+
 pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failure> {
     let (read, format) = (session.read(), session.format);
     match command {
@@ -178,12 +195,13 @@ pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failur
                 }
             }
         }
-        ReportCommand::Put { kind, file, dry_run } => {
-            let usage_error = |what: String| Failure::Usage(format!("{}: {what}", file.display()));
-            let text =
-                okno_settings::read_text(&file, FILE_MAX).map_err(|error| usage_error(error.to_string()))?;
+        ReportCommand::Put { kind, file, sheet, dry_run } => {
+            let text = match kind {
+                SettingKind::Plan => plan_text(&file, sheet.as_deref())?,
+                _ => okno_settings::read_text(&file, FILE_MAX).map_err(|error| file_error(&file, error))?,
+            };
             if text.trim().is_empty() {
-                return Err(usage_error("it is empty".to_owned()));
+                return Err(file_error(&file, "it is empty"));
             }
             let request = v1::PutReportSettingRequest {
                 meta: session.meta(),

@@ -6,6 +6,7 @@
 use super::{
     Failure, Session,
     backup::identities,
+    bucket::BucketArgs,
     output::{self, Format},
     progress::Bar,
 };
@@ -14,11 +15,7 @@ use okno_client::{
     CallOptions, Client,
     v1::{ListMissingFilesRequest, MissingFile, ReturnFileRequest},
 };
-use okno_ops::backup::{
-    crypt::Identities,
-    files,
-    target::{Folder, Target},
-};
+use okno_ops::backup::{crypt::Identities, files, target::Folder};
 use okno_storage::files::Id;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -44,12 +41,14 @@ const PIECE_MAX: u64 = 512 * 1024;
 /// other files are still restored.
 #[derive(Debug, Args)]
 pub struct RestoreFilesArgs {
-    /// Directory of the backup target; the files of all clusters on it are searched
-    #[arg(long, value_name = "DIR")]
+    /// Directory or bucket URL of the backup target; the files of all clusters on it are searched
+    #[arg(long, value_name = "DIR|URL")]
     from: PathBuf,
     /// File with the secret key of an encrypted backup (as age-keygen writes it)
     #[arg(long = "identity", value_name = "FILE")]
     secret: Option<PathBuf>,
+    #[command(flatten)]
+    bucket: BucketArgs,
 }
 
 /// The files that one node is missing.
@@ -124,15 +123,15 @@ impl Uploader {
         for folder in &self.folders {
             for path in files::locations(folder, &id)? {
                 if restored.is_err() {
-                    restored = self.send(&path, &id)?;
+                    restored = self.send(folder, &path, &id)?;
                 }
             }
         }
         Ok(restored)
     }
 
-    fn send(&self, path: &Path, id: &Id) -> Result<UploadResult, Failure> {
-        let mut plain = match files::open(path, &self.identities) {
+    fn send(&self, folder: &Folder, path: &Path, id: &Id) -> Result<UploadResult, Failure> {
+        let mut plain = match files::open(folder, path, &self.identities) {
             Err(error @ okno_ops::backup::BackupError::Refused(_)) if self.identities.is_empty() => {
                 return Err(error.into());
             }
@@ -162,7 +161,7 @@ impl Uploader {
 }
 
 pub async fn run(session: &Session, args: RestoreFilesArgs) -> Result<(), Failure> {
-    let target = Target::open(&args.from)?;
+    let target = args.bucket.open(&args.from)?;
     let folders = target.clusters()?.into_iter().map(|cluster| target.folder(cluster)).collect();
     let identities = identities(args.secret.as_ref())?;
     let begun = Instant::now();

@@ -8,7 +8,7 @@ use super::{
 use clap::{Args, Subcommand};
 use okno_client::v1::{
     AddScanRequest, ArrangeScanRequest, AttachSignatureRequest, CertifyScanRequest, ComposeScanRequest,
-    ListScansRequest, ListScansResponse, NamedFile, ScanPage,
+    GetFileRequest, ListScansRequest, ListScansResponse, NamedFile, ScanPage,
 };
 
 /// Files are identified by the ids that `oknoctl file put` prints.
@@ -111,8 +111,13 @@ pub async fn run(session: &Session, command: ScanCommand) -> Result<(), Failure>
         }
         ScanCommand::Compose { place: DocumentRef { case, document } } => {
             let case_id = cases::resolve_case_id(session, case).await?;
-            let response = session.call(ComposeScanRequest { meta, case_id, document }).await?;
+            let response =
+                session.call(ComposeScanRequest { meta, case_id: case_id.clone(), document }).await?;
             output::print(session.format, &response, |r| r.whole.clone().unwrap_or_default().id);
+            let whole = response.whole.unwrap_or_default().id;
+            if let Err(error) = warn_of_omissions(session, case_id, document, &whole).await {
+                eprintln!("oknoctl: the files were not checked for signatures and attachments: {error}");
+            }
         }
         ScanCommand::Sign(SignArgs { place: DocumentRef { case, document }, signs, signature }) => {
             let (case_id, signature) = (cases::resolve_case_id(session, case).await?, Some(signature));
@@ -136,6 +141,31 @@ pub async fn run(session: &Session, command: ScanCommand) -> Result<(), Failure>
 
 async fn list(session: &Session, case_id: String) -> Result<ListScansResponse, Failure> {
     session.call(ListScansRequest { case_id, read: session.read() }).await
+}
+
+/// Reports on standard error what the composed file `whole` or its pages do not have of the document's files.
+async fn warn_of_omissions(
+    session: &Session,
+    case_id: String,
+    document: u32,
+    whole: &str,
+) -> Result<(), Failure> {
+    let scans = list(session, case_id).await?.scans;
+    let Some(scan) = scans.iter().find(|scan| scan.document == document) else { return Ok(()) };
+    for file in &scan.undrawn {
+        eprintln!("oknoctl: {} cannot be drawn, so the document cannot be certified", file.name);
+    }
+    for file in scan.files.iter().filter(|file| file.media_type == "application/pdf" && file.id != whole) {
+        let request = GetFileRequest { id: file.id.clone(), with_extras: true, ..Default::default() };
+        let extras = session.call(request).await?.extras.unwrap_or_default();
+        if extras.has_signature {
+            eprintln!("oknoctl: {} is signed; the signature counts only in that original file", file.name);
+        }
+        if extras.attachments > 0 {
+            eprintln!("oknoctl: {} has attachments; they are kept, but no page shows them", file.name);
+        }
+    }
+    Ok(())
 }
 
 fn scans(response: &ListScansResponse) -> String {

@@ -5,8 +5,9 @@
 //! decrypt what it wrote, but the name still shows where the archive ends and whether it belongs to the
 //! node's own history.
 //!
-//! A segment is written in full, synced, and then renamed into place. While it is small, it grows by being
-//! rewritten under a new name with the same first index, after which the smaller version is deleted.
+//! A segment appears complete or not at all. In a directory, a small segment grows by being rewritten under a new
+//! name with the same first index, after which the smaller version is deleted. A bucket gets only the new entries, as
+//! a short segment of their own. When the segment closes, it is written once as a whole and replaces the short ones.
 //!
 //! The plaintext layout is as follows, with sizes in bytes and big-endian integers:
 //!
@@ -23,7 +24,7 @@ use super::{
     crypt::{Identities, Recipients},
     manifest::Manifest,
     objects::{self, Progress},
-    target::{Folder, WorkLock, make_folder, names, remove, rename_durably},
+    target::{Folder, WorkLock},
 };
 use okno_storage::{
     error::StorageError,
@@ -32,8 +33,7 @@ use okno_storage::{
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::{
-    fs::{self, File},
-    io::{Read, Write},
+    io::{ErrorKind, Read, Write},
     path::PathBuf,
     time::{Duration, Instant},
 };
@@ -120,26 +120,55 @@ impl SegmentName {
 
 /// Returns the generations that have an archive, in ascending order.
 pub fn generations(folder: &Folder) -> Result<Vec<u64>, BackupError> {
-    let mut found: Vec<u64> =
-        names(&folder.path().join("archive"))?.iter().filter_map(|name| name.parse().ok()).collect();
+    let mut found: Vec<u64> = folder
+        .medium()
+        .names(&folder.path().join("archive"))?
+        .iter()
+        .filter_map(|name| name.parse().ok())
+        .collect();
     found.sort_unstable();
     Ok(found)
 }
 
-/// Returns a generation's segments in log order. If several have the same first index, only the longest is
-/// returned.
+/// Returns a generation's segments in log order, without those that lie within a longer one.
 pub fn segments(folder: &Folder, generation: u64) -> Result<Vec<SegmentName>, BackupError> {
-    let mut found: Vec<SegmentName> =
-        names(&folder.archive(generation))?.iter().filter_map(|name| SegmentName::parse(name)).collect();
-    found.sort();
-    let mut out: Vec<SegmentName> = Vec::new();
-    for name in found {
-        match out.last_mut() {
-            Some(last) if last.from == name.from => *last = name,
-            _ => out.push(name),
-        }
+    Ok(list(folder, generation, 0)?.0)
+}
+
+/// Returns all of a generation's segments, including those that lie within a longer one.
+pub fn all_segments(folder: &Folder, generation: u64) -> Result<Vec<SegmentName>, BackupError> {
+    let (current, outdated) = list(folder, generation, 0)?;
+    Ok([outdated, current].concat())
+}
+
+/// Returns the last segment. `known` is the first index of a segment that was seen earlier, or 0. It spares listing
+/// the older ones, of which a year has a hundred thousand.
+pub fn last_segment(
+    folder: &Folder,
+    generation: u64,
+    known: u64,
+) -> Result<Option<SegmentName>, BackupError> {
+    match list(folder, generation, known)?.0.pop() {
+        None if known > 0 => last_segment(folder, generation, 0),
+        last => Ok(last),
     }
-    Ok(out)
+}
+
+/// Lists the segments that begin at `from` or later: the current ones, and those that lie within a longer one.
+fn list(
+    folder: &Folder,
+    generation: u64,
+    from: u64,
+) -> Result<(Vec<SegmentName>, Vec<SegmentName>), BackupError> {
+    let names = folder.medium().names_after(&folder.archive(generation), &format!("{from:020}"))?;
+    let mut found: Vec<SegmentName> = names.iter().filter_map(|name| SegmentName::parse(name)).collect();
+    found.sort_by_key(|name| (name.from, std::cmp::Reverse(name.to)));
+    let mut reached = 0;
+    Ok(found.into_iter().partition(|name| {
+        let extends = name.to > reached;
+        reached = reached.max(name.to);
+        extends
+    }))
 }
 
 /// An archived log entry with its replicated time.
@@ -163,18 +192,26 @@ pub enum ArchiveStatus {
     Behind { archived: u64 },
 }
 
-/// The segment that is still being appended to.
-struct OpenSegment {
+/// The place in the open segment at which a file begins.
+#[derive(Clone, Copy)]
+struct Start {
     from: u64,
     before: [u8; 32],
     first_ms: i64,
+    /// The offset of the first entry in the segment's body.
+    offset: usize,
+}
+
+/// The segment that is still being appended to.
+struct OpenSegment {
+    start: Start,
+    /// The first entry that is not on the target yet.
+    unwritten: Option<Start>,
     last: Position,
     body: Vec<u8>,
     begun: Instant,
-    /// The segment's current file name on the target; `None` until it is first written.
-    name: Option<SegmentName>,
-    /// True if entries were added since the segment was last written.
-    dirty: bool,
+    /// The files on the target that hold the segment so far.
+    files: Vec<PathBuf>,
 }
 
 /// The writer of the log archive. It holds the lock for [`super::target::Work::Archive`] until it is dropped.
@@ -187,11 +224,14 @@ pub struct Archiver {
     /// history.
     end: Option<Position>,
     open: Option<OpenSegment>,
+    /// The short segments that the last closed one replaced. They are deleted when the next one closes, so that a
+    /// listing in progress finds one or the other.
+    replaced: Vec<PathBuf>,
 }
 
 impl Archiver {
     pub fn new(folder: Folder, generation: u64, recipients: Recipients, lock: WorkLock) -> Self {
-        Self { folder, generation, recipients, lock, end: None, open: None }
+        Self { folder, generation, recipients, lock, end: None, open: None, replaced: Vec::new() }
     }
 
     /// Archives the entries applied since the previous call. After an error, the in-memory state is discarded
@@ -240,13 +280,13 @@ impl Archiver {
             }
             if self.open.as_ref().is_some_and(|open| open.body.len() >= SEGMENT_BYTES_MAX) {
                 self.write(observer)?;
-                self.open = None;
+                self.close(observer)?;
             }
         }
         self.write(observer)?;
         self.end = Some(end);
         if self.open.as_ref().is_some_and(|open| open.begun.elapsed() >= SEGMENT_AGE_MAX) {
-            self.open = None;
+            self.close(observer)?;
         }
         Ok(ArchiveStatus::CaughtUp(end.index))
     }
@@ -268,7 +308,7 @@ impl Archiver {
         source: &dyn LogSource,
         applied: u64,
     ) -> Result<Option<ArchiveStatus>, BackupError> {
-        make_folder(&self.folder.archive(self.generation))?;
+        self.folder.medium().make_folder(&self.folder.archive(self.generation))?;
         self.remove_outdated()?;
         let backups = super::manifest::readable(&self.folder)?;
         let mut backups: Vec<u64> =
@@ -310,29 +350,22 @@ impl Archiver {
 
     /// Deletes the outdated, smaller versions of segments that a crash left behind.
     fn remove_outdated(&self) -> Result<(), BackupError> {
-        let path = self.folder.archive(self.generation);
-        let kept = segments(&self.folder, self.generation)?;
-        for text in names(&path)? {
-            if let Some(name) = SegmentName::parse(&text)
-                && kept.iter().any(|k| k.from == name.from && k.to > name.to)
-            {
-                remove(&path.join(text))?;
-            }
-        }
-        Ok(())
+        let (path, (_, outdated)) =
+            (self.folder.archive(self.generation), list(&self.folder, self.generation, 0)?);
+        self.folder.medium().remove(&outdated.iter().map(|name| path.join(name.text())).collect::<Vec<_>>())
     }
 
     fn push(&mut self, before: Position, entry: &LogEntry, position: Position) {
+        let start = Start { from: entry.index, before: before.chain, first_ms: position.time_ms, offset: 0 };
         let open = self.open.get_or_insert_with(|| OpenSegment {
-            from: entry.index,
-            before: before.chain,
-            first_ms: position.time_ms,
+            start,
+            unwritten: None,
             last: position,
             body: Vec::new(),
             begun: Instant::now(),
-            name: None,
-            dirty: false,
+            files: Vec::new(),
         });
+        open.unwritten.get_or_insert(Start { offset: open.body.len(), ..start });
         let kind = match entry.kind {
             EntryKind::Normal => 0,
             EntryKind::Configuration => 1,
@@ -345,25 +378,51 @@ impl Archiver {
         open.body.extend_from_slice(&length.to_be_bytes());
         open.body.extend_from_slice(&entry.data);
         open.last = position;
-        open.dirty = true;
     }
 
-    /// Durably writes the open segment if it has new entries, and deletes its previous version.
+    /// Durably writes the open segment's new entries, if it has any.
     fn write(&mut self, observer: &dyn Observer) -> Result<(), BackupError> {
-        let Some(open) = self.open.as_mut().filter(|open| open.dirty) else { return Ok(()) };
+        let Some(mut open) = self.open.take() else { return Ok(()) };
+        if let Some(unwritten) = open.unwritten.take() {
+            if self.folder.medium().is_bucket() {
+                let short = self.store(&open, unwritten, observer)?;
+                open.files.push(short);
+            } else {
+                let longer = self.store(&open, open.start, observer)?;
+                self.folder.medium().remove(&std::mem::replace(&mut open.files, vec![longer]))?;
+            }
+        }
+        self.open = Some(open);
+        Ok(())
+    }
+
+    /// Ends the open segment, whose entries must all be written. If they lie in several files, one replaces them.
+    pub(super) fn close(&mut self, observer: &dyn Observer) -> Result<(), BackupError> {
+        let Some(open) = self.open.take().filter(|open| open.files.len() > 1) else { return Ok(()) };
+        self.store(&open, open.start, observer)?;
+        self.folder.medium().remove(&std::mem::replace(&mut self.replaced, open.files))
+    }
+
+    /// Writes the entries of `open` from `start` on as one file, and returns its path.
+    fn store(
+        &mut self,
+        open: &OpenSegment,
+        start: Start,
+        observer: &dyn Observer,
+    ) -> Result<PathBuf, BackupError> {
         let header = SegmentHeader {
             format: FORMAT,
             cluster: self.folder.cluster,
             generation: self.generation,
-            from: open.from,
+            from: start.from,
             to: open.last.index,
-            chain_before: hex::encode(open.before),
+            chain_before: hex::encode(start.before),
             chain: hex::encode(open.last.chain),
-            first_ms: open.first_ms,
+            first_ms: start.first_ms,
             last_ms: open.last.time_ms,
         };
         let name = SegmentName {
-            from: open.from,
+            from: start.from,
             to: open.last.index,
             chain: header.chain[..16].to_owned(),
             encrypted: !self.recipients.is_empty(),
@@ -371,26 +430,24 @@ impl Archiver {
         let text = serde_json::to_vec(&header).expect("plain values have a JSON form");
         let length = u32::try_from(text.len()).expect("a header has a few hundred bytes");
         let mut hash = Sha256::new();
-        let parts: [&[u8]; 4] = [MAGIC, &length.to_be_bytes(), &text, &open.body];
+        let parts: [&[u8]; 4] = [MAGIC, &length.to_be_bytes(), &text, &open.body[start.offset..]];
         observer.step("segment")?;
-        let temporary = self.lock.temporary();
-        let io = BackupError::io(&temporary);
-        let mut seal = self.recipients.seal(File::create(&temporary).map_err(&io)?).map_err(&io)?;
+        let path = self.folder.archive(self.generation).join(name.text());
+        let io = BackupError::io(&path);
+        let mut seal =
+            self.recipients.seal(self.folder.medium().stage(&self.lock.temporary(), &path)?).map_err(&io)?;
         for part in parts {
             hash.update(part);
             seal.write_all(part).map_err(&io)?;
         }
         seal.write_all(&hash.finalize()).map_err(&io)?;
-        seal.finish().and_then(|file| file.sync_all()).map_err(&io)?;
+        let staged = seal.finish().map_err(&io)?;
+        staged.sync()?;
         observer.step("segment written")?;
-        let path = self.folder.archive(self.generation);
-        rename_durably(&temporary, &path.join(name.text()))?;
+        self.lock.confirm()?;
+        staged.commit()?;
         observer.step("segment in place")?;
-        if let Some(smaller) = open.name.replace(name) {
-            remove(&path.join(smaller.text()))?;
-        }
-        open.dirty = false;
-        Ok(())
+        Ok(path.clone())
     }
 }
 
@@ -419,11 +476,7 @@ fn load(
     let path: PathBuf = folder.archive(generation).join(name.text());
     let location = path.display().to_string();
     let damaged = |detail: &str| BackupError::damaged(&location, detail);
-    let size = path.metadata().map_err(BackupError::io(&path))?.len();
-    if size > FILE_BYTES_MAX {
-        return Err(damaged("larger than any segment"));
-    }
-    let file = fs::read(&path).map_err(BackupError::io(&path))?;
+    let file = folder.medium().read(&path, FILE_BYTES_MAX)?.ok_or_else(|| BackupError::missing(&path))?;
     let mut bytes = Vec::new();
     identities
         .open(&location, name.encrypted, &file[..])?
@@ -501,9 +554,9 @@ pub fn scrub(
     let (mut count, mut damaged) = (0, Vec::new());
     for name in segments(folder, generation)? {
         let location = folder.archive(generation).join(name.text());
-        let read = objects::read_stored(&location, progress)?;
+        let read = objects::read_stored(folder, &location, progress)?;
         // The segment was pruned, or rewritten under a new name, after it was listed.
-        if !location.exists() {
+        if read.is_err() && folder.medium().stat(&location)?.is_none() {
             continue;
         }
         count += 1;
@@ -514,7 +567,7 @@ pub fn scrub(
         };
         match checked {
             Ok(()) | Err(BackupError::Newer { .. }) => {}
-            Err(BackupError::Io { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => {}
+            Err(BackupError::Io { source, .. }) if source.kind() == ErrorKind::NotFound => {}
             Err(error @ BackupError::Damaged { .. }) => damaged.push(error.to_string()),
             Err(error) => return Err(error),
         }
@@ -531,12 +584,28 @@ pub fn read(
     after: (u64, &str),
     identities: &Identities,
     observer: &dyn Observer,
+    take: impl FnMut(SegmentHeader, Vec<Archived>) -> Result<bool, BackupError>,
+) -> Result<u64, BackupError> {
+    read_from(folder, (generation, 0), after, identities, observer, take)
+}
+
+/// Like [`read`]. `known` is the first index of a segment that was read earlier, which spares listing the older ones.
+pub fn read_from(
+    folder: &Folder,
+    (generation, known): (u64, u64),
+    after: (u64, &str),
+    identities: &Identities,
+    observer: &dyn Observer,
     mut take: impl FnMut(SegmentHeader, Vec<Archived>) -> Result<bool, BackupError>,
 ) -> Result<u64, BackupError> {
     let (mut at, mut chain) = (after.0, after.1.to_owned());
-    let names = segments(folder, generation)?;
+    let mut names = list(folder, generation, known)?.0;
+    // In a bucket, a segment that begins earlier may have replaced the next ones.
+    if known > 0 && names.iter().find(|name| name.to > at).is_none_or(|next| next.from > at + 1) {
+        names = segments(folder, generation)?;
+    }
     let last = names.last().map_or(0, |name| name.to);
-    for name in names.iter().filter(|name| name.to > after.0) {
+    while let Some(name) = names.get(names.partition_point(|name| name.to <= at)).cloned() {
         if name.from > at + 1 {
             // The segments after the gap continue from a later backup.
             tracing::debug!(at, next = name.from, "the archive has a gap here");
@@ -544,7 +613,17 @@ pub fn read(
         }
         observer.step("segment")?;
         observer.progress(Phase::Replay, at, last);
-        let (header, body) = load(folder, generation, name, identities)?;
+        let (header, body) = match load(folder, generation, &name, identities) {
+            // A running archiver has replaced the segment by a longer one.
+            Err(BackupError::Io { path, source }) if source.kind() == ErrorKind::NotFound => {
+                names = segments(folder, generation)?;
+                if names.contains(&name) || names.last().is_none_or(|newest| newest.to < name.to) {
+                    return Err(BackupError::Io { path, source });
+                }
+                continue;
+            }
+            other => other?,
+        };
         let location = name.text();
         if header.from == at + 1 && header.chain_before != chain {
             return Err(BackupError::damaged(

@@ -5,7 +5,7 @@
 //! (secret keys) are supplied only for verifying or restoring.
 
 use super::BackupError;
-use age::x25519;
+use age::{secrecy::ExposeSecret, x25519};
 use sha2::{Digest, Sha256};
 use std::{
     io::{self, ErrorKind, Read, Write},
@@ -123,6 +123,17 @@ impl<W: Write> Write for EncryptingWriter<W> {
 pub struct Identities(Vec<x25519::Identity>);
 
 impl Identities {
+    /// Generates a key, and returns the text of its identity file.
+    pub fn generate() -> String {
+        let key = x25519::Identity::generate();
+        format!("# public key: {}\n{}\n", key.to_public(), key.to_string().expose_secret())
+    }
+
+    /// Returns the public keys, in the `age1…` format.
+    pub fn recipients(&self) -> Vec<String> {
+        self.0.iter().map(|key| key.to_public().to_string()).collect()
+    }
+
     /// Loads keys from a file in the format of `age-keygen`: one key per line, with `#` starting a comment.
     pub fn load(path: &Path) -> Result<Self, BackupError> {
         let text =
@@ -186,7 +197,6 @@ impl Identities {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use age::secrecy::ExposeSecret;
 
     fn pair() -> (String, String) {
         let key = x25519::Identity::generate();

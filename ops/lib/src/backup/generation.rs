@@ -9,13 +9,10 @@
 
 use super::{
     BackupError, archive, manifest,
-    target::{Folder, Target, make_folder, names, sync_folder},
+    medium::Medium,
+    target::{Folder, Target},
 };
-use std::{
-    fs::{self, File},
-    io::{self, Write as _},
-    path::Path,
-};
+use std::path::Path;
 use uuid::Uuid;
 
 /// The spacing between restored generations. It leaves room for the generations of clusters recovered from
@@ -24,6 +21,7 @@ const STEP: u64 = 10;
 /// The directory on the target with one file per restored cluster, holding its generation and the last
 /// restored log index.
 const CLAIMS: &str = "restored";
+const CLAIM_BYTES_MAX: u64 = 1_024;
 
 /// A restored cluster's generation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,11 +39,31 @@ pub struct Claimed {
 /// up to a different index is refused.
 pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<Claimed, BackupError> {
     let target = Target::of(from);
-    let claims = target.root().join(CLAIMS);
+    let (medium, claims) = (target.medium(), target.root().join(CLAIMS));
     let own = claims.join(cluster.to_string());
-    if let Some(claimed) = read(&own)? {
+    if let Some(claimed) = read(medium, &own)? {
         return check_same_index(claimed, cluster, index);
     }
+    let generation = next(from, restored)?.generation;
+    match medium.create(&own, format!("{generation} {index}\n").as_bytes()) {
+        Ok(true) => Ok(Claimed { generation, unrecorded: false }),
+        // Another host recorded its claim first.
+        Ok(false) => match read(medium, &own)? {
+            Some(claimed) => check_same_index(claimed, cluster, index),
+            None => Ok(Claimed { generation, unrecorded: true }),
+        },
+        // A full or read-only medium must not prevent a restore.
+        Err(error) => {
+            tracing::warn!(%error, "the target does not remember the new cluster's generation");
+            Ok(Claimed { generation, unrecorded: true })
+        }
+    }
+}
+
+/// Returns the generation that a restore would get now, without recording it. A rehearsal uses it.
+pub fn next(from: &Folder, restored: u64) -> Result<Claimed, BackupError> {
+    let target = Target::of(from);
+    let (medium, claims) = (target.medium(), target.root().join(CLAIMS));
     let mut highest = restored;
     for known in target.clusters()? {
         let folder = target.folder(known);
@@ -53,25 +71,30 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
         highest =
             manifest::readable(&folder)?.iter().fold(highest, |highest, made| highest.max(made.generation));
     }
-    for name in names(&claims)?.iter().filter(|name| Uuid::try_parse(name).is_ok()) {
-        highest = highest.max(read(&claims.join(name))?.map_or(0, |(generation, _)| generation));
+    for name in medium.names(&claims)?.iter().filter(|name| Uuid::try_parse(name).is_ok()) {
+        highest = highest.max(read(medium, &claims.join(name))?.map_or(0, |(generation, _)| generation));
     }
-    let generation = (highest / STEP + 1) * STEP;
-    match write(&claims, &own, &format!("{generation} {index}\n")) {
-        Ok(()) => Ok(Claimed { generation, unrecorded: false }),
-        // Another host recorded its claim first.
-        Err(BackupError::Io { source, .. }) if source.kind() == io::ErrorKind::AlreadyExists => {
-            match read(&own)? {
-                Some(claimed) => check_same_index(claimed, cluster, index),
-                None => Ok(Claimed { generation, unrecorded: true }),
-            }
-        }
-        // A full or read-only medium must not prevent a restore.
-        Err(error) => {
-            tracing::warn!(%error, "the target does not remember the new cluster's generation");
-            Ok(Claimed { generation, unrecorded: true })
+    Ok(Claimed { generation: (highest / STEP + 1) * STEP, unrecorded: true })
+}
+
+/// Returns the clusters that were restored from the target and have stored nothing on it, newest first, each with the
+/// entry up to which it was restored. Their other hosts may still have to be restored.
+pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
+    let target = Target::of(from);
+    let (medium, claims, started) = (target.medium(), target.root().join(CLAIMS), target.clusters()?);
+    let mut found = Vec::new();
+    for cluster in medium.names(&claims)?.iter().filter_map(|name| Uuid::try_parse(name).ok()) {
+        if !started.contains(&cluster) {
+            found.extend(read(medium, &claims.join(cluster.to_string()))?.map(|claimed| (claimed, cluster)));
         }
     }
+    found.sort();
+    Ok(found.into_iter().rev().map(|((_, index), cluster)| (cluster, index)).collect())
+}
+
+/// Returns true if a cluster with this id was restored or promoted from the target of `from`.
+pub fn is_claimed(from: &Folder, cluster: Uuid) -> Result<bool, BackupError> {
+    Ok(from.medium().stat(&Target::of(from).root().join(CLAIMS).join(cluster.to_string()))?.is_some())
 }
 
 fn check_same_index(
@@ -83,39 +106,20 @@ fn check_same_index(
         return Ok(Claimed { generation, unrecorded: false });
     }
     Err(BackupError::Refused(format!(
-        "cluster {cluster} was restored up to entry {made_of} before, now it would be {index}: leave out --new-cluster to \
+        "cluster {cluster} was restored up to entry {made_of} before, now it would be {index}: give --new-cluster another id to \
          make another cluster, or restore up to the same entry with --until {made_of}"
     )))
 }
 
-fn read(path: &Path) -> Result<Option<(u64, u64)>, BackupError> {
-    let text = match fs::read_to_string(path) {
-        Ok(text) => text,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(source) => return Err(BackupError::Io { path: path.to_owned(), source }),
-    };
+fn read(medium: &Medium, path: &Path) -> Result<Option<(u64, u64)>, BackupError> {
+    let Some(bytes) = medium.read(path, CLAIM_BYTES_MAX)? else { return Ok(None) };
+    let text = String::from_utf8_lossy(&bytes);
     let claimed = text
         .trim()
         .split_once(' ')
         .and_then(|(generation, index)| Some((generation.parse().ok()?, index.parse().ok()?)));
     let damaged = || BackupError::damaged(path.display().to_string(), "expected a generation and an index");
     claimed.ok_or_else(damaged).map(Some)
-}
-
-/// Creates the claim file `own` atomically. Fails if it already exists.
-fn write(claims: &Path, own: &Path, text: &str) -> Result<(), BackupError> {
-    make_folder(claims)?;
-    let temporary = claims.join(format!(".{}", Uuid::new_v4()));
-    let mut file = File::create(&temporary).map_err(BackupError::io(&temporary))?;
-    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
-    let linked = written.and_then(|()| match fs::hard_link(&temporary, own) {
-        // Some network file systems do not support hard links.
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => fs::copy(&temporary, own).map(|_| ()),
-        linked => linked,
-    });
-    fs::remove_file(&temporary).map_err(BackupError::io(&temporary))?;
-    linked.map_err(BackupError::io(own))?;
-    sync_folder(claims)
 }
 
 #[cfg(test)]
@@ -144,7 +148,8 @@ mod tests {
         let other = claim(2, 8).expect_err("other data").to_string();
         assert!(other.contains("up to entry 7") && other.contains("--new-cluster"), "{other}");
         // Any generation with an archive on the target counts, whether its cluster was restored or recovered.
-        fs::create_dir_all(target.folder(Uuid::from_u128(5)).path().join("archive/43")).expect("a folder");
+        std::fs::create_dir_all(target.folder(Uuid::from_u128(5)).path().join("archive/43"))
+            .expect("a folder");
         assert_eq!(generation(6), 50);
     }
 

@@ -4,11 +4,13 @@
 use super::{BackupError, format_time, target::Folder};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::{fs, path::Path};
+use std::path::Path;
 use uuid::Uuid;
 
 /// The newest manifest format that this binary writes and reads.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
+/// The format of earlier releases, which differs only in always having a digest. A manifest with a digest uses it.
+pub const FORMAT_WITH_DIGEST: u32 = 1;
 pub const FILE: &str = "manifest.json";
 pub const SUM: &str = "manifest.sha256";
 /// Marks the files of the audit trail among [`Manifest::software`]. Older releases refuse a manifest with another
@@ -60,7 +62,8 @@ pub struct Manifest {
     pub term: u64,
     /// Hash chain at `index`, hexadecimal.
     pub chain: String,
-    /// The digest of all replicated rows, recomputed from the checkpoint, in hexadecimal.
+    /// The digest of all replicated rows, recomputed from the checkpoint, in hexadecimal. It is empty if
+    /// the backup did not read all rows.
     pub digest: String,
     /// Replicated time at `index`.
     pub time_ms: i64,
@@ -124,7 +127,7 @@ impl Manifest {
 
     pub fn load(folder: &Folder, id: &str) -> Result<Self, BackupError> {
         let path = folder.backups().join(id);
-        let manifest = Self::read(&path)?;
+        let manifest = Self::read(folder, &path)?;
         let place = || path.join(FILE).display().to_string();
         if manifest.cluster != folder.cluster {
             return Err(BackupError::damaged(
@@ -138,20 +141,15 @@ impl Manifest {
         Ok(manifest)
     }
 
-    fn read(path: &Path) -> Result<Self, BackupError> {
+    fn read(folder: &Folder, path: &Path) -> Result<Self, BackupError> {
         #[derive(Deserialize)]
         struct Versioned {
             format: u32,
         }
         let (file, sum) = (path.join(FILE), path.join(SUM));
         let place = file.display().to_string();
-        let read = |path: &Path| -> Result<Vec<u8>, BackupError> {
-            let size = path.metadata().map_err(BackupError::io(path))?.len();
-            if size > BYTES_MAX {
-                return Err(BackupError::damaged(path.display().to_string(), format!("{size} bytes")));
-            }
-            fs::read(path).map_err(BackupError::io(path))
-        };
+        let read =
+            |path: &Path| folder.medium().read(path, BYTES_MAX)?.ok_or_else(|| BackupError::missing(path));
         let (text, sum) = (read(&file)?, read(&sum)?);
         let expected = format!("{}  {FILE}\n", hex::encode(Sha256::digest(&text)));
         if sum != expected.as_bytes() {
@@ -180,7 +178,11 @@ impl Manifest {
                 return Err(format!("has no SHA-256 of {:?}", file.name));
             }
         }
-        if !hexadecimal(&self.chain) || !hexadecimal(&self.digest) || !hexadecimal(&self.genesis) {
+        let without_digest = self.digest.is_empty() && self.format > FORMAT_WITH_DIGEST;
+        if !hexadecimal(&self.chain)
+            || !(without_digest || hexadecimal(&self.digest))
+            || !hexadecimal(&self.genesis)
+        {
             return Err("has no hash chain or digest".to_owned());
         }
         if self.recipients_name.is_empty() || !self.recipients_name.bytes().all(|b| b.is_ascii_alphanumeric())
@@ -196,14 +198,11 @@ pub type Listed = (String, Result<Manifest, BackupError>);
 
 /// Lists all backups in the folder, oldest first, including unreadable ones.
 pub fn list(folder: &Folder) -> Result<Vec<Listed>, BackupError> {
-    let ids = super::target::names(&folder.backups())?;
-    Ok(ids
-        .into_iter()
-        .map(|id| {
-            let m = Manifest::load(folder, &id);
-            (id, m)
-        })
-        .collect())
+    let load = |id: String| match Manifest::load(folder, &id) {
+        Err(error) if error.is_of_bucket() => Err(error),
+        manifest => Ok((id, manifest)),
+    };
+    folder.backup_ids()?.into_iter().map(load).collect()
 }
 
 /// Returns the manifests of the readable backups, oldest first.

@@ -7,7 +7,7 @@
 
 use super::{
     BackupError,
-    target::{rename_durably, sync_folder},
+    target::{remove, rename_durably, sync_folder},
     verify::{low_memory_options, no_genesis},
 };
 use okno_storage::{
@@ -22,7 +22,7 @@ use std::{path::Path, sync::Arc};
 use uuid::Uuid;
 
 /// The name of the live database directory, the same as `okno init` uses.
-const DATABASE: &str = "db";
+pub(crate) const DATABASE: &str = "db";
 
 /// Describes one member of the new cluster, and the cluster whose data it receives.
 #[derive(Debug, Clone)]
@@ -44,20 +44,29 @@ pub fn rewrite(database: &Path, new: &NewMember) -> Result<IdentityRecord, Backu
     let engine = RocksEngine::open(database, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mark = StateStore::open(shared, no_genesis())?.position().clone();
+    convert(&engine, &mark, new)
+}
+
+/// Like [`rewrite`], for an open database that stands at `mark`. It can be repeated.
+pub(crate) fn convert(
+    engine: &RocksEngine,
+    mark: &AppliedPosition,
+    new: &NewMember,
+) -> Result<IdentityRecord, BackupError> {
     let members = new
         .members
         .iter()
         .map(|m| PlannedMember {
             node_id: m.node_id,
-            incarnation: incarnation(new, &mark, m.node_id),
+            incarnation: incarnation(new, mark, m.node_id),
             peer_address: m.peer_address.clone(),
         })
         .collect();
     let plan =
         RecoverPlan { cluster: new.cluster, generation: new.generation, members, node_id: new.node_id };
-    let recovered = recover::convert(&engine, &plan, &old_identity(new, &mark))?;
+    let recovered = recover::convert(engine, &plan, &old_identity(new, mark))?;
     engine.flush()?;
-    sync_folder(database)?;
+    sync_folder(engine.path())?;
     Ok(recovered.identity)
 }
 
@@ -108,10 +117,21 @@ pub fn install(
     first: &IdentityRecord,
 ) -> Result<(), BackupError> {
     rename_durably(database, &directory.join(DATABASE))?;
+    write_identity(directory, node_id, first)
+}
+
+/// Writes the identity file of a directory whose database is in place. It appears whole or not at all.
+pub(crate) fn write_identity(
+    directory: &Path,
+    node_id: u64,
+    first: &IdentityRecord,
+) -> Result<(), BackupError> {
     let incarnation = first.pins.iter().find(|(id, _)| *id == node_id).map(|(_, i)| *i);
     let incarnation = incarnation
         .ok_or_else(|| BackupError::Refused(format!("node {node_id} is not among the members")))?;
     let record = IdentityRecord { node_id, incarnation, live_directory: DATABASE.into(), ..first.clone() };
-    Identity::create(Box::new(FileIdentityMedium::new(directory.join("identity"))?), record)?;
-    sync_folder(directory)
+    let temporary = directory.join("identity.new");
+    remove(&temporary)?;
+    Identity::create(Box::new(FileIdentityMedium::new(&temporary)?), record)?;
+    rename_durably(&temporary, &directory.join("identity"))
 }

@@ -1,18 +1,23 @@
 //! Backups of data and software, the log archive that covers the time between backups, and restore (R-R6,
 //! R-R7, ADR 0010).
 //!
-//! - [`target`]: the layout of the backup directory, and durable writes to it.
+//! - [`target`]: the layout of a backup target.
+//! - [`medium`]: reading and writing a target, which is a directory or a bucket.
+//! - `lock`: the locks that admit one writer.
 //! - [`manifest`]: the description of one backup.
 //! - [`crypt`]: encryption in the age format.
 //! - [`throttle`]: I/O rate limiting.
 //! - [`objects`]: content-addressed files shared between backups.
-//! - [`take`]: creating a backup.
+//! - [`take`]: creating a backup; `known` spares it reading what has not changed.
+//! - [`software`]: the programs, settings and modules in a backup.
 //! - [`archive`]: the log between backups.
 //! - [`retention`]: deciding what to delete.
 //! - [`verify`]: a full check of one backup.
 //! - [`scrub`]: a periodic check of all stored bytes that needs no key.
 //! - [`restore`]: creating the data directories of a new cluster; [`member`] is its last step.
+//! - [`dropped`]: the history that a restore to an earlier moment leaves behind.
 //! - [`generation`]: numbering the clusters that share a history.
+//! - [`ledger`]: the erased records, which a restored cluster erases again.
 //! - [`files`]: scans and forms, which are stored outside the Raft log.
 //! - [`tasks`]: a node's automatic backup tasks.
 //! - [`settings`]: the `[backup]` section.
@@ -22,15 +27,21 @@
 
 pub mod archive;
 pub mod crypt;
+pub mod dropped;
 pub mod files;
 pub mod generation;
+mod known;
+pub mod ledger;
+mod lock;
 pub mod manifest;
+pub mod medium;
 pub mod member;
 pub mod objects;
 pub mod restore;
 pub mod retention;
 pub mod scrub;
 pub mod settings;
+pub mod software;
 pub mod take;
 pub mod target;
 pub mod tasks;
@@ -41,6 +52,7 @@ pub mod verify;
 
 pub use settings::BackupSection;
 
+use okno_bucket::BucketError;
 use okno_storage::error::StorageError;
 use std::{io, path::Path, path::PathBuf};
 
@@ -56,6 +68,9 @@ pub enum BackupError {
     /// The request is invalid or cannot be carried out. Nothing was changed.
     #[error("{0}")]
     Refused(String),
+    /// The target or the node is not in a state for backups. Callers of the API see this refusal, so it has two languages.
+    #[error("{english}")]
+    Unfit { english: String, russian: String },
     /// Stored data is corrupted: it differs from what was written.
     #[error("{place}: {detail}")]
     Damaged { place: String, detail: String },
@@ -78,6 +93,20 @@ impl BackupError {
     /// Returns a function for `map_err` that attaches `path` to an I/O error.
     pub(crate) fn io(path: &Path) -> impl Fn(io::Error) -> Self + '_ {
         move |source| Self::Io { path: path.to_owned(), source }
+    }
+
+    /// Like [`BackupError::io`], for an error of a bucket.
+    pub(crate) fn bucket(path: &Path) -> impl Fn(BucketError) -> Self + '_ {
+        move |error| Self::Io { path: path.to_owned(), source: error.into() }
+    }
+
+    pub(crate) fn missing(path: &Path) -> Self {
+        Self::Io { path: path.to_owned(), source: io::Error::from_raw_os_error(libc::ENOENT) }
+    }
+
+    /// Returns true if a bucket failed, which says nothing about the file that was asked for.
+    pub(crate) fn is_of_bucket(&self) -> bool {
+        matches!(self, Self::Io { source, .. } if BucketError::within(source).is_some())
     }
 }
 

@@ -2,14 +2,15 @@
 //! target only once.
 //!
 //! RocksDB's table files are immutable, so each backup adds only the new ones. An existing object is reread
-//! before a new backup depends on it. Corruption is thus found and fixed while the node still has the
-//! original.
+//! before a new backup depends on it, unless the node knows it to be intact (`known`). A damaged one is written
+//! again while the node still has the original.
 
 use super::{
     BackupError, Observer, Phase,
     crypt::{Identities, Recipients},
     manifest::{self, FileEntry, Manifest},
-    target::{Folder, WorkLock, make_folder, rename_durably},
+    medium,
+    target::{Folder, WorkLock},
     throttle::Throttle,
 };
 use sha2::{Digest, Sha256};
@@ -219,28 +220,27 @@ pub fn store(
     let (size, sha256) = (hash.bytes, sum(hash.hash));
     let location = path(folder, &recipients.name(), !recipients.is_empty(), &sha256);
     if let Some((stored_size, stored_sha256)) = stored.forms(&recipients.name(), &sha256).last()
-        && is_intact(&location, *stored_size, stored_sha256, progress)?
+        && is_intact(folder, &location, *stored_size, stored_sha256, progress)?
     {
         let (stored_size, stored_sha256) = (*stored_size, stored_sha256.clone());
         return Ok((FileEntry { name: name.to_owned(), size, sha256, stored_size, stored_sha256 }, false));
     }
-    let temporary = lock.temporary();
-    let io = BackupError::io(&temporary);
-    let file = File::create(&temporary).map_err(&io)?;
-    let mut seal = recipients.seal(HashingWriter::new(SyncingFile::new(file))).map_err(&io)?;
+    let io = BackupError::io(&location);
+    let staged = folder.medium().stage(&lock.temporary(), &location)?;
+    let mut seal = recipients.seal(HashingWriter::new(staged)).map_err(&io)?;
     let mut again = (Sha256::new(), 0);
     let opened = File::open(source).map_err(BackupError::io(source))?;
     // A file of the audit trail may have grown since it was hashed.
     let reader = HashingReader { from: opened.take(size), hash: &mut again.0, bytes: &mut again.1 };
-    copy(reader, &mut seal, progress).map_err(|error| error.into_error(source, &temporary))?;
+    copy(reader, &mut seal, progress).map_err(|error| error.into_error(source, &location))?;
     let stored = seal.finish().map_err(&io)?;
-    stored.into.sync().map_err(&io)?;
+    stored.into.sync()?;
     if sum(again.0) != sha256 {
         return Err(BackupError::damaged(source.display().to_string(), "reads differently each time"));
     }
     progress.observer.step("object written")?;
-    make_folder(location.parent().unwrap_or(folder.path()))?;
-    rename_durably(&temporary, &location)?;
+    lock.confirm()?;
+    stored.into.commit()?;
     progress.observer.step("object in place")?;
     let (stored_size, stored_sha256) = (stored.bytes, sum(stored.hash));
     Ok((FileEntry { name: name.to_owned(), size, sha256, stored_size, stored_sha256 }, true))
@@ -249,19 +249,15 @@ pub fn store(
 /// Returns true if the stored object has the expected size and hash. A missing or corrupted object gives
 /// `false`; only a failure to read the medium is an error.
 fn is_intact(
+    folder: &Folder,
     location: &Path,
     size: u64,
     sha256: &str,
     progress: &mut Progress<'_>,
 ) -> Result<bool, BackupError> {
-    let file = match File::open(location) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-        Err(source) => return Err(BackupError::Io { path: location.to_owned(), source }),
-    };
-    if file.metadata().map_err(BackupError::io(location))?.len() != size {
+    let Some((_, file)) = folder.medium().open(location)?.filter(|(found, _)| *found == size) else {
         return Ok(false);
-    }
+    };
     let mut hash = HashingWriter::new(io::sink());
     progress.total += size;
     copy(file, &mut hash, progress).map_err(|cut| cut.into_error(location, location))?;
@@ -275,15 +271,12 @@ fn is_intact(
 /// Reads a stored file and returns its size and SHA-256. The inner error means that this file is missing or
 /// unreadable (EIO). Any other I/O error is the outer error, which ends the pass.
 pub fn read_stored(
+    folder: &Folder,
     location: &Path,
     progress: &mut Progress<'_>,
 ) -> Result<Result<(u64, String), String>, BackupError> {
     progress.observer.step("stored")?;
-    let file = match File::open(location) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Err("is missing".into())),
-        Err(source) => return Err(BackupError::Io { path: location.to_owned(), source }),
-    };
+    let Some((_, file)) = folder.medium().open(location)? else { return Ok(Err("is missing".into())) };
     let mut hash = HashingWriter::new(io::sink());
     match copy(file, &mut hash, progress) {
         Ok(()) => Ok(Ok((hash.bytes, sum(hash.hash)))),
@@ -310,12 +303,7 @@ pub fn fetch(
     let location = path(folder, recipients, sealed.is_some(), &entry.sha256);
     let named = format!("{} ({})", location.display(), entry.name);
     let damaged = |detail: String| BackupError::damaged(named.clone(), detail);
-    let file = match File::open(&location) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(damaged("is missing".into())),
-        Err(source) => return Err(BackupError::Io { path: location, source }),
-    };
-    let size = file.metadata().map_err(BackupError::io(&location))?.len();
+    let (size, file) = folder.medium().open(&location)?.ok_or_else(|| damaged("is missing".into()))?;
     let forms = stored.forms(recipients, &entry.sha256);
     if size != entry.stored_size && !forms.iter().any(|(other, _)| size == *other) {
         return Err(damaged(format!("has {size} bytes, {} were written", entry.stored_size)));
@@ -333,8 +321,7 @@ pub fn fetch(
             Some(identities) => copy(identities.open(&named, true, &mut raw)?, &mut content, progress),
         };
         match copied {
-            // A decryption failure surfaces as a read error without an OS error code.
-            Err(CopyError::Read(error)) if sealed.is_some() && error.raw_os_error().is_none() => {
+            Err(CopyError::Read(error)) if sealed.is_some() && !medium::is_failure(&error) => {
                 return Err(damaged(format!("cannot be decrypted: {error}")));
             }
             other => other.map_err(|cut| cut.into_error(&location, target))?,

@@ -12,12 +12,14 @@ use super::{
     BackupError, Observer, Phase,
     archive::{self, Archived},
     crypt::Identities,
+    dropped::{self, Review},
     files::referenced,
     generation,
+    ledger::{Ledger, Origin, PENDING, Pending},
     manifest::{self, Manifest},
     member::{self, NewMember},
     objects::{Progress, StoredForms, fetch},
-    target::{Folder, names, remove, rename_durably, sync_folder},
+    target::{Folder, Target, names, remove, rename_durably, sync_folder},
     throttle::Throttle,
     verify::{assemble, check_against_manifest, low_memory_options, no_genesis},
 };
@@ -30,6 +32,7 @@ use okno_storage::{
     state::{AppliedPosition, StateStore},
 };
 use std::{
+    collections::BTreeMap,
     fs::{self, DirBuilder, File},
     os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
@@ -40,7 +43,7 @@ use uuid::Uuid;
 /// The name of the work directory that holds an unfinished restore.
 const WORK: &str = "restoring";
 /// The directory of the audit trail in a data directory.
-const TRAIL: &str = "trail";
+pub(crate) const TRAIL: &str = "trail";
 /// The number of entries applied per batch.
 const BATCH_ENTRIES: usize = 512;
 
@@ -116,16 +119,34 @@ pub struct Restored {
     /// The number of files stored outside the log that the restored state references. They are restored
     /// later, while the cluster is serving.
     pub blobs: u64,
+    /// The number of further files that are in the bucket of old files, and need no restoring.
+    pub in_bucket: u64,
     /// True if the archive ends before the requested time, so that any changes in between are missing.
     pub archive_ended: bool,
+    /// The numbers of records in the target's ledger that the restored data may still hold, by the cluster that erased
+    /// them. The nodes erase them again before they serve.
+    pub erasures: BTreeMap<Uuid, usize>,
 }
 
 pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
+    run(plan, observer, false, None)
+}
+
+/// Restores, and calls `review` if the target holds entries after the restored one.
+///
+/// A `rehearsal` writes nothing to the target. It claims no generation, so the nodes must never do real work. It takes no
+/// lock, so it delays no backup, and it fails if its backup is pruned meanwhile.
+pub fn run(
+    plan: &Plan<'_>,
+    observer: &dyn Observer,
+    rehearsal: bool,
+    review: Option<&mut Review<'_>>,
+) -> Result<Restored, BackupError> {
     check_members(plan)?;
     for (_, directory) in &plan.into {
         check_empty(directory)?;
     }
-    let _still = plan.folder.lock_shared()?;
+    let _still = if rehearsal { None } else { plan.folder.lock_shared()? };
     let manifest = choose(plan)?;
     let Some((_, first)) = plan.into.first() else {
         return Err(BackupError::Refused("no directory to restore into was named".into()));
@@ -139,9 +160,12 @@ pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, Bac
         remove(&directory.join(WORK))?;
     }
     let work = first.join(WORK);
-    let restored = prepare(plan, &manifest, &work, observer).and_then(|restored| {
-        finish(plan, &manifest, &restored, &work, observer)?;
-        Ok(restored)
+    let restored = prepare(plan, &manifest, &work, observer, rehearsal).and_then(|restored| {
+        if let Some(review) = review {
+            dropped::review(plan, (manifest.generation, restored.index), &work, review, observer)?;
+        }
+        let erasures = finish(plan, &manifest, &restored, &work, observer)?;
+        Ok(Restored { erasures, ..restored })
     });
     if restored.is_err() {
         // Clean up on a best-effort basis. A directory without an identity is never taken for a node anyway.
@@ -213,6 +237,7 @@ fn prepare(
     manifest: &Manifest,
     work: &Path,
     observer: &dyn Observer,
+    rehearsal: bool,
 ) -> Result<Restored, BackupError> {
     assemble(plan.folder, manifest, plan.identities, work, observer)?;
     check_against_manifest(work, manifest, observer)?;
@@ -225,7 +250,7 @@ fn prepare(
     let AppliedPosition { index, term, chain, time_ms, .. } = state.position().clone();
     let (digest, level) = (state.reader().view().digest()?, state.reader().level());
     let mut blobs = 0;
-    referenced::for_each(&state.reader().view(), |_| blobs += 1)?;
+    let in_bucket = referenced::for_each(&state.reader().view(), |_| blobs += 1)?;
     drop(state);
     engine.flush()?;
     let archive_ended = match plan.until {
@@ -238,7 +263,11 @@ fn prepare(
         Until::Index(_) => false,
         Until::Time(_) => reached == Reached::End,
     };
-    let claimed = generation::claim(plan.folder, manifest.generation, plan.cluster, index)?;
+    let claimed = if rehearsal {
+        generation::next(plan.folder, manifest.generation)?
+    } else {
+        generation::claim(plan.folder, manifest.generation, plan.cluster, index)?
+    };
     Ok(Restored {
         backup: manifest.id.clone(),
         index,
@@ -253,7 +282,9 @@ fn prepare(
         level,
         replayed: index - manifest.index,
         blobs,
+        in_bucket,
         archive_ended,
+        erasures: BTreeMap::new(),
     })
 }
 
@@ -304,7 +335,10 @@ fn replay(
     Ok(reached)
 }
 
-fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Result<(), BackupError> {
+pub(crate) fn apply(
+    state: &mut StateStore,
+    entries: &[okno_storage::log::LogEntry],
+) -> Result<(), BackupError> {
     let mut rest = entries;
     while !rest.is_empty() {
         let slice = &rest[..rest.len().min(BATCH_ENTRIES)];
@@ -322,14 +356,14 @@ fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Res
 }
 
 /// Creates the nodes from the prepared database. It is copied for the additional nodes first, and then the
-/// work directory itself becomes the first node's database.
+/// work directory itself becomes the first node's database. Returns the erasures that the nodes must repeat.
 fn finish(
     plan: &Plan<'_>,
     manifest: &Manifest,
     restored: &Restored,
     work: &Path,
     observer: &dyn Observer,
-) -> Result<(), BackupError> {
+) -> Result<BTreeMap<Uuid, usize>, BackupError> {
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
         genesis.ok_or_else(|| BackupError::damaged(&manifest.id, "has no beginning of the hash chain"))?;
@@ -351,14 +385,24 @@ fn finish(
     for (_, directory) in plan.into.iter().filter(|_| has_trail) {
         fetch_trail(plan, manifest, &directory.join(WORK).join(TRAIL), observer)?;
     }
+    let ledger = Ledger::on(&Target::of(plan.folder), &genesis);
+    let origin = Origin { cluster: manifest.cluster, index: restored.index, has_ledger: true };
+    let mut erasures = BTreeMap::new();
+    for (_, directory) in &plan.into {
+        let pending = Pending::create(&directory.join(WORK), origin)?;
+        pending.add(&ledger)?;
+        erasures = pending.counts()?;
+    }
     for (node_id, directory) in &plan.into {
         observer.step("identity")?;
         if has_trail {
             rename_durably(&directory.join(WORK).join(TRAIL), &directory.join(TRAIL))?;
         }
+        dropped::install(&directory.join(WORK), directory)?;
+        rename_durably(&directory.join(WORK).join(PENDING), &directory.join(PENDING))?;
         member::install(directory, &directory.join(WORK), *node_id, &first)?;
     }
-    Ok(())
+    Ok(erasures)
 }
 
 /// Writes the backup's audit trail to the new directory `into`. The new nodes treat all of it as copies, and start

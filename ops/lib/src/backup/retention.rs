@@ -9,10 +9,13 @@ use super::{
     manifest::{self, FileEntry, Manifest},
     objects::{self, StoredForms},
     scrub::Damage,
-    target::{Folder, WorkLock, names, remove},
+    target::{Folder, WorkLock},
 };
 use jiff::{Timestamp, tz::TimeZone};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The file that stays in the archive of a generation without backups.
+const PRUNED: &str = "pruned";
 
 /// The number of recent, daily, weekly and monthly backups to retain. Days, weeks and months are in UTC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -101,11 +104,11 @@ pub fn state(folder: &Folder, manifest: &Manifest, stored: &StoredForms, damage:
     let is_there = |file: &FileEntry| {
         let forms = stored.forms(&manifest.recipients_name, &file.sha256);
         let right = |size| size == file.stored_size || forms.iter().any(|(other, _)| size == *other);
-        location(&file.sha256).metadata().is_ok_and(|m| right(m.len()))
+        damage.size(folder, &location(&file.sha256)).is_some_and(right)
     };
     if !manifest.files().all(is_there) {
         BackupState::FilesMissing
-    } else if manifest.files().any(|file| damage.has(&location(&file.sha256))) {
+    } else if manifest.files().any(|file| damage.has(folder, &location(&file.sha256))) {
         BackupState::Damaged
     } else {
         BackupState::Complete
@@ -117,14 +120,15 @@ pub fn state(folder: &Folder, manifest: &Manifest, stored: &StoredForms, damage:
 /// usable backup.
 pub fn prune(
     folder: &Folder,
-    _held: &WorkLock,
+    held: &WorkLock,
     policy: &Policy,
     dry_run: bool,
     observer: &dyn Observer,
 ) -> Result<Pruned, BackupError> {
+    let observer = &WhileHeld { held, inner: observer };
     let listed = manifest::list(folder)?;
     let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-    let (mut pruned, damage) = (Pruned::default(), Damage::on(folder));
+    let (mut pruned, damage) = (Pruned::default(), Damage::on(folder)?);
     let usable: Vec<(String, i64)> = listed
         .iter()
         .filter_map(|(id, manifest)| Some((id, manifest.as_ref().ok()?)))
@@ -138,7 +142,7 @@ pub fn prune(
             Ok(_) if usable.iter().any(|(usable, _)| usable == id) && !retained.contains(id) => {
                 observer.step("backup removed")?;
                 if !dry_run {
-                    remove_backup(folder, id)?;
+                    folder.remove_backup(id)?;
                 }
                 pruned.backups.push(id.clone());
             }
@@ -154,13 +158,19 @@ pub fn prune(
     Ok(pruned)
 }
 
-/// Deletes a backup's manifest. Its files then belong to no backup, and pruning removes them afterwards.
-fn remove_backup(folder: &Folder, id: &str) -> Result<(), BackupError> {
-    let gone = folder.tmp().join(format!("backup-removed-{id}"));
-    remove(&gone)?;
-    super::target::rename_durably(&folder.backups().join(id), &gone)?;
-    super::target::sync_folder(&folder.backups())?;
-    remove(&gone)
+/// An [`Observer`] that stops the pruning before its next deletion if the lock is no longer held.
+struct WhileHeld<'a> {
+    held: &'a WorkLock,
+    inner: &'a dyn Observer,
+}
+
+impl Observer for WhileHeld<'_> {
+    fn step(&self, step: &'static str) -> Result<(), BackupError> {
+        self.inner.step(step).and_then(|()| self.held.confirm())
+    }
+    fn progress(&self, phase: Phase, done: u64, total: u64) {
+        self.inner.progress(phase, done, total);
+    }
 }
 
 fn remove_objects(
@@ -174,30 +184,22 @@ fn remove_objects(
         .iter()
         .flat_map(|m| m.files().map(|f| objects::path(folder, &m.recipients_name, m.encrypted(), &f.sha256)))
         .collect();
-    for recipients in names(&folder.objects())? {
-        let recipients = folder.objects().join(recipients);
-        for partition in names(&recipients)? {
-            let partition = recipients.join(partition);
-            for name in names(&partition)? {
-                let path = partition.join(name);
-                if needed.contains(&path) {
-                    continue;
-                }
-                observer.step("object removed")?;
-                pruned.bytes += path.metadata().map(|m| m.len()).unwrap_or_default();
-                pruned.objects += 1;
-                observer.progress(Phase::Prune, pruned.objects, 0);
-                if !dry_run {
-                    remove(&path)?;
-                }
-            }
+    for (path, size) in folder.medium().sizes(&folder.objects())? {
+        if needed.contains(&path) {
+            continue;
+        }
+        observer.step("object removed")?;
+        (pruned.objects, pruned.bytes) = (pruned.objects + 1, pruned.bytes + size);
+        observer.progress(Phase::Prune, pruned.objects, 0);
+        if !dry_run {
+            folder.medium().remove(&[path])?;
         }
     }
     Ok(())
 }
 
-/// Deletes the segments that end at or before the oldest remaining backup of their generation, since no
-/// restore can use them.
+/// Deletes the segments that end at or before the oldest remaining backup of their generation, and all
+/// those of a generation without a backup, since no restore can use them.
 fn remove_segments(
     folder: &Folder,
     needed: &[&Manifest],
@@ -211,17 +213,21 @@ fn remove_segments(
         *index = manifest.index.min(*index);
     }
     for generation in archive::generations(folder)? {
-        // A generation without a backup has no starting point to compare with, so its segments are left
-        // alone.
-        let Some(oldest) = oldest.get(&generation) else { continue };
-        let path = folder.archive(generation);
-        for name in archive::segments(folder, generation)?.iter().filter(|name| name.to <= *oldest) {
+        let (path, oldest) = (folder.archive(generation), oldest.get(&generation).copied());
+        let mut useless = archive::all_segments(folder, generation)?;
+        useless.retain(|name| oldest.is_none_or(|oldest| name.to <= oldest));
+        if oldest.is_none() && !useless.is_empty() && !dry_run {
+            // A bucket has no empty folders, and a restore must still see that this generation has issued case numbers.
+            observer.step("generation marked")?;
+            folder.medium().write(&path.join(PRUNED), b"")?;
+        }
+        for name in useless {
             observer.step("segment removed")?;
             let path = path.join(name.text());
-            pruned.bytes += path.metadata().map(|m| m.len()).unwrap_or_default();
+            pruned.bytes += folder.medium().stat(&path)?.map_or(0, |found| found.size);
             pruned.segments += 1;
             if !dry_run {
-                remove(&path)?;
+                folder.medium().remove(&[path])?;
             }
         }
     }

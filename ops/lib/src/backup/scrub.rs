@@ -12,15 +12,15 @@ use super::{
     files::maintenance,
     format_time, manifest, now_ms,
     objects::{self, Progress, StoredForm, StoredForms},
-    target::{Folder, write_atomically},
+    target::Folder,
     throttle::Throttle,
 };
 use serde::{Deserialize, Serialize};
 use std::{
+    cell::OnceCell,
     collections::BTreeMap,
-    fs,
     path::{Path, PathBuf},
-    time::{Duration, SystemTime},
+    time::Duration,
 };
 
 /// The file on the target that records the last scrub, so that any node can tell when the next one is due.
@@ -50,30 +50,49 @@ pub struct ScrubRecord {
     pub places: Vec<PathBuf>,
 }
 
-/// The objects that the last scrub found damaged. An object rewritten since then no longer counts.
+/// What is known about the objects without reading them: their sizes, and which ones the last scrub found damaged.
 #[derive(Debug, Default)]
 pub struct Damage {
     at_ms: i64,
     places: Vec<PathBuf>,
+    /// One listing of all objects, made at first use. Asking a bucket for each object would take minutes.
+    sizes: OnceCell<BTreeMap<PathBuf, u64>>,
 }
 
 impl Damage {
-    pub fn on(folder: &Folder) -> Self {
+    /// Examines a folder. Call it after listing the manifests, so that it knows all of their objects.
+    pub fn on(folder: &Folder) -> Result<Self, BackupError> {
         let found = last(folder).unwrap_or_default();
         let places = found.places.iter().map(|location| folder.path().join(location)).collect();
-        Self { at_ms: found.at_ms, places }
+        Ok(Self { at_ms: found.at_ms, places, sizes: folder.medium().sizes(&folder.objects())?.into() })
     }
 
-    pub fn has(&self, location: &Path) -> bool {
-        self.places.iter().any(|damaged| damaged == location) && {
-            let written = location.metadata().and_then(|found| found.modified()).ok();
-            let since = written.and_then(|at| at.duration_since(SystemTime::UNIX_EPOCH).ok());
-            since.is_none_or(|since| i64::try_from(since.as_millis()).unwrap_or(i64::MAX) <= self.at_ms)
-        }
+    /// Returns an object's size, or `None` if it is missing.
+    pub fn size(&self, folder: &Folder, location: &Path) -> Option<u64> {
+        self.sizes
+            .get_or_init(|| folder.medium().sizes(&folder.objects()).unwrap_or_default())
+            .get(location)
+            .copied()
+    }
+
+    /// Returns true if the last scrub found the object damaged, and it has not been rewritten since.
+    pub fn has(&self, folder: &Folder, location: &Path) -> bool {
+        self.places.iter().any(|damaged| damaged == location)
+            && folder
+                .medium()
+                .stat(location)
+                .ok()
+                .flatten()
+                .is_none_or(|found| found.modified_ms <= self.at_ms)
     }
 }
 
 impl ScrubRecord {
+    /// Returns true if the scrub found this object damaged, or found more damaged objects than it could name.
+    pub(super) fn suspects(&self, folder: &Folder, object: &Path) -> bool {
+        self.places.len() >= LISTED_MAX || self.places.iter().any(|place| folder.path().join(place) == object)
+    }
+
     /// Returns a one-line description of the damage for an alarm, or `None` if nothing is damaged.
     pub fn alarm_text(&self) -> Option<String> {
         let first = self.named.first()?;
@@ -84,11 +103,7 @@ impl ScrubRecord {
 /// Reads the record of the last scrub. Returns `None` if it is missing or unreadable, which makes a scrub
 /// due.
 pub fn last(folder: &Folder) -> Option<ScrubRecord> {
-    let path = folder.path().join(FILE);
-    if path.metadata().ok()?.len() > RECORD_BYTES_MAX {
-        return None;
-    }
-    serde_json::from_slice(&fs::read(path).ok()?).ok()
+    serde_json::from_slice(&folder.medium().read(&folder.path().join(FILE), RECORD_BYTES_MAX).ok()??).ok()
 }
 
 /// Returns the time until the next scrub is due.
@@ -121,7 +136,7 @@ fn named(folder: &Folder) -> Result<(Files, Vec<String>), BackupError> {
             // A newer binary wrote this backup, so this one cannot check it.
             Err(BackupError::Newer { .. }) => {}
             // The backup was pruned after it was listed.
-            Err(_) if !folder.backups().join(id).exists() => {}
+            Err(_) if !folder.backup_ids()?.contains(id) => {}
             Err(error) => unread.push(format!("backup {id}: {error}")),
         }
     }
@@ -138,7 +153,7 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
     let (mut suspects, mut places) = (Vec::new(), Vec::new());
     let mut read = files.len() as u64;
     for (location, forms) in &files {
-        if let Err(detail) = objects::read_stored(location, &mut progress)?.and_then(|found| {
+        if let Err(detail) = objects::read_stored(folder, location, &mut progress)?.and_then(|found| {
             if forms.contains(&found) { Ok(()) } else { Err("does not match its SHA-256 as stored".into()) }
         }) {
             suspects.push((location, format!("{}: {detail}", location.display())));
@@ -172,6 +187,6 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
     };
     observer.step("scrubbed")?;
     let text = serde_json::to_vec_pretty(&scrubbed).expect("plain values have a JSON form");
-    write_atomically(&folder.path().join(format!(".{FILE}.new")), &folder.path().join(FILE), &text)?;
+    folder.medium().write(&folder.path().join(FILE), &text)?;
     Ok(scrubbed)
 }

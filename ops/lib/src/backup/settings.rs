@@ -1,6 +1,7 @@
 //! The section `[backup]` of a node's settings.
 
-use super::{crypt::Recipients, retention::Policy};
+use super::{BackupError, crypt::Recipients, retention::Policy, target::Place};
+use okno_bucket::{Bucket, BucketSection};
 use okno_settings::{ByteSize, InvalidSetting, at_least, between, section};
 use std::{path::PathBuf, time::Duration};
 
@@ -8,7 +9,7 @@ section! {
     /// Backups of data and software, and the log archive between them (R-R6).
     pub struct BackupSection {
         /// Absolute path of the backup directory, on a separate medium and initialized with `oknoctl backup
-        /// init`. If empty, this node takes no backups. Several nodes may share one directory.
+        /// init`. Several nodes may share one directory. Without it and without `bucket`, this node takes no backups.
         target: PathBuf = PathBuf::new();
         /// Interval between backups: the next one is due when the newest reaches this age.
         every: Duration = Duration::from_secs(12 * 3_600),
@@ -38,9 +39,13 @@ section! {
         keep_weekly: usize ["weeks"] = Policy::default().weekly;
         /// Number of months for which each month's newest backup is kept.
         keep_monthly: usize ["months"] = Policy::default().monthly;
-        /// Additional files to include in each backup, besides the programs and settings. Do not list keys,
-        /// because anyone who can read a backup would get them.
+        /// Additional files and directories to include in each backup. The programs, settings and modules of the node
+        /// and its connectors are found without it. Keys and passwords are left out, unless they are listed here one by one
+        /// and the backup is encrypted.
         more_files: Vec<PathBuf> = Vec::new();
+        /// A bucket for backups, instead of the directory or in addition to it. It is initialized with `oknoctl backup
+        /// init` too, and gets backups and a log archive of its own.
+        bucket: BucketSection = BucketSection::default();
     }
     check = validate;
 }
@@ -48,6 +53,12 @@ section! {
 fn validate(backup: &BackupSection) -> Result<(), InvalidSetting> {
     Recipients::parse(&backup.recipients)
         .map_err(|error| InvalidSetting::new("recipients", error.to_string()))?;
+    if backup.target.to_string_lossy().contains("://") {
+        return Err(InvalidSetting::new(
+            "target",
+            "expected an absolute path; a bucket belongs in backup.bucket.url",
+        ));
+    }
     if !backup.target.as_os_str().is_empty() && !backup.target.is_absolute() {
         return Err(InvalidSetting::new("target", "expected an absolute path"));
     }
@@ -55,6 +66,19 @@ fn validate(backup: &BackupSection) -> Result<(), InvalidSetting> {
 }
 
 impl BackupSection {
+    /// Returns true if the node takes backups.
+    pub fn has_target(&self) -> bool {
+        !self.target.as_os_str().is_empty() || self.bucket.is_set()
+    }
+
+    /// Returns the places of the configured targets: the directory first, then the bucket.
+    pub fn places(&self) -> Result<Vec<Place>, BackupError> {
+        let directory = (!self.target.as_os_str().is_empty()).then(|| Place::from(&self.target));
+        let bucket = self.bucket.is_set().then(|| Bucket::new(&self.bucket)).transpose();
+        let bucket = bucket.map_err(|error| BackupError::Refused(format!("backup.bucket: {error}")))?;
+        Ok(directory.into_iter().chain(bucket.map(Place::from)).collect())
+    }
+
     /// Returns the retention policy defined by the `keep_*` settings.
     pub fn policy(&self) -> Policy {
         let Self { keep_last, keep_daily, keep_weekly, keep_monthly, .. } = *self;

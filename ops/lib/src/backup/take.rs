@@ -1,8 +1,8 @@
 //! Takes a backup. The steps are:
 //!
 //! 1. Create a checkpoint of the live database, as hard links on the node's own disk.
-//! 2. Open it read-only, and recompute its index and digest.
-//! 3. Store those of its files that are not on the target yet.
+//! 2. Open it read-only, and check its new tables. If they are a large part of it, compute the digest of all rows.
+//! 3. Store those of its files that are not on the target yet. Unchanged ones are not read (`known`).
 //! 4. Store the files outside the log (scans, signatures and forms) that it references.
 //! 5. Write and sync the manifest, and rename it into place.
 //!
@@ -12,21 +12,31 @@
 use super::{
     BackupError, Observer, Phase,
     crypt::Recipients,
-    files::copy::Copier,
+    files::copy::{Copier, FileSource},
     format_time,
-    manifest::{FILE, FORMAT, FileEntry, Manifest, MemberEntry, SUM, TRAIL_PREFIX, readable},
+    known::{Known, Stamp, is_table},
+    manifest::{
+        FILE, FORMAT, FORMAT_WITH_DIGEST, FileEntry, Manifest, MemberEntry, SUM, TRAIL_PREFIX, readable,
+    },
     now_ms,
     objects::{Progress, StoredForms, store},
     target::{Folder, WorkLock, names, remove, rename_durably, sync_folder},
     throttle::Throttle,
     verify::DbSnapshot,
 };
-use okno_storage::{error::StorageError, files::Files};
+use okno_storage::{error::StorageError, rocks::check_table};
 use std::{
     fs,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
+
+/// The names of the checkpoint in the work directory, for a backup to a directory and to a bucket.
+pub const CHECKPOINTS: [&str; 2] = ["checkpoint", "checkpoint-bucket"];
+/// The feature level from which every member reads a manifest without a digest.
+const DIGEST_OPTIONAL_LEVEL: u32 = 9;
+/// The digest reads the whole database, so it is computed only if at least one part in this many must be read anyway.
+const DIGEST_SHARE: u64 = 4;
 
 /// The database to back up.
 pub trait Source {
@@ -68,7 +78,7 @@ pub struct Options<'a> {
     /// A directory for the checkpoint. It must belong to the node and be on the same file system as the data.
     pub work: &'a Path,
     /// The node's store of files outside the log; `None` while it is unavailable.
-    pub store: Option<&'a Files>,
+    pub store: Option<&'a dyn FileSource>,
     /// The time limit for copying those files. Any that remain are recorded as wanted, and the file archive
     /// copies them later.
     pub files_within: Duration,
@@ -85,10 +95,11 @@ pub fn take(
     observer: &dyn Observer,
 ) -> Result<Manifest, BackupError> {
     let begun = Instant::now();
-    let checkpoint_dir = options.work.join("checkpoint");
+    // A node may back up to a directory and to a bucket at the same time.
+    let checkpoint_dir = options.work.join(CHECKPOINTS[usize::from(folder.medium().is_bucket())]);
     // Remove the leftovers of an interrupted backup.
     remove(&checkpoint_dir)?;
-    remove(&options.work.join("checkpoint.tmp"))?;
+    remove(&checkpoint_dir.with_extension("tmp"))?;
     observer.step("checkpoint")?;
     observer.progress(Phase::Copy, 0, 0);
     source.checkpoint(&checkpoint_dir)?;
@@ -113,55 +124,57 @@ fn from_checkpoint(
     observer.step("digest")?;
     observer.progress(Phase::Digest, 0, 0);
     let opened = DbSnapshot::open(checkpoint_dir)?;
-    let progress =
-        Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Digest, done: 0, total: 0 };
-    let (mark, digest) = (opened.mark.clone(), opened.digest(progress)?);
-    let (level, (cluster, members)) = (opened.level, opened.founding.clone());
+    let (mark, level, (cluster, members)) = (opened.mark.clone(), opened.level, opened.founding.clone());
     if cluster != folder.cluster {
         return Err(BackupError::Refused(format!(
             "the data are of cluster {cluster}, the folder of cluster {}",
             folder.cluster
         )));
     }
-    let earlier = readable(folder)?;
-    let mut stored = StoredForms::of(&earlier);
-    let database: Vec<(String, PathBuf)> = names(checkpoint_dir)?
-        .into_iter()
-        .filter(|name| is_data_file(name))
-        .map(|name| (name.clone(), checkpoint_dir.join(name)))
-        .collect();
-    let mut total = 0;
-    for (_, path) in database.iter().chain(&info.software) {
-        // A new file is read twice: once to hash it and once to copy it.
-        total += path.metadata().map_err(BackupError::io(path))?.len();
-    }
+    let mut stored = StoredForms::of(&readable(folder)?);
+    let mut known = Known::load(options.work, folder, options.recipients)?;
+    let mut plan = |name: String, path: PathBuf| -> Result<Planned, BackupError> {
+        let stamp = Stamp::of(&name, &path)?;
+        Ok(Planned { reused: known.reuse(&name, &stamp, &stored), name, path, stamp })
+    };
+    let database = names(checkpoint_dir)?.into_iter().filter(|name| is_data_file(name));
+    let database: Vec<Planned> =
+        database.map(|name| plan(name.clone(), checkpoint_dir.join(name))).collect::<Result<_, _>>()?;
+    let software: Vec<Planned> = info
+        .software
+        .iter()
+        .map(|(name, path)| plan(name.clone(), path.clone()))
+        .collect::<Result<_, _>>()?;
+    let progress =
+        Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Digest, done: 0, total: 0 };
+    let digest = check_rows(&opened, &database, checkpoint_dir, progress)?;
+    // A new file is read twice: once to hash it and once to copy it.
+    let total = 2 * (unread_bytes(&database) + unread_bytes(&software));
     let mut progress =
         Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Store, done: 0, total };
     let mut new_bytes = 0;
-    let mut put = |files: &[(String, PathBuf)],
-                   progress: &mut Progress<'_>|
-     -> Result<Vec<FileEntry>, BackupError> {
-        let mut entries = Vec::new();
-        for (name, path) in files {
-            let (entry, new) =
-                store(folder, lock, options.recipients, &stored, (name.as_str(), path.as_path()), progress)?;
-            if new {
-                new_bytes += entry.stored_size;
-                stored.note(&options.recipients.name(), &entry);
-            }
-            entries.push(entry);
+    let mut put = |file: Planned| -> Result<FileEntry, BackupError> {
+        if let Some(entry) = file.reused {
+            return Ok(entry);
         }
-        Ok(entries)
+        let source = (file.name.as_str(), file.path.as_path());
+        let (entry, new) = store(folder, lock, options.recipients, &stored, source, &mut progress)?;
+        if new {
+            new_bytes += entry.stored_size;
+            stored.note(&options.recipients.name(), &entry);
+        }
+        known.note(file.stamp, &entry);
+        Ok(entry)
     };
-    let database = put(&database, &mut progress)?;
-    let software = put(&info.software, &mut progress)?;
+    let database = database.into_iter().map(&mut put).collect::<Result<_, _>>()?;
+    let software = software.into_iter().map(&mut put).collect::<Result<_, _>>()?;
     let progress =
         Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Blobs, done: 0, total: 0 };
     let mut copier = Copier { folder, lock, recipients: options.recipients, store: options.store, progress };
     copier.copy_referenced(&opened.view(), mark.index, options.files_within)?;
     drop(opened);
     let manifest = Manifest {
-        format: FORMAT,
+        format: if digest.is_some() { FORMAT_WITH_DIGEST } else { FORMAT },
         id: Manifest::id_of(created_ms, mark.index),
         cluster,
         cluster_name: info.cluster_name.clone(),
@@ -173,7 +186,7 @@ fn from_checkpoint(
         index: mark.index,
         term: mark.term,
         chain: hex::encode(mark.chain),
-        digest: hex::encode(digest),
+        digest: digest.map(hex::encode).unwrap_or_default(),
         time_ms: mark.time_ms,
         time: format_time(mark.time_ms),
         level,
@@ -194,7 +207,44 @@ fn from_checkpoint(
         seconds: begun.elapsed().as_secs_f64(),
     };
     publish(folder, lock, &manifest, observer)?;
+    if let Err(error) = known.save() {
+        tracing::warn!(%error, "the next backup will read the unchanged files again");
+    }
     Ok(manifest)
+}
+
+/// A file that goes into the backup.
+struct Planned {
+    name: String,
+    path: PathBuf,
+    stamp: Stamp,
+    /// The file's entry, if the target has the file already.
+    reused: Option<FileEntry>,
+}
+
+fn unread_bytes(files: &[Planned]) -> u64 {
+    files.iter().filter(|file| file.reused.is_none()).map(|file| file.stamp.size()).sum()
+}
+
+/// Reads the rows of every table that the backup may copy, so that it never takes in a corrupt one. Returns the digest if
+/// it has read all rows.
+fn check_rows(
+    opened: &DbSnapshot,
+    database: &[Planned],
+    checkpoint_dir: &Path,
+    mut progress: Progress<'_>,
+) -> Result<Option<[u8; 32]>, BackupError> {
+    let (unread, all) = (unread_bytes(database), database.iter().map(|file| file.stamp.size()).sum::<u64>());
+    if opened.level < DIGEST_OPTIONAL_LEVEL || unread.saturating_mul(DIGEST_SHARE) >= all {
+        return opened.digest(progress).map(Some);
+    }
+    progress.total = unread;
+    for table in database.iter().filter(|file| file.reused.is_none() && is_table(&file.name)) {
+        progress.observer.step("table")?;
+        check_table(&table.path, &checkpoint_dir.join("checked"))?;
+        progress.advance(usize::try_from(table.stamp.size()).unwrap_or(usize::MAX));
+    }
+    Ok(None)
 }
 
 /// Returns true if a file of the checkpoint belongs in the backup. RocksDB's info log and lock file do not.
@@ -210,12 +260,18 @@ fn publish(
 ) -> Result<(), BackupError> {
     observer.step("manifest")?;
     let location = folder.backups().join(&manifest.id);
-    if location.exists() {
+    if folder.backup_ids()?.contains(&manifest.id) {
         return Err(BackupError::Refused(format!("{} is there already", location.display())));
+    }
+    let (text, sum) = manifest.encode();
+    if folder.medium().is_bucket() {
+        folder.medium().write(&location.join(SUM), &sum)?;
+        observer.step("manifest written")?;
+        lock.confirm()?;
+        return folder.medium().write(&location.join(FILE), &text);
     }
     let temporary = lock.temporary();
     fs::create_dir(&temporary).map_err(BackupError::io(&temporary))?;
-    let (text, sum) = manifest.encode();
     for (name, bytes) in [(FILE, text), (SUM, sum)] {
         let path = temporary.join(name);
         fs::write(&path, bytes)

@@ -1,10 +1,12 @@
-//! The backup target: a directory on a separate medium, and helpers for writing to it durably.
+//! The backup target: a directory on a separate medium, or a bucket. Both have the same layout. This module also has
+//! helpers for writing to local directories durably.
 //!
 //! ```text
 //! <target>/okno-target.json          marks the directory as a target and gives its format
 //! <target>/restored/<cluster id>     a cluster restored from this target (see `generation`)
+//! <target>/erasures/                 the ids of erased records (see `ledger`)
 //! <target>/<cluster id>/
-//!     backup.lock archive.lock files.lock       flock held by the writer; released on exit
+//!     backup.lock archive.lock files.lock       held by the writer (see `lock`)
 //!     objects/<recipients>/ab/<sha-256>[.age]   backup files, named by their content
 //!     backups/<id>/manifest.json manifest.sha256
 //!     archive/<generation>/<from>-<to>-<chain>.seg[.age]
@@ -15,13 +17,19 @@
 //! A target must be initialized with `oknoctl backup init`. This distinguishes it from an empty mount point
 //! whose medium is missing, under which nothing is ever written.
 
-use super::BackupError;
+pub use super::lock::WorkLock;
+use super::{
+    BackupError,
+    manifest::{FILE, SUM},
+    medium::Medium,
+};
 use crate::volume;
+use okno_bucket::{Bucket, BucketError};
 use serde::{Deserialize, Serialize};
 use std::{
-    fs::{self, File, OpenOptions},
-    io::{self, Write},
-    os::{fd::AsRawFd, unix::fs::MetadataExt},
+    fs::{self, File},
+    io,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 use uuid::Uuid;
@@ -29,6 +37,7 @@ use uuid::Uuid;
 /// The newest target format that this binary writes and reads.
 pub const TARGET_FORMAT: u32 = 1;
 const MARKER: &str = "okno-target.json";
+const MARKER_BYTES_MAX: u64 = 64 * 1024;
 
 #[derive(Serialize, Deserialize)]
 struct Marker {
@@ -39,6 +48,37 @@ struct Marker {
 #[derive(Debug, Clone)]
 pub struct Target {
     root: PathBuf,
+    medium: Medium,
+}
+
+/// The place of a target, which may be unavailable or not initialized.
+#[derive(Debug, Clone)]
+pub struct Place {
+    root: PathBuf,
+    medium: Medium,
+}
+
+impl Place {
+    /// Returns the directory, or the bucket's URL.
+    pub fn root(&self) -> &Path {
+        &self.root
+    }
+
+    pub fn medium(&self) -> &Medium {
+        &self.medium
+    }
+}
+
+impl<P: AsRef<Path> + ?Sized> From<&P> for Place {
+    fn from(directory: &P) -> Self {
+        Self { root: directory.as_ref().to_owned(), medium: Medium::Directory }
+    }
+}
+
+impl From<Bucket> for Place {
+    fn from(bucket: Bucket) -> Self {
+        Self { root: bucket.url().into(), medium: Medium::Bucket(bucket) }
+    }
 }
 
 /// The kinds of write access to a cluster's folder. Each has its own lock, held by one process at a time.
@@ -53,7 +93,7 @@ pub enum Work {
 }
 
 impl Work {
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Backup => "backup",
             Self::Archive => "archive",
@@ -63,41 +103,69 @@ impl Work {
 }
 
 impl Target {
-    /// Initializes an empty or missing directory as a target. Opens it if it already is one.
-    pub fn init(root: &Path) -> Result<Self, BackupError> {
-        fs::create_dir_all(root).map_err(BackupError::io(root))?;
-        if root.join(MARKER).exists() {
-            return Self::open(root);
+    /// Initializes an empty or missing directory, or an empty bucket or prefix, as a target. Opens it if it already is
+    /// one. A bucket must pass a test of its conditional writes, on which the locks depend.
+    pub fn init(place: impl Into<Place>) -> Result<Self, BackupError> {
+        let place = place.into();
+        let Place { root, medium } = &place;
+        let contents = match medium {
+            Medium::Directory => fs::create_dir_all(root)
+                .and_then(|()| volume::contents(root))
+                .map_err(BackupError::io(root))?,
+            Medium::Bucket(bucket) => {
+                bucket.probe().map_err(|error| match error {
+                    BucketError::IgnoresConditions(_) => BackupError::Refused(format!(
+                        "{}: {error}. Two nodes could damage the backups there: update the server or use another",
+                        root.display()
+                    )),
+                    other => BackupError::bucket(root)(other),
+                })?;
+                medium
+                    .names(root)?
+                    .into_iter()
+                    .filter(|name| name != okno_bucket::PROBES)
+                    .map(Into::into)
+                    .collect()
+            }
+        };
+        if medium.stat(&root.join(MARKER))?.is_none() {
+            if let Some(name) = contents.first() {
+                return Err(BackupError::Refused(format!(
+                    "{} holds {name:?}: a target is prepared in an empty directory",
+                    root.display()
+                )));
+            }
+            let text =
+                serde_json::to_vec(&Marker { format: TARGET_FORMAT }).expect("a number has a JSON form");
+            medium.write(&root.join(MARKER), &text)?;
         }
-        if let Some(name) = volume::contents(root).map_err(BackupError::io(root))?.first() {
-            return Err(BackupError::Refused(format!(
-                "{} holds {name:?}: a target is prepared in an empty directory",
-                root.display()
-            )));
-        }
-        let text = serde_json::to_vec(&Marker { format: TARGET_FORMAT }).expect("a number has a JSON form");
-        write_atomically(&root.join(format!(".{MARKER}.new")), &root.join(MARKER), &text)?;
-        Self::open(root)
+        Self::open(place)
     }
 
     /// The target that holds this folder.
     pub fn of(folder: &Folder) -> Self {
-        Self { root: folder.path.parent().unwrap_or(&folder.path).to_owned() }
+        Self { root: folder.path.parent().unwrap_or(&folder.path).to_owned(), medium: folder.medium.clone() }
     }
 
-    pub fn open(root: &Path) -> Result<Self, BackupError> {
+    pub fn open(place: impl Into<Place>) -> Result<Self, BackupError> {
+        let Place { root, medium } = place.into();
         let path = root.join(MARKER);
-        let text = match fs::read(&path) {
-            Ok(text) => text,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Err(BackupError::Refused(format!(
-                    "{} is not a backup target: its medium is not mounted, or it was never prepared (`oknoctl backup \
-                     init --target {}`)",
-                    root.display(),
-                    root.display()
-                )));
-            }
-            Err(source) => return Err(BackupError::Io { path, source }),
+        let Some(text) = medium.read(&path, MARKER_BYTES_MAX)? else {
+            let (cause, cause_ru) = if medium.is_bucket() {
+                ("it was emptied", "его очистили")
+            } else {
+                ("its medium is not mounted", "носитель не подключён")
+            };
+            let (root, command) =
+                (root.display(), format!("`oknoctl backup init --target {}`", root.display()));
+            return Err(BackupError::Unfit {
+                english: format!(
+                    "{root} is not a backup target: {cause}, or it was never prepared ({command})"
+                ),
+                russian: format!(
+                    "{root} не является хранилищем копий: {cause_ru} или оно не подготовлено ({command})"
+                ),
+            });
         };
         let marker: Marker = serde_json::from_slice(&text)
             .map_err(|error| BackupError::damaged(path.display().to_string(), error.to_string()))?;
@@ -108,7 +176,12 @@ impl Target {
                 known: TARGET_FORMAT,
             });
         }
-        Ok(Self { root: root.to_owned() })
+        Ok(Self { root, medium })
+    }
+
+    /// Returns the medium through which all paths under [`Target::root`] are read and written.
+    pub fn medium(&self) -> &Medium {
+        &self.medium
     }
 
     pub fn root(&self) -> &Path {
@@ -119,19 +192,19 @@ impl Target {
     /// lost together with the data.
     pub fn on_another_medium(&self, data: &Path) -> Result<bool, BackupError> {
         let device = |path: &Path| path.metadata().map(|m| m.dev()).map_err(BackupError::io(path));
-        Ok(device(&self.root)? != device(data)?)
+        Ok(self.medium.is_bucket() || device(&self.root)? != device(data)?)
     }
 
     /// Returns the sorted ids of the clusters that have a folder on this target.
     pub fn clusters(&self) -> Result<Vec<Uuid>, BackupError> {
         let mut found: Vec<Uuid> =
-            names(&self.root)?.iter().filter_map(|n| Uuid::try_parse(n).ok()).collect();
+            self.medium.names(&self.root)?.iter().filter_map(|n| Uuid::try_parse(n).ok()).collect();
         found.sort();
         Ok(found)
     }
 
     pub fn folder(&self, cluster: Uuid) -> Folder {
-        Folder { path: self.root.join(cluster.to_string()), cluster }
+        Folder { path: self.root.join(cluster.to_string()), medium: self.medium.clone(), cluster }
     }
 
     /// Returns the folder of the given cluster. With `None`, the target must hold exactly one cluster.
@@ -160,10 +233,15 @@ impl Target {
 #[derive(Debug, Clone)]
 pub struct Folder {
     path: PathBuf,
+    medium: Medium,
     pub cluster: Uuid,
 }
 
 impl Folder {
+    /// Returns the medium through which all paths of this folder are read and written.
+    pub fn medium(&self) -> &Medium {
+        &self.medium
+    }
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -185,84 +263,27 @@ impl Folder {
         self.path.join("tmp")
     }
 
-    /// Acquires the exclusive lock for `work`, recording `holder` in the lock file, and deletes the temporary
-    /// files of an interrupted holder.
-    pub fn lock_exclusive(&self, work: Work, holder: &str) -> Result<WorkLock, BackupError> {
-        for folder in [self.path.clone(), self.backups(), self.objects(), self.tmp()] {
-            make_folder(&folder)?;
+    /// Returns the ids of the backups, oldest first. In a bucket, a backup exists for as long as its manifest does.
+    pub fn backup_ids(&self) -> Result<Vec<String>, BackupError> {
+        if !self.medium.is_bucket() {
+            return names(&self.backups());
         }
-        let guard = self.lock(work, holder, libc::LOCK_EX)?;
-        for name in names(&self.tmp())? {
-            if name.starts_with(work.name()) {
-                remove(&self.tmp().join(name))?;
-            }
-        }
-        Ok(guard)
+        let manifests = self.medium.sizes(&self.backups())?.into_keys().filter(|path| path.ends_with(FILE));
+        Ok(manifests.filter_map(|path| Some(path.parent()?.file_name()?.to_str()?.to_owned())).collect())
     }
 
-    /// Acquires a shared lock that blocks backup writers while backups are being read. Returns `None` on a
-    /// read-only medium, where no lock is needed.
-    pub fn lock_shared(&self) -> Result<Option<WorkLock>, BackupError> {
-        match self.lock(Work::Backup, "", libc::LOCK_SH) {
-            Ok(guard) => Ok(Some(guard)),
-            Err(BackupError::Io { source, .. })
-                if matches!(source.raw_os_error(), Some(libc::EROFS | libc::EACCES | libc::EPERM)) =>
-            {
-                Ok(None)
-            }
-            Err(error) => Err(error),
+    /// Deletes a backup's manifest. Its files then belong to no backup, and pruning removes them afterwards.
+    pub(super) fn remove_backup(&self, id: &str) -> Result<(), BackupError> {
+        let backup = self.backups().join(id);
+        if self.medium.is_bucket() {
+            return [FILE, SUM].into_iter().try_for_each(|name| self.medium.remove(&[backup.join(name)]));
         }
+        let gone = self.tmp().join(format!("backup-removed-{id}"));
+        remove(&gone)?;
+        rename_durably(&backup, &gone)?;
+        sync_folder(&self.backups())?;
+        remove(&gone)
     }
-
-    #[allow(unsafe_code)]
-    fn lock(&self, work: Work, holder: &str, how: libc::c_int) -> Result<WorkLock, BackupError> {
-        let path = self.path.join(format!("{}.lock", work.name()));
-        let mut file = OpenOptions::new()
-            .create(true)
-            .truncate(false)
-            .read(true)
-            .write(true)
-            .open(&path)
-            .map_err(BackupError::io(&path))?;
-        // SAFETY: flock takes a descriptor, which `file` keeps open, and touches no memory.
-        if unsafe { libc::flock(file.as_raw_fd(), how | libc::LOCK_NB) } != 0 {
-            let who = fs::read_to_string(&path).unwrap_or_default();
-            let who = if who.trim().is_empty() { "another process" } else { who.trim() };
-            return Err(BackupError::Busy { holder: format!("{} ({who})", path.display()) });
-        }
-        if how == libc::LOCK_EX {
-            // The holder's name is only for error messages. The kernel enforces the lock itself.
-            file.set_len(0)
-                .and_then(|()| file.write_all(holder.as_bytes()))
-                .map_err(BackupError::io(&path))?;
-        }
-        Ok(WorkLock { _file: file, temporary: self.tmp(), work, count: 0 })
-    }
-}
-
-/// A lock on one kind of [`Work`] in a folder. It is released on drop.
-#[derive(Debug)]
-pub struct WorkLock {
-    _file: File,
-    temporary: PathBuf,
-    work: Work,
-    count: u64,
-}
-
-impl WorkLock {
-    /// Returns a unique path for a temporary file.
-    pub fn temporary(&mut self) -> PathBuf {
-        self.count += 1;
-        self.temporary.join(format!("{}-{}", self.work.name(), self.count))
-    }
-}
-
-/// Writes `bytes` to `path` atomically and durably, by way of the file `temporary`.
-pub fn write_atomically(temporary: &Path, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
-    let mut file = File::create(temporary).map_err(BackupError::io(temporary))?;
-    file.write_all(bytes).and_then(|()| file.sync_all()).map_err(BackupError::io(temporary))?;
-    drop(file);
-    rename_durably(temporary, path)
 }
 
 /// Renames a complete, synced file or directory to `path`, and syncs the parent directory.

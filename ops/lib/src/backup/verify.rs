@@ -57,8 +57,9 @@ impl DbSnapshot {
         let engine = RocksEngine::open_read_only(path, &low_memory_options())?;
         let state = StateStore::open(Arc::new(engine), no_genesis())?;
         let view = state.reader().view();
-        let founding = view.founding()?.ok_or_else(|| {
-            BackupError::Refused("the cluster has not begun yet: there is nothing to back up".into())
+        let founding = view.founding()?.ok_or_else(|| BackupError::Unfit {
+            english: "the cluster has not begun yet: there is nothing to back up".into(),
+            russian: "кластер ещё не начал работу, копировать нечего".into(),
         })?;
         Ok(Self { mark: view.position()?, level: view.level()?, founding, reader: state.reader() })
     }
@@ -173,7 +174,11 @@ pub fn check_against_manifest(
     observer.step("digest")?;
     observer.progress(Phase::Digest, 0, 0);
     let progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Digest, done: 0, total: 0 };
-    check("digest", hex::encode(snapshot.digest(progress)?), manifest.digest.clone())?;
+    // This reads every row and checks its block, also if the manifest has no digest to compare.
+    let digest = hex::encode(snapshot.digest(progress)?);
+    if !manifest.digest.is_empty() {
+        check("digest", digest, manifest.digest.clone())?;
+    }
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
         genesis.ok_or_else(|| BackupError::damaged(&location, "has no beginning of the hash chain"))?;

@@ -120,7 +120,9 @@ async fn measure(cases: u64) -> Value {
         restore.extend(["--to".to_owned(), format!("{id}={}", directory.display())]);
     }
     let (restored, restore_seconds) = oknoctl(&context, &restore).await;
-    assert_eq!(restored["digest"], made["backup"]["digest"], "what comes back is what was there");
+    assert_eq!(restored["chain"], made["backup"]["chain"], "what comes back is what was there");
+    // A backup that has read only the changes has no digest.
+    assert!(made["backup"]["digest"] == "" || restored["digest"] == made["backup"]["digest"], "{restored}");
 
     let bytes = verified["bytes"].as_f64().expect("a number");
     let each = |seconds: f64| {

@@ -225,7 +225,7 @@ async fn the_example_uploads_a_scan_while_a_node_is_lost() {
     let (scan, misnamed) = (cluster.scratch().join("скан.png"), cluster.scratch().join("скан.pdf"));
     let grain = |x: u32, y: u32| image::Luma([((x * 7_919 + y).wrapping_pow(3) >> 13) as u8]);
     image::GrayImage::from_fn(800, 600, grain).save(&scan).expect("written");
-    std::fs::copy(&scan, &misnamed).expect("copied");
+    std::fs::write(&misnamed, "<html>404</html>").expect("written");
     let leader = cluster.leader().await;
     let context = context(&cluster, ("operator", people::OFFICER), leader);
     cluster.kill(leader);

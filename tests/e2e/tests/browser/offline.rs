@@ -114,9 +114,11 @@ impl Scene {
         kiosk.count_prints().await;
         board.enrol(&cluster, &server.pages, "board", "board-tikhaya").await;
         board.go(&format!("{}/board?office={}", server.pages, people::QUIET_OFFICE)).await;
-        // Headless browsers have no voice; every call begins with a chime of two tones.
+        // Count the chime's two tones and the words, and skip the time that they take.
         let count = "window.tones = 0; OscillatorNode.prototype.start = function () {
-            window.tones += 1; setTimeout(() => this.onended?.()); }; OscillatorNode.prototype.stop = () => {}";
+            window.tones += 1; setTimeout(() => this.onended?.()); }; OscillatorNode.prototype.stop = () => {};
+            window.recordings = 0; AudioBufferSourceNode.prototype.start = function () {
+            window.recordings += 1; setTimeout(() => this.onended?.()); }";
         board.see("#calls .idle", "Ждите").await;
         board.client.execute(count, Vec::new()).await.expect("a page");
         board.click(".hall").await;
@@ -219,6 +221,7 @@ impl Scene {
         board.see_not("#offline").await;
         let tones = board.client.execute("return window.tones", Vec::new()).await.expect("a page");
         assert_eq!(tones, json!(2 * self.visitors), "{failure:?}: everybody is called aloud once");
+        board.until("the office server's recorded words", "return window.recordings >= 5", Vec::new()).await;
         clerk.click("#strip [data-key=F10]").await;
         clerk.see("#strip [data-key=F2]", "").await;
 

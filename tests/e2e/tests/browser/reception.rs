@@ -33,7 +33,7 @@ async fn fill_all(clerk: &Browser, fields: &[(&str, &str)]) {
     }
 }
 
-async fn find_service(clerk: &Browser, words: &str, code: &str) {
+pub async fn find_service(clerk: &Browser, words: &str, code: &str) {
     // The strip has a hidden search box of the same name while a visitor is at the window.
     clerk.click("#q").await;
     clerk.keys(words).await;

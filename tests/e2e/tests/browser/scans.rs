@@ -153,7 +153,7 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     // Invalid files get an error message and change nothing.
     let folder = tempfile::tempdir().expect("a folder");
     let bad = [
-        (written(folder.path(), "паспорт.pdf", &bytes(jpeg)), "на самом деле — изображение JPEG"),
+        (written(folder.path(), "паспорт.pdf", b"<html>404</html>"), "на самом деле — веб-страница"),
         (written(folder.path(), "обрыв.jpg", &bytes(jpeg)[..6_000]), "повреждён или обрезан"),
         (written(folder.path(), "пусто.tif", b""), "Файл пуст"),
         (sample("locked.pdf"), "защищён паролем"),

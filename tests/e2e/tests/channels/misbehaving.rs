@@ -176,7 +176,7 @@ async fn beating_to_the_end(mut raw: RawConnector) -> tonic::Status {
                 Err(status) => return status,
             },
             _ = beat.tick() => {
-                let up = super::support::request(Up::Heartbeat(proto::ConnectorHeartbeat { sequence: 1 }));
+                let up = super::support::request(Up::Heartbeat(proto::ConnectorHeartbeat::default()));
                 let _ended = raw.up.try_send(up);
             }
         }

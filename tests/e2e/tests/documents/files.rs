@@ -229,7 +229,7 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     let mut cluster = cluster(plan).await;
     let officer = cluster.officer();
     let client = &officer.client;
-    let misnamed = client.upload_file(OFFICE, "паспорт.pdf", &png()).await.unwrap_err();
+    let misnamed = client.upload_file(OFFICE, "паспорт.pdf", b"<html>404</html>").await.unwrap_err();
     assert_eq!((misnamed.reason(), &*misnamed.problem().details["why"]), ("FILE_REFUSED", "misnamed"));
     assert_eq!(reason(client.upload_file(OFFICE, "пусто.pdf", &[]).await), "FILE_REFUSED");
     assert_eq!(reason(client.upload_file(BUSY_OFFICE, "a.png", &png()).await), "OFFICE_FOREIGN");

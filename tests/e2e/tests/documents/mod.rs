@@ -1,6 +1,8 @@
 //! Files, forms, registers and notices on three real nodes, through the public contract.
 
+mod bucket;
 mod case_scans;
+mod complete_scans;
 mod files;
 mod forms;
 mod handover;

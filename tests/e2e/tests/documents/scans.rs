@@ -24,7 +24,7 @@ async fn a_page_is_drawn_for_those_who_may_read_its_file() {
         .unwrap();
     assert_eq!((tiff.media_type.as_str(), tiff.pages), ("image/tiff", 3));
     let picture_request =
-        |page, turn| proto::GetPictureRequest { read: None, file: tiff.id.clone(), page, turn, full: false };
+        |page, turn| proto::GetPictureRequest { file: tiff.id.clone(), page, turn, ..Default::default() };
     let shape = |jpeg: &[u8]| image::load_from_memory(jpeg).unwrap().to_luma8().dimensions();
 
     let upright = officer.call(picture_request(3, 0)).await.unwrap().jpeg;

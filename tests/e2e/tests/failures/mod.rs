@@ -1,7 +1,9 @@
 //! Failures and recovery: lost nodes, panics, corrupt data, backups and power loss.
 
 mod backup;
+mod erased_restore;
 mod failover;
 mod panics;
 mod power;
 mod quarantine;
+mod recovery_kit;

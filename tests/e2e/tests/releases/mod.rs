@@ -1,4 +1,5 @@
 //! Compatibility between releases: recorded data directories and rolling upgrades.
 
+mod erasure;
 mod released;
 mod upgrade;

@@ -54,6 +54,7 @@ async fn data_from_8841e53_is_intact_and_usable() {
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
     weeks_later(&mut cluster).await;
+    super::erasure::every_case_can_be_erased(&mut cluster).await;
 }
 
 #[tokio::test]
@@ -132,6 +133,7 @@ async fn data_from_636c2b4_is_intact_and_usable() {
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
     weeks_later(&mut cluster).await;
+    super::erasure::every_case_can_be_erased(&mut cluster).await;
 }
 
 /// A cluster that was stopped within its first second stayed below its release's feature level. The level is

@@ -5,4 +5,5 @@ mod day;
 mod early_warnings;
 mod publication;
 mod ratings;
+mod spreadsheets;
 mod telephone;

@@ -3,6 +3,9 @@
 mod audit;
 mod grants;
 mod office_lease;
+mod privacy;
+mod proof;
+mod proxies;
 mod rights;
 mod siem;
 mod strangers;

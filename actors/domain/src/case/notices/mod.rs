@@ -122,6 +122,8 @@ pub enum DropReason {
     Outdated,
     ChoiceChanged,
     RulesChanged,
+    /// The case is blocked, or the applicant has withdrawn their consent.
+    Restricted,
 }
 
 impl DropReason {
@@ -130,6 +132,7 @@ impl DropReason {
             Self::Outdated => "outdated",
             Self::ChoiceChanged => "choice-changed",
             Self::RulesChanged => "rules-changed",
+            Self::Restricted => "restricted",
         }
     }
 }
@@ -332,6 +335,6 @@ fn answered(mut notice: Notice, answer: &ChannelAnswer, now_ms: i64) -> Notice {
     notice
 }
 
-fn wake(due_ms: i64) -> TimerChange {
+pub(super) fn wake(due_ms: i64) -> TimerChange {
     TimerChange::Set { name: TIMER.to_owned(), due_ms }
 }

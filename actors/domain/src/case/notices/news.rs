@@ -123,7 +123,7 @@ impl Case {
     }
 
     /// Returns when the case ended for the applicant, if it has.
-    pub(super) fn ended_ms(&self) -> Option<i64> {
+    pub(in crate::case) fn ended_ms(&self) -> Option<i64> {
         let ends = |to: State| matches!(to, State::Issued | State::Withdrawn | State::Unclaimed);
         self.steps.iter().rev().find(|(_, step)| ends(step.to)).map(|(_, step)| step.stamp.at_ms)
     }

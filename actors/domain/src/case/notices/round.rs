@@ -75,7 +75,8 @@ impl Round<'_> {
     fn reconcile(&mut self, method: Method, rules: &Rules, last: &mut u32) {
         let (case, now_ms) = (self.case, self.now_ms);
         let Some(choice) = case.choice() else { return };
-        let to = choice.to.of(method);
+        let silenced = case.is_silenced(choice.at_ms);
+        let to = choice.to.of(method).filter(|_| !silenced);
         let over = case.news_end_ms(&self.place).is_some_and(|end_ms| end_ms <= now_ms);
         let mut all = case.news(rules, &self.place);
         all.retain(|news| !over && to.is_some() && rules.of(news.occasion, method).is_some());
@@ -93,10 +94,18 @@ impl Round<'_> {
                     notice.fate,
                     NoticeStatus::Waiting { .. } | NoticeStatus::Sending | NoticeStatus::Sent
                 );
-                notified |= good || notice.choice == choice.number;
+                // A notice that a block has stopped is sent again when the block ends.
+                let stopped = matches!(
+                    notice.fate,
+                    NoticeStatus::Recalled(DropReason::Restricted)
+                        | NoticeStatus::Dropped(DropReason::Restricted)
+                );
+                notified |= good || (notice.choice == choice.number && !stopped);
                 if matches!(notice.fate, NoticeStatus::Waiting { .. }) {
                     self.send(notice.clone(), rules, false);
                 }
+            } else if silenced {
+                self.drop(notice, DropReason::Restricted);
             } else if to != Some(notice.to.as_str()) {
                 self.drop(notice, DropReason::ChoiceChanged);
             } else if rules.of(notice.occasion, method).is_none() {

@@ -50,6 +50,7 @@ impl Hall {
                 number: number.to_string(),
                 ticket_groups: Vec::new(),
                 workstation: hall.workstation(number),
+                scanner: None,
             };
             admin.call(proto::PutWindowRequest { meta: None, window: Some(window) }).await.expect("a window");
             let id = Self::officer(code, number);

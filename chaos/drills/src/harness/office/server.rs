@@ -74,6 +74,8 @@ pub struct Status {
     #[serde(deserialize_with = "count")]
     pub numbers: u64,
     pub alone_since_ms: Option<i64>,
+    /// One of `right`, `ignored`, `unconfirmed` or `lost`.
+    pub clock: String,
     pub alarm: String,
 }
 

@@ -49,7 +49,7 @@ impl Time {
         let by_ms = i64::try_from(by.as_millis()).expect("days, not ages");
         let clocks = self.clocks();
         for clock in &clocks.all {
-            clock.set(clock.offset_ms() + by_ms);
+            clock.advance(by_ms);
         }
         desk::set_ahead(Duration::from_millis(clocks.all[0].offset_ms().unsigned_abs()));
     }
@@ -59,7 +59,7 @@ impl Time {
         let mut clocks = self.clocks();
         let number = clocks.all.len();
         let clock = clocks.library.clock(number as u64);
-        clock.set(clocks.all[0].offset_ms());
+        clock.advance(clocks.all[0].offset_ms());
         clocks.all.push(clock);
         number
     }

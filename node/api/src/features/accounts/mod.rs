@@ -501,6 +501,7 @@ fn session_info(directory: &Directory, holder: Holder, id: &str) -> v1::GetSessi
             if let Some(window) = directory.window_of(id) {
                 response.offices = vec![window.office.clone()];
                 response.window.clone_from(&window.number);
+                response.scanner = window.scanner.as_ref().map(super::directory::convert::scanner);
             }
         }
         Holder::Kiosk | Holder::Board => {

@@ -118,7 +118,8 @@ impl Inquiry {
     fn cases_of_person(&mut self, text: &str) -> Result<BTreeSet<String>, Failure> {
         let world = self.backend.query.world();
         let offices = || world.directory.offices().map(|office| office.code.clone());
-        let mut filters = Vec::new();
+        // The wider filters read every name of every office, so they are used only if the others find nobody.
+        let (mut filters, mut wider) = (Vec::new(), Vec::new());
         if text.contains(char::is_numeric) {
             let numbers =
                 std::iter::once(typed::applicant_number(text)).chain(typed::applicant_numbers(text));
@@ -128,6 +129,9 @@ impl Inquiry {
             }
         } else if let Some(name) = NameQuery::parse(text) {
             filters.extend(offices().map(|office| CaseFilter::Name { office, name: name.clone() }));
+            wider.extend(
+                offices().map(|office| CaseFilter::Name { office, name: name.clone().in_any_part() }),
+            );
         } else {
             let english = "expected a name, a telephone number, СНИЛС or a document's number";
             return Err(Failure::field(
@@ -137,7 +141,10 @@ impl Inquiry {
             ));
         }
         let mut cases = BTreeSet::new();
-        for filter in &filters {
+        for (at, filter) in filters.iter().chain(&wider).enumerate() {
+            if at == filters.len() && !cases.is_empty() {
+                break;
+            }
             cases.extend(self.ids(filter, CASES_PER_PERSON)?);
             if cases.len() >= CASES_PER_PERSON || Instant::now() >= self.scan_until {
                 self.partial = true;

@@ -80,7 +80,8 @@ impl Backend {
                 height: size.height.round() as u32,
             })
             .collect();
-        let html = self.form_renderer.run(move || pages::sheet(&pages)).await?;
+        let number = case.number.clone();
+        let html = self.form_renderer.run(move || pages::sheet(&pages, &number)).await?;
         let html = html.map_err(|error| template_invalid(&error))?;
         Ok((Rendered { html, version: blank.number, of_service: true }, file.id))
     }

@@ -250,6 +250,8 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
             .returned()
             .map(|(reason, at_ms)| v1::CaseReturn { reason: reason.to_owned(), time: timestamp(at_ms) }),
         transfer_due: date_text(case.transfer_due()),
+        blocked: case.restrictions().is_blocked(),
+        consent_withdrawn: case.restrictions().consent_withdrawn_ms.is_some(),
         next_steps: case.next_steps().into_iter().map(|step| step.name().to_owned()).collect(),
     }
 }

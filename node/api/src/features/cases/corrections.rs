@@ -23,6 +23,14 @@ pub fn describe(corrected: &Corrected, language: Language) -> EventText {
             }
         }
     }
+    for document in &corrected.documents {
+        let (number, reference) = (document.number, &document.reference);
+        lines.push(format!(
+            "{} {number} → {reference}",
+            if russian { "в описи документ №" } else { "document" }
+        ));
+        details.insert(format!("documents[{number}].reference"), reference.clone());
+    }
     let (title, why) = if russian {
         ("Исправлены сведения о заявителе", "основание")
     } else {
@@ -51,7 +59,7 @@ pub fn describe_replacement(replaced: &Replaced, language: Language) -> EventTex
 }
 
 /// Translates the value of a field that holds one of a few English words.
-fn value<'a>(path: &str, text: &'a str, russian: bool) -> &'a str {
+pub(crate) fn value<'a>(path: &str, text: &'a str, russian: bool) -> &'a str {
     match (path.trim_start_matches("principal."), text) {
         _ if !russian => text,
         ("sex", "male") => "мужской",
@@ -66,7 +74,7 @@ fn value<'a>(path: &str, text: &'a str, russian: bool) -> &'a str {
 
 /// Returns the human-readable label of a field. Fields of the person whom a representative acts for get a
 /// distinguishing suffix.
-fn label(path: &str, russian: bool) -> String {
+pub(crate) fn label(path: &str, russian: bool) -> String {
     if let Some(own) = path.strip_prefix("principal.") {
         let whose = if russian { "представляемого" } else { "of the principal" };
         return format!("{} {whose}", label(own, russian));
@@ -147,6 +155,7 @@ mod tests {
             Applicant::Person(Person { name, contact, ..Person::default() })
         };
         let corrected = Corrected {
+            documents: Vec::new(),
             applicants: vec![Correction {
                 number: 2,
                 before: Arc::new(representative(person("Образцав", ""))),

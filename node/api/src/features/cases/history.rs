@@ -67,6 +67,16 @@ pub fn describe(event: &AnyEvent, language: Language) -> EventText {
             "complaint changed".into(),
             [],
         ),
+        AnyEvent::PrivacyRequest(_) => event_text(
+            "privacy_request_changed",
+            language,
+            "Обращение о данных изменилось".into(),
+            "privacy request changed".into(),
+            [],
+        ),
+        AnyEvent::Canary(_) => {
+            event_text("canary_written", language, "Контрольная запись".into(), "canary record".into(), [])
+        }
         AnyEvent::Feed(_) => {
             event_text("feed_changed", language, "Выгрузка изменилась".into(), "feed changed".into(), [])
         }
@@ -394,6 +404,14 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             [("edition", stored.edition.number.to_string()), ("sha256", hex(&stored.body.sha256))],
         ),
         Event::FeeRecorded(record) => fee::describe(record, language),
+        Event::Restricted(change) => crate::features::privacy::describe_restriction(change, language),
+        Event::Erased { .. } | Event::Released { .. } => event_text(
+            "erased",
+            language,
+            "Персональные данные дела уничтожены".into(),
+            "the case's personal data was erased".into(),
+            [],
+        ),
         Event::KeysListed(_) => event_text(
             "keys_listed",
             language,

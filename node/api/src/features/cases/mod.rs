@@ -109,7 +109,8 @@ impl Backend {
     /// Loads a case for an access check. A caller who may read no case is refused whether or not it exists.
     pub(crate) fn unchecked_case(&self, context: &CallContext, id: &str) -> Result<Read<Case>, Failure> {
         self.scope(context)?;
-        self.query.case(id).map_err(|error| self.storage_failure(error))?.ok_or_else(case_unknown)
+        let found = self.query.case(id).map_err(|error| self.storage_failure(error))?;
+        found.ok_or_else(|| self.missing_case(context, id))
     }
 }
 
@@ -140,6 +141,7 @@ async fn open_case(
     message.office = backend.resolve_office(&message.office);
     let (json, edition) = (std::mem::take(&mut message.answers_json), message.edition);
     let opening = convert::open_from(message)?;
+    let applicants = opening.applicants.clone();
     // The receipt code needs the key, which the leader may not have created yet.
     backend.ensure_key().await;
     // The id derives from the request, so that a retry opens the same case.
@@ -155,7 +157,8 @@ async fn open_case(
         }
     };
     match outcome? {
-        (Reply::Opened { state, warnings }, meta) => {
+        (Reply::Opened { state, mut warnings }, meta) => {
+            warnings.extend(people::doubts(&applicants));
             Ok(v1::OpenCaseResponse { meta, case_id: id, state: convert::state(state).into(), warnings })
         }
         _ => Err(unexpected_reply()),
@@ -237,9 +240,12 @@ async fn correct_applicants(
 ) -> Result<v1::CorrectApplicantsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let applicants = people::applicants_from(message.applicants)?;
-    let command = Command::CorrectApplicants { applicants, reason: message.reason };
+    let command = Command::CorrectApplicants { applicants: applicants.clone(), reason: message.reason };
     match backend.command_to::<Case>(&context, request, target, command).await? {
-        (Reply::Corrected { warnings }, meta) => Ok(v1::CorrectApplicantsResponse { meta, warnings }),
+        (Reply::Corrected { mut warnings }, meta) => {
+            warnings.extend(people::doubts(&applicants));
+            Ok(v1::CorrectApplicantsResponse { meta, warnings })
+        }
         _ => Err(unexpected_reply()),
     }
 }
@@ -308,7 +314,17 @@ async fn list_cases(
         }
     }
     let readable = found.cases.iter().filter(|case| scope.covers(&case.value.head().office));
+    let erased = match &filter {
+        CaseFilter::Number(number) if found.cases.is_empty() => {
+            backend.blocking_read(|| backend.query.snapshot()?.erased_by_number("", &number.to_string()))?
+        }
+        _ => None,
+    };
     Ok(v1::ListCasesResponse {
+        erased_id: match erased {
+            Some(case) if backend.erased_case(&context, &case.id)?.is_some() => case.id,
+            _ => String::new(),
+        },
         meta: backend.read_meta_at(found.applied_index),
         cases: readable.map(|case| convert::summary(&case.value)).collect(),
         next_page_token: found
@@ -534,7 +550,7 @@ fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), 
                 Failure::field("filter.name.text", "ожидается фамилия", "expected a last name")
             })?;
             let canonical = format!("name {} {}", by.office, name.text());
-            Ok((CaseFilter::Name { office: typed::code(&by.office), name }, canonical))
+            Ok((CaseFilter::Name { office: typed::code(&by.office), name: name.in_any_part() }, canonical))
         }
         By::Phone(by) => {
             required("filter.phone.office", &by.office)?;

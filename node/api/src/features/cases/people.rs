@@ -4,6 +4,7 @@ use crate::{
     failure::Failure,
     wire::{Converted, date_opt, date_text, from_wire, to_wire},
 };
+use okno_application::{countries, typed as shared};
 use okno_domain::{people as domain, typed};
 use okno_proto::v1;
 use std::sync::Arc;
@@ -44,9 +45,9 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
     Ok(match kind {
         Kind::Person(person) => domain::Applicant::Person(domain::Person {
             name: name_from(person.name),
-            birth_date: date_opt(&format!("{path}.person.birth_date"), &person.birth_date)?,
-            snils: typed::separated(&person.snils),
-            inn: typed::digits(&person.inn),
+            birth_date: birth_from(&format!("{path}.person.birth_date"), &person.birth_date)?,
+            snils: typed::separated(shared::optional(&person.snils)),
+            inn: typed::digits(shared::optional(&person.inn)),
             birth_place: typed::line(&person.birth_place),
             identity: identity_from(&format!("{path}.person.identity"), person.identity)?,
             contact: contact_from(person.contact),
@@ -55,11 +56,11 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
         }),
         Kind::ForeignPerson(person) => domain::Applicant::ForeignPerson(domain::ForeignPerson {
             name: name_from(person.name),
-            birth_date: date_opt(&format!("{path}.foreign_person.birth_date"), &person.birth_date)?,
+            birth_date: birth_from(&format!("{path}.foreign_person.birth_date"), &person.birth_date)?,
             citizenship: country_from(&person.citizenship),
             birth_place: typed::line(&person.birth_place),
             identity: identity_from(&format!("{path}.foreign_person.identity"), person.identity)?,
-            snils: typed::separated(&person.snils),
+            snils: typed::separated(shared::optional(&person.snils)),
             contact: contact_from(person.contact),
             sex: from_wire(&format!("{path}.foreign_person.sex"), &SEXES, person.sex)?,
             role,
@@ -74,7 +75,7 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
         Kind::LegalEntity(entity) => domain::Applicant::LegalEntity(domain::LegalEntity {
             name: typed::line(&entity.name),
             inn: typed::digits(&entity.inn),
-            kpp: typed::code(&entity.kpp.to_uppercase()).replace([' ', '-'], ""),
+            kpp: shared::kpp(&entity.kpp).unwrap_or_else(|| typed::digits(shared::optional(&entity.kpp))),
             ogrn: typed::digits(&entity.ogrn),
             head: name_from(entity.head),
             head_position: typed::line(&entity.head_position),
@@ -88,7 +89,7 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
                 identity: identity_from(&format!("{path}.identity"), one.identity)?,
                 organisation: typed::line(&one.organisation),
                 country: country_from(&one.country),
-                registration_number: typed::separated(&one.registration_number),
+                registration_number: shared::document_number("other", &one.registration_number),
                 authority: authority_from(&format!("{path}.authority"), one.authority)?,
                 contact: contact_from(one.contact),
                 role,
@@ -103,7 +104,7 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
             let principal = applicant_from(&format!("{path}.principal"), *principal)?;
             domain::Applicant::AuthorisedRepresentative(domain::AuthorisedRepresentative {
                 name: name_from(one.name),
-                snils: typed::separated(&one.snils),
+                snils: typed::separated(shared::optional(&one.snils)),
                 identity: identity_from(&format!("{path}.identity"), one.identity)?,
                 authority: authority_from(&format!("{path}.authority"), one.authority)?,
                 contact: contact_from(one.contact),
@@ -120,7 +121,7 @@ pub fn applicant(applicant: &domain::Applicant) -> v1::Applicant {
     let kind = match applicant {
         domain::Applicant::Person(person) => Kind::Person(v1::Person {
             name: name(&person.name),
-            birth_date: date_text(person.birth_date),
+            birth_date: person.birth_date.map(|born| born.to_string()).unwrap_or_default(),
             snils: person.snils.clone(),
             inn: person.inn.clone(),
             birth_place: person.birth_place.clone(),
@@ -130,7 +131,7 @@ pub fn applicant(applicant: &domain::Applicant) -> v1::Applicant {
         }),
         domain::Applicant::ForeignPerson(person) => Kind::ForeignPerson(v1::ForeignPerson {
             name: name(&person.name),
-            birth_date: date_text(person.birth_date),
+            birth_date: person.birth_date.map(|born| born.to_string()).unwrap_or_default(),
             citizenship: person.citizenship.clone(),
             birth_place: person.birth_place.clone(),
             identity: identity(person.identity.as_ref()),
@@ -179,18 +180,38 @@ pub fn applicant(applicant: &domain::Applicant) -> v1::Applicant {
     v1::Applicant { kind: Some(kind), role: applicant.role().to_owned() }
 }
 
-/// Normalizes a country code to upper case.
+/// Returns the warnings about values that are stored as given, but look mistyped.
+pub fn doubts(applicants: &[Arc<domain::Applicant>]) -> Vec<String> {
+    applicants
+        .iter()
+        .enumerate()
+        .flat_map(|(n, applicant)| applicant.doubts(&format!("applicants[{n}]")))
+        .collect()
+}
+
+/// Converts a country's name or code to its three-letter code. The domain refuses any other text.
 fn country_from(text: &str) -> String {
-    typed::code(text).to_uppercase()
+    countries::code(text).map_or_else(|| typed::code(text).to_uppercase(), str::to_owned)
+}
+
+fn birth_from(path: &str, text: &str) -> Converted<Option<domain::BirthDate>> {
+    if text.trim().is_empty() {
+        return Ok(None);
+    }
+    domain::BirthDate::parse(text).map(Some).ok_or_else(|| {
+        Failure::field(
+            path,
+            "ожидается дата вида 1990-02-03 или 03.02.1990, год четырьмя цифрами; если день и месяц неизвестны, 00.00.1950",
+            "expected a date such as 1990-02-03 or 03.02.1990, with four digits for the year, or 00.00.1950 if the day and month are unknown",
+        )
+    })
 }
 
 fn name_from(name: Option<v1::PersonName>) -> domain::PersonName {
     let name = name.unwrap_or_default();
-    domain::PersonName {
-        last_name: typed::name(&name.last_name),
-        first_name: typed::name(&name.first_name),
-        middle_name: typed::name(&name.middle_name),
-    }
+    let [last_name, first_name, middle_name] =
+        shared::person_name([&name.last_name, &name.first_name, &name.middle_name]);
+    domain::PersonName { last_name, first_name, middle_name }
 }
 
 fn name(name: &domain::PersonName) -> Option<v1::PersonName> {
@@ -206,22 +227,17 @@ fn identity_from(
     document: Option<v1::IdentityDocument>,
 ) -> Converted<Option<domain::IdentityDocument>> {
     let Some(document) = document else { return Ok(None) };
-    let kind = typed::resolve(&document.kind, domain::IdentityDocument::KINDS).unwrap_or(&document.kind);
+    let kind =
+        typed::resolve(&document.kind, typed::DOCUMENT_KINDS.map(|kind| kind.code)).unwrap_or(&document.kind);
     Ok(Some(domain::IdentityDocument {
         kind: kind.to_owned(),
-        series: typed::series(kind, &document.series),
-        number: typed::digits(&document.number),
+        series: shared::series(kind, &document.series),
+        number: shared::document_number(kind, &document.number),
         issued_on: date_opt(&format!("{path}.issued_on"), &document.issued_on)?,
         issued_by: typed::line(&document.issued_by),
-        issuer_code: issuer_code_from(&document.issuer_code),
+        issuer_code: shared::issuer_code(&document.issuer_code)
+            .unwrap_or_else(|| typed::line(&document.issuer_code)),
     }))
-}
-
-/// Writes six digits as `770-001`, however they were separated.
-fn issuer_code_from(text: &str) -> String {
-    let digits = typed::digits(text);
-    let is_code = digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit());
-    if is_code { format!("{}-{}", &digits[..3], &digits[3..]) } else { typed::line(text) }
 }
 
 fn identity(document: Option<&domain::IdentityDocument>) -> Option<v1::IdentityDocument> {
@@ -244,8 +260,8 @@ fn contact_from(contact: Option<v1::Contact>) -> domain::Contact {
         (line, _) => line,
     };
     domain::Contact {
-        phone: typed::phone(&contact.phone),
-        email: typed::email(&contact.email),
+        phone: typed::phone(shared::optional(&contact.phone)),
+        email: typed::email(shared::optional(&contact.email)),
         address,
         address_parts: parts.map(Box::new),
     }
@@ -306,7 +322,7 @@ mod tests {
     fn person() -> domain::Applicant {
         domain::Applicant::Person(domain::Person {
             name: domain::PersonName { last_name: "Примерова".into(), ..Default::default() },
-            birth_date: Some(jiff::civil::date(1990, 2, 3)),
+            birth_date: Some(jiff::civil::date(1990, 2, 3).into()),
             snils: "112-233-445 95".into(),
             birth_place: "с. Вымышленное".into(),
             ..Default::default()
@@ -386,7 +402,7 @@ mod tests {
                 first_name: "Анна".into(),
                 middle_name: String::new(),
             },
-            birth_date: Some(jiff::civil::date(1990, 2, 3)),
+            birth_date: Some(jiff::civil::date(1990, 2, 3).into()),
             snils: "112-233-445 95".into(),
             inn: "500100732259".into(),
             identity: Some(domain::IdentityDocument {

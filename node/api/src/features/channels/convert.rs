@@ -254,6 +254,7 @@ pub fn delivery(
         work_within_ms,
         outside_id: message.outside.current().unwrap_or_default().to_owned(),
         left: message.outside.left.as_ref().map(body),
+        doubted: message.outside.doubted,
         case_alias: key
             .and_then(|key| key.case_alias(&message.case, message.accepted_ms))
             .unwrap_or_default(),

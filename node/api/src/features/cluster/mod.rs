@@ -63,12 +63,12 @@ fn status_response(status: &ClusterStatus, started_at: SystemTime) -> v1::GetSta
         NodePhase::Pinning { .. } => {
             status.phase.waiting_for().map(|(why, remedy)| (why, remedy.to_owned())).unwrap_or_default()
         }
-        NodePhase::Starting | NodePhase::Serving | NodePhase::Stopping => {
+        NodePhase::Starting | NodePhase::Serving | NodePhase::Closed { .. } | NodePhase::Stopping => {
             (status.alarms.join("; "), String::new())
         }
     };
     let phase = match &status.phase {
-        NodePhase::Starting => v1::NodePhase::Starting,
+        NodePhase::Starting | NodePhase::Closed { .. } => v1::NodePhase::Starting,
         NodePhase::Pinning { .. } => v1::NodePhase::Pinning,
         NodePhase::Serving => v1::NodePhase::Serving,
         NodePhase::Quarantined { .. } => v1::NodePhase::Quarantined,
@@ -440,22 +440,21 @@ async fn send_notices(
 
 fn transfer_failure(error: TransferError) -> Failure {
     let pause = Duration::from_millis(500);
-    let refused = |reason| {
-        let text = error.to_string();
-        Failure::refused(
-            RefusalClass::FailedPrecondition,
-            reason,
-            &format!("Передача не выполнена: {text}"),
-            &text,
-        )
+    let refused = |reason, russian: &str| {
+        let russian = format!("Передача не выполнена: {russian}");
+        Failure::refused(RefusalClass::FailedPrecondition, reason, &russian, &error.to_string())
     };
     match error {
         TransferError::NotLeader { .. } => Failure::not_applied("NOT_LEADER", pause, error.to_string()),
-        TransferError::NoTarget => refused("TRANSFER_NO_TARGET"),
-        TransferError::BadTarget => refused("TRANSFER_BAD_TARGET"),
+        TransferError::NoTarget => {
+            refused("TRANSFER_NO_TARGET", "ни один другой узел не готов стать лидером")
+        }
+        TransferError::BadTarget => {
+            refused("TRANSFER_BAD_TARGET", "указанный узел не голосует или уже лидер")
+        }
         TransferError::Busy => Failure::not_applied("TRANSFER_BUSY", pause, error.to_string()),
         TransferError::TimedOut => Failure::not_applied("TRANSFER_TIMED_OUT", pause, error.to_string()),
-        TransferError::Elsewhere { .. } => refused("TRANSFER_ELSEWHERE"),
+        TransferError::Elsewhere { .. } => refused("TRANSFER_ELSEWHERE", "лидером стал другой узел"),
         TransferError::Closed => Failure::not_applied("NODE_CLOSED", pause, error.to_string()),
     }
 }

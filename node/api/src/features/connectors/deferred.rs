@@ -39,6 +39,7 @@ impl NodeBackend {
         let request = WriteRequest::of(context, meta, &message)?;
         let target = channels::convert::channel_ref(&message.channel)?;
         channels::convert::check_item_count(message.notes.len())?;
+        self.note_admission(&message.channel, &context.caller().id);
         let notes = message.notes.into_iter().map(note_from).collect::<Result<Vec<_>, _>>()?;
         for note in &notes {
             // The case's office will be able to read these files, so a connector may attach only files that

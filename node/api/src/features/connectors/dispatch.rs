@@ -11,6 +11,7 @@
 //!   attaches at most [`ATTACHES_MAX`] times per [`ATTACH_WINDOW`].
 //! - A channel's wait queue is dropped after its last caller has left.
 
+use super::refusals::Refusals;
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
@@ -75,6 +76,10 @@ const RECHECK_MIN: Duration = Duration::from_millis(50);
 const RECHECK_MAX: Duration = Duration::from_secs(10);
 /// The interval at which this node reports its sessions to the leader.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a pull shows that a channel has a connector. Such a connector may run only once a day.
+const PULL_REMEMBERED_FOR: Duration = Duration::from_secs(25 * 3_600);
+/// The maximum length of the problem that a connector reports.
+const PROBLEM_CHARS_MAX: usize = 300;
 
 section! {
     /// Streams of connectors, which carry the traffic of integration channels.
@@ -94,6 +99,9 @@ pub struct Dispatcher {
     pub heartbeat: Duration,
     /// Limits the number of concurrent connector streams on this node.
     pub streams: Arc<Semaphore>,
+    pub refusals: Refusals,
+    /// The time of the latest pull from each channel.
+    pulls: Mutex<BTreeMap<String, Instant>>,
     queues: Mutex<BTreeMap<String, Arc<WaitQueue>>>,
     sessions: Mutex<BTreeMap<(String, String, String), Attached>>,
     limits: Mutex<BTreeMap<String, ConnectorLimits>>,
@@ -131,6 +139,21 @@ pub struct SessionStats {
     pub heard_ms: AtomicI64,
     pub unacknowledged: AtomicU32,
     pub working: AtomicU32,
+    /// The problem in the connector's latest heartbeat. Only this node knows it.
+    problem: Mutex<String>,
+}
+
+impl SessionStats {
+    pub fn set_problem(&self, text: &str) {
+        let printable = text.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
+        *self.problem.lock() = printable.take(PROBLEM_CHARS_MAX).collect();
+    }
+}
+
+/// Returns the channel name under which the leader is told about pulls. No real channel can have it, so pulls are not
+/// listed among the attached connectors.
+pub(super) fn pulls_of(channel: &str) -> String {
+    format!("pulls of {channel}")
 }
 
 struct ConnectorLimits {
@@ -207,6 +230,8 @@ impl Dispatcher {
             tracker,
             heartbeat: settings.heartbeat,
             streams: Arc::new(Semaphore::new(settings.streams_max)),
+            refusals: Refusals::default(),
+            pulls: Mutex::default(),
             queues: Mutex::default(),
             sessions: Mutex::default(),
             limits: Mutex::default(),
@@ -242,6 +267,21 @@ impl Dispatcher {
             *count.entry(channel.clone()).or_insert(0) += 1;
         }
         count
+    }
+
+    /// Describes the problems that the attached connectors report.
+    pub fn problems(&self) -> Vec<String> {
+        let sessions = self.sessions.lock();
+        let problems = sessions.iter().filter_map(|((channel, connector, _), attached)| {
+            let problem = attached.stats.problem.lock();
+            (!problem.is_empty()).then(|| format!("{connector} on channel {channel}: {problem}"))
+        });
+        problems.collect()
+    }
+
+    /// Records that a connector pulls from an existing channel.
+    pub fn note_pull(&self, channel: &str) {
+        self.pulls.lock().insert(channel.to_owned(), Instant::now());
     }
 
     /// Takes a permit for one call of this connector. Fails if it has too many calls in progress.
@@ -300,6 +340,9 @@ impl Dispatcher {
     }
 
     fn sessions(&self) -> Vec<Session> {
+        let mut pulls = self.pulls.lock();
+        pulls.retain(|_, at| at.elapsed() < PULL_REMEMBERED_FOR);
+        let pulls = pulls.keys().map(|channel| Session { channel: pulls_of(channel), ..Session::default() });
         let sessions = self.sessions.lock();
         sessions
             .iter()
@@ -313,6 +356,7 @@ impl Dispatcher {
                 unacknowledged: attached.stats.unacknowledged.load(Ordering::Relaxed),
                 working: attached.stats.working.load(Ordering::Relaxed),
             })
+            .chain(pulls)
             .collect()
     }
 

@@ -4,6 +4,7 @@
 
 pub(crate) mod deferred;
 pub mod dispatch;
+pub mod refusals;
 pub(crate) mod streams;
 
 use self::dispatch::Dispatched;
@@ -49,6 +50,27 @@ impl NodeBackend {
         let connector = context.caller().id.to_string();
         let permit = self.traffic.call_permit(&connector)?;
         Ok((connector, permit))
+    }
+
+    /// Returns true if a connector is attached to the channel on any node, or has pulled from it within a day.
+    pub async fn is_attended(&self, channel: &str) -> Result<bool, Failure> {
+        for channel in [channel.to_owned(), dispatch::pulls_of(channel)] {
+            match self.query_leader(LeaderRequest::Attached { channel }).await? {
+                LeaderResponse::Attached(sessions) if sessions.is_empty() => {}
+                LeaderResponse::Attached(_) => return Ok(true),
+                _ => return Err(unexpected_reply()),
+            }
+        }
+        Ok(false)
+    }
+
+    /// Remembers the connector for the alarm if the channel does not admit it. Returns true if the channel does.
+    fn note_admission(&self, channel: &str, connector: &str) -> bool {
+        let admitted = self.connector_channel(channel, connector).is_ok();
+        if !admitted {
+            self.traffic.refusals.note(connector, Some(channel));
+        }
+        admitted
     }
 
     /// Submits verdicts and optionally leases more messages, in one command under the caller's request id.
@@ -156,7 +178,9 @@ async fn pull_messages(
     request.workstation.clone_from(&instance);
     let take = channels::convert::take_from(message.messages.max(1), message.bytes)?;
     let channel = message.channel;
-    if backend.connector_channel(&channel, &connector).is_err() {
+    if backend.note_admission(&channel, &connector) {
+        backend.traffic.note_pull(&channel);
+    } else {
         // A channel installed a moment ago may not have been applied here yet. After this read barrier, a
         // refusal is reliable.
         backend.read_barrier(&context, None).await?;

@@ -77,6 +77,7 @@ pub async fn attach(
     let instance = channels::convert::instance_from(&hello.instance)?;
     // A channel installed a moment ago may not have been applied here yet.
     backend.read_barrier(&context, None).await?;
+    backend.note_admission(&hello.channel, &connector);
     let head = backend
         .connector_channel(&hello.channel, &connector)
         .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
@@ -359,7 +360,10 @@ impl Session {
                     self.give_credit(credit.messages);
                 }
             }
-            Up::Heartbeat(beat) => self.send(Down::Heartbeat(beat)).await?,
+            Up::Heartbeat(mut beat) => {
+                self.slot.stats.set_problem(&std::mem::take(&mut beat.problem));
+                self.send(Down::Heartbeat(beat)).await?;
+            }
             Up::Acknowledgement(names) => {
                 let deliveries = channels::convert::delivered_from(names.deliveries).map_err(End::Failed)?;
                 let (backend, connector, channel) =

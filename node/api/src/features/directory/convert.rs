@@ -1,10 +1,14 @@
 //! Converts offices, windows and people between protobuf and domain types.
 
-use crate::{failure::Failure, wire::Converted};
+use crate::{
+    failure::Failure,
+    wire::{Converted, plain_name},
+};
 use okno_domain::{
-    directory::{Office, Person, Role, Window},
+    directory::{Office, Person, Role, Scanner, Window},
     typed,
 };
+use okno_infra::identity::Kind;
 use okno_proto::v1;
 
 fn missing(path: &str) -> Failure {
@@ -15,13 +19,13 @@ pub fn office_from(office: Option<v1::Office>) -> Converted<Office> {
     let office = office.ok_or_else(|| missing("office"))?;
     Ok(Office {
         code: office.code,
-        name: office.name,
-        address: office.address,
+        name: plain_name(office.name),
+        address: plain_name(office.address),
         region: office.region,
         time_zone: office.time_zone,
         utc_offset_minutes: office.utc_offset_minutes,
         kiosks: office.kiosks,
-        priority_categories: office.priority_categories,
+        priority_categories: office.priority_categories.into_iter().map(plain_name).collect(),
         boards: office.boards.unwrap_or_default().ids,
     })
 }
@@ -48,16 +52,27 @@ pub fn window_from(window: Option<v1::Window>) -> Converted<Window> {
         // Latin letters that look like Cyrillic ones are replaced with them.
         ticket_groups: window.ticket_groups.iter().map(|letter| typed::ticket(letter)).collect(),
         workstation: window.workstation,
+        scanner: window
+            .scanner
+            .and_then(|one| Scanner::typed(&one.address, &one.fingerprint, one.dpi, one.grey)),
     })
 }
 
-pub fn window(window: &Window) -> v1::Window {
+/// Converts a window. Scanners have no passwords, so only staff learn their addresses.
+pub fn window(window: &Window, caller: Kind) -> v1::Window {
+    let is_staff = matches!(caller, Kind::Operator | Kind::Workstation | Kind::Admin | Kind::Auditor);
     v1::Window {
         office: window.office.clone(),
         number: window.number.clone(),
         ticket_groups: window.ticket_groups.clone(),
         workstation: window.workstation.clone(),
+        scanner: window.scanner.as_ref().filter(|_| is_staff).map(scanner),
     }
+}
+
+pub fn scanner(scanner: &Scanner) -> v1::WindowScanner {
+    let Scanner { address, fingerprint, dpi, grey } = scanner.clone();
+    v1::WindowScanner { address, fingerprint, dpi, grey }
 }
 
 pub fn person_from(person: Option<v1::OfficePerson>) -> Converted<Person> {
@@ -69,7 +84,7 @@ pub fn person_from(person: Option<v1::OfficePerson>) -> Converted<Person> {
             "expected officer, head, administrator, editor, auditor or security",
         )
     })?;
-    Ok(Person { id: person.person_id, name: person.name, role, offices: person.offices })
+    Ok(Person { id: person.person_id, name: plain_name(person.name), role, offices: person.offices })
 }
 
 pub fn person(person: &Person) -> v1::OfficePerson {
@@ -78,5 +93,26 @@ pub fn person(person: &Person) -> v1::OfficePerson {
         name: person.name.clone(),
         role: person.role.name().to_owned(),
         offices: person.offices.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn control_characters_are_removed_from_names() {
+        for (typed, stored) in [
+            ("Образцова\r\nАнна\t", "Образцова Анна"),
+            ("Образ\u{7}цова \u{1b}\u{9b} \u{202e}Анна\0", "Образцова Анна"),
+            ("МФЦ\u{a0}№\u{a0}1 (корпус A)", "МФЦ\u{a0}№\u{a0}1 (корпус A)"),
+        ] {
+            let person =
+                v1::OfficePerson { name: typed.into(), role: "officer".into(), ..Default::default() };
+            assert_eq!(person_from(Some(person)).ok().map(|person| person.name).as_deref(), Some(stored));
+            let office = v1::Office { name: typed.into(), address: typed.into(), ..Default::default() };
+            let office = office_from(Some(office)).ok().map(|office| [office.name, office.address]);
+            assert_eq!(office, Some([stored, stored].map(String::from)));
+        }
     }
 }

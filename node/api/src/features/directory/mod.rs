@@ -233,7 +233,17 @@ async fn put_window(
     message: v1::PutWindowRequest,
 ) -> Result<v1::PutWindowResponse, Failure> {
     let office = backend.resolve_office(message.window.as_ref().map_or("", |window| &window.office));
-    let command = Command::PutWindow(convert::window_from(message.window)?);
+    let keeps_scanner = message.window.as_ref().is_some_and(|window| window.scanner.is_none());
+    let mut put = convert::window_from(message.window)?;
+    if keeps_scanner {
+        // Released clients do not know the scanner, and must not erase it.
+        backend.read_barrier(&context, None).await?;
+        let (world, office) = (backend.query.world(), backend.resolve_office(&put.office));
+        put.scanner = world.directory.window_typed(&office, &put.number).and_then(|old| old.scanner.clone());
+    } else if put.scanner.is_some() {
+        backend.require_level(&context, level::INTAKE).await?;
+    }
+    let command = Command::PutWindow(put);
     let (meta, version) = backend.directory_command(&context, request, command).await?;
     let hindered_bookings =
         backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
@@ -349,7 +359,10 @@ async fn get_office(
     Ok(v1::GetOfficeResponse {
         meta,
         office: Some(convert::office(office)),
-        windows: directory.windows(&office.code).map(convert::window).collect(),
+        windows: directory
+            .windows(&office.code)
+            .map(|one| convert::window(one, context.caller().kind))
+            .collect(),
         version: directory.version(),
     })
 }
@@ -381,7 +394,8 @@ async fn list_windows(
     let office =
         directory.office_typed(&message.office).ok_or_else(|| unknown(&directory, &message.office))?;
     backend.check_device(&context, &office.code)?;
-    let windows = directory.windows(&office.code).map(convert::window).collect();
+    let windows =
+        directory.windows(&office.code).map(|one| convert::window(one, context.caller().kind)).collect();
     Ok(v1::ListWindowsResponse { meta, windows, version: directory.version() })
 }
 

@@ -12,7 +12,7 @@ use crate::{
     rpc::Routes,
     wire::timestamp,
 };
-use okno_domain::file::FileId;
+use okno_domain::file::{FileId, Media};
 use okno_proto::v1::{self};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::mpsc, time::timeout};
@@ -98,7 +98,13 @@ async fn get_file(
     message: v1::GetFileRequest,
 ) -> Result<v1::GetFileResponse, Failure> {
     let known = known(&backend, &context, (&message.id, message.read.as_ref(), message.carried)).await?;
+    let extras = if message.with_extras && known.file.media == Media::Pdf {
+        Some(backend.extras_of(&context, known.file.id).await?)
+    } else {
+        None
+    };
     Ok(v1::GetFileResponse {
+        extras,
         meta: backend.read_meta(),
         file: Some(file_ref(&known.file)),
         goes_at: known.until_ms.and_then(timestamp),

@@ -1,6 +1,7 @@
 //! Builds the template data of a case's parties and their representatives.
 
 use super::sheets::{day, joined};
+use okno_application::typed::{BirthDate, DocumentKind};
 use okno_domain::{
     catalogue::PartyRole,
     people::{Applicant, Contact, IdentityDocument, PersonName, PowerOfAttorney, RepresentationBasis, Sex},
@@ -13,16 +14,16 @@ fn prefixed(word: &str, text: &str) -> String {
 }
 
 fn document(document: &IdentityDocument) -> data::IdentityDocument {
-    let kind = match document.kind.as_str() {
-        "passport" => "паспорт",
-        "foreign_passport" => "паспорт иностранного гражданина",
-        "residence_permit" => "вид на жительство",
-        "birth_certificate" => "свидетельство о рождении",
-        "refugee_certificate" => "удостоверение беженца",
-        _ => "документ",
+    let kind = match DocumentKind::of(&document.kind) {
+        Some(kind) if kind.code == "passport" => "паспорт".to_owned(),
+        Some(kind) if kind.code != "other" => {
+            let mut letters = kind.russian.chars();
+            letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
+        }
+        _ => "документ".to_owned(),
     };
     data::IdentityDocument {
-        kind: kind.to_owned(),
+        kind,
         series: document.series.clone(),
         number: document.number.clone(),
         issued_on: day(document.issued_on),
@@ -104,7 +105,7 @@ pub fn applicant(applicant: &Applicant, roles: &[PartyRole]) -> data::Applicant 
     let (party, representative, acts_by) = match applicant {
         Applicant::Person(one) => unrepresented(data::Party {
             name,
-            birth_date: day(one.birth_date),
+            birth_date: one.birth_date.map(BirthDate::written).unwrap_or_default(),
             birth_place: one.birth_place.clone(),
             sex: sex(one.sex),
             snils: one.snils.clone(),
@@ -113,7 +114,7 @@ pub fn applicant(applicant: &Applicant, roles: &[PartyRole]) -> data::Applicant 
         }),
         Applicant::ForeignPerson(one) => unrepresented(data::Party {
             name,
-            birth_date: day(one.birth_date),
+            birth_date: one.birth_date.map(BirthDate::written).unwrap_or_default(),
             birth_place: one.birth_place.clone(),
             sex: sex(one.sex),
             snils: one.snils.clone(),

@@ -7,7 +7,9 @@
 
 use super::{
     convert::{self, form_from},
-    now, parties, sheets,
+    now, parties,
+    renderer::Rendered,
+    sheets,
 };
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
@@ -30,7 +32,7 @@ use okno_domain::{
     validators::expect_len,
 };
 use okno_proto::v1::{self, copy_original::Of};
-use okno_templates::{Form, data};
+use okno_templates::{Form, data, pages};
 use serde_json::json;
 use std::{
     collections::BTreeMap,
@@ -107,6 +109,7 @@ impl Backend {
         let found = document.zip(case.scan(number).filter(|scan| !scan.pages.is_empty()));
         let (document, scan) = found
             .ok_or_else(|| Failure::Refused(refuse(SCAN_MISSING).with("document", number.to_string())))?;
+        scan.expect_complete().map_err(Failure::Refused)?;
         let name = sheets::document_name(&self.query.world().catalogue, case, document);
         let files = || scan.files.iter().filter(|file| file.pages > 0);
         if files().map(|file| file.pages as usize).sum::<usize>() > PAGES_MAX {
@@ -291,7 +294,11 @@ pub(crate) async fn print(
             shows.push(pdf);
             rendered
         }
-        None => backend.render_form(form, &case.head().service, data).await?,
+        None => {
+            let number = data.number.clone();
+            let rendered = backend.render_form(form, &case.head().service, data).await?;
+            Rendered { html: pages::numbered(&rendered.html, &number), ..rendered }
+        }
     };
     let stored = match read_failure {
         Some(failure) => Err(failure),

@@ -13,7 +13,7 @@ use okno_domain::{
     form::{self, Version, form_ref},
     level,
 };
-use okno_templates::{Form, render_html};
+use okno_templates::{Form, pages, render_html};
 use serde::Serialize;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Semaphore;
@@ -161,15 +161,17 @@ impl Backend {
     }
 
     /// Renders a form and stores it. The entity that receives the file in a command must hold a reference to
-    /// it, or the file expires.
+    /// it, or the file expires. `case` is the number of the case that the form belongs to, if any.
     pub async fn print_form(
         self: &Arc<Self>,
         context: &CallContext,
         office: &str,
         form: Form,
+        case: Option<&str>,
         data: impl Serialize + Send + 'static,
     ) -> Result<Printed, Failure> {
         let Rendered { html, version, .. } = self.render_form(form, "", data).await?;
+        let html = case.map(|number| pages::numbered(&html, number)).unwrap_or(html);
         let file = self.store_sheet(context, office, form, &html).await?;
         Ok(Printed { html, version, file })
     }

@@ -7,6 +7,7 @@ use okno_domain::{
     case::{Case, Document, DocumentForm, DocumentHandling, Stamp, Step, StepKind},
     catalogue::{self, Catalogue, DayKind, DocumentNeed, Route, Term},
     directory::{Directory, Role},
+    privacy::RecordClass,
     time::MINUTE_MS,
 };
 use okno_templates::data;
@@ -186,6 +187,12 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         documents: case.documents().filter(|one| one.kind != RESULT).map(document).collect(),
         missing: own.map(|own| missing(case, own)).unwrap_or_default(),
         fee: fee::fee(case, catalogue),
+        operator: crate::features::privacy::operator(directory.privacy()),
+        retention: directory
+            .privacy()
+            .period(RecordClass::Case, &head.service)
+            .map(|period| period.text(true))
+            .unwrap_or_default(),
         issued_by_authority: case.route() == Route::IssuedByAuthority,
         on_the_spot: case.route() == Route::OnTheSpot,
         ready_by: day(head.deadline().map(|deadline| deadline.date)),

@@ -213,8 +213,8 @@ pub async fn attach(
     if !file.media.has_pages() {
         return Err(Failure::field(
             "file_id",
-            "ожидается скан: PDF, JPEG, PNG или TIFF",
-            "expected a scan: PDF, JPEG, PNG or TIFF",
+            "ожидается скан: PDF или изображение",
+            "expected a scan: a PDF or a picture",
         ));
     }
     let command = Command::AttachScan { file };

@@ -85,7 +85,7 @@ pub async fn print(
         Purpose::Sets => Form::TransferRegister,
         Purpose::Unclaimed => Form::UnclaimedRegister,
     };
-    Ok(backend.print_form(context, transfer.office(), form, sheet).await?.file)
+    Ok(backend.print_form(context, transfer.office(), form, None, sheet).await?.file)
 }
 
 fn describe_set(case: &Case, service: &Service) -> String {

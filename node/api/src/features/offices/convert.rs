@@ -210,8 +210,8 @@ fn explain(warning: &Warning, action: &OfflineAction) -> (&'static str, Bilingua
             "CLOCK_WRONG",
             ("Часы офисного сервера шли неверно", "The clock of the office's machine was wrong"),
             (
-                "Попросите инженера проверить часы. Сверьте даты и сроки в расписках, выданных без связи.",
-                "Ask the engineer to check the clock. Check dates and deadlines on the receipts given without the line.",
+                "Попросите инженера проверить часы. Сверьте дату приёма и срок в деле с настоящим днём визита; если срок вышел поздним, выполните дело к верному и сообщите заявителю.",
+                "Ask the engineer to check the clock. Compare the case's date and deadline with the real day of the visit; if the deadline is late, keep the right one and tell the applicant.",
             ),
         ),
         ConflictKind::EntriesMissing => (

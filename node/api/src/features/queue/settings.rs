@@ -75,7 +75,7 @@ fn from(settings: Option<v1::QueueSettings>) -> Converted<QueueSettings> {
     let default = QueueSettings::default();
     let groups = settings.groups.into_iter().map(|group| ServiceGroup {
         letter: typed::ticket(&group.letter),
-        name: group.name,
+        name: crate::wire::plain_name(group.name),
         services: group.services,
     });
     let categories = settings.categories.into_iter().map(|category| {

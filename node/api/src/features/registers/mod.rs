@@ -66,7 +66,9 @@ impl Reader<'_> {
     fn values<'a>(&self, definition: &Definition, entry: &'a Entry) -> Vec<&'a Value> {
         let head = entry.head();
         let visible = |value: &&Value| match self {
-            Self::Public => head.struck.is_none() && definition.publishes(value),
+            Self::Public => {
+                head.struck.is_none() && !head.restrictions.is_blocked() && definition.publishes(value)
+            }
             Self::Staff(_) => true,
         };
         head.content.values.iter().filter(visible).collect()

@@ -18,7 +18,7 @@ use okno_domain::{
 };
 use okno_infra::identity::Kind;
 use okno_proto::v1;
-use okno_reports::{Definition, Visibility, definition, plan::Plan, schedule::Schedule, visibility::Partner};
+use okno_reports::{Definition, Visibility, definition, plan, schedule::Schedule, visibility::Partner};
 use okno_runtime::world::World;
 use std::sync::Arc;
 
@@ -49,15 +49,18 @@ fn expect_role(backend: &Backend, context: &CallContext, roles: &[Role]) -> Resu
     Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english))
 }
 
-/// Validates a settings file and returns its code.
+/// Validates a settings file and returns its code. A plan's text is replaced with its stored form.
 fn validate(
     sort: SettingKind,
-    text: &str,
+    text: &mut String,
     reporting: &Reporting,
     world: &Arc<World>,
 ) -> Result<String, Failure> {
     let refused = Failure::Refused;
-    sort.expect_fits(text).map_err(refused)?;
+    // A plan with names, titles and totals is much longer than its stored form, which is checked below.
+    if sort != SettingKind::Plan {
+        sort.expect_fits(text).map_err(refused)?;
+    }
     Ok(match sort {
         SettingKind::Report => {
             let code = Definition::parse(text).map_err(refused)?.code;
@@ -74,9 +77,10 @@ fn validate(
             code
         }
         SettingKind::Plan => {
-            let plan = Plan::parse(text).map_err(refused)?;
-            plan.check(&world.catalogue, &world.directory).map_err(refused)?;
-            plan.year.to_string()
+            let (year, stored) = plan::import(text, &world.catalogue, &world.directory).map_err(refused)?;
+            sort.expect_fits(&stored).map_err(refused)?;
+            *text = stored;
+            year.to_string()
         }
         SettingKind::Schedule => {
             let schedule = Schedule::parse(text).map_err(refused)?;
@@ -107,7 +111,7 @@ pub async fn put(
     // Catch up first, because validation reads this node's state, which may lag.
     backend.read_barrier(&context, None).await?;
     expect_role(&backend, &context, &[Role::Administrator])?;
-    let v1::PutReportSettingRequest { mut code, text, dry_run, .. } = message;
+    let v1::PutReportSettingRequest { mut code, mut text, dry_run, .. } = message;
     let (reporting, world) = (backend.reporting()?, backend.query.world());
     if text.is_empty() {
         crate::wire::required("code", &code)?;
@@ -124,7 +128,7 @@ pub async fn put(
             ));
         }
     } else {
-        let own = tokio::task::block_in_place(|| validate(sort, &text, &reporting, &world))?;
+        let own = tokio::task::block_in_place(|| validate(sort, &mut text, &reporting, &world))?;
         if !code.is_empty() && code != own {
             return Err(Failure::field(
                 "code",

@@ -43,7 +43,7 @@ pub(crate) fn filling<'a>(
     catalogue: &'a Catalogue,
     directory: &'a Directory,
 ) -> FillContext<'a> {
-    let (officer, now_ms) = (&context.caller().id, crate::sessions::now_ms());
+    let (officer, now_ms) = (&context.caller().id, okno_client::clock::now_ms());
     FillContext { case, case_id, applicant: 0, officer, officer_snils, now_ms, catalogue, directory, answers }
 }
 

@@ -120,7 +120,7 @@ pub(crate) async fn print(
     let (code, payee) = (code(&charge), charge.payee);
     let data = data::Payment {
         office: filled.office,
-        number: filled.number,
+        number: filled.number.clone(),
         printed: sheets::act(&world.directory, office, &now(&backend, &context)),
         known_at: sheets::moment(&world.directory, office, at_ms),
         test,
@@ -143,7 +143,7 @@ pub(crate) async fn print(
         },
         code,
     };
-    let printed = backend.print_form(&context, office, Form::Payment, data).await?;
+    let printed = backend.print_form(&context, office, Form::Payment, Some(&filled.number), data).await?;
     let id = printed.file.id;
     let sheet = Sheet {
         form: Form::Payment.code().to_owned(),

@@ -71,6 +71,7 @@ pub fn scan(case: &Case, scan: &Scan, language: Language) -> v1::Scan {
         files: scan.files.iter().map(file_ref).collect(),
         pages: scan.displayed().map(page).collect(),
         whole: scan.whole().map(file_ref),
+        undrawn: scan.undrawn().map(file_ref).collect(),
         signatures: scan.signatures.iter().map(|one| signature(one, language)).collect(),
         certified: scan.certified.as_ref().map(|one| signature(one, language)),
         fixed: case.is_frozen(scan) || !case.state().takes_documents(),

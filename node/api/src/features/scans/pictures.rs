@@ -15,7 +15,7 @@ use futures::{
 };
 use okno_domain::file::{FileId, FileRef, Media};
 use okno_proto::v1::{self};
-use okno_scans::{Page, Size};
+use okno_scans::{Extras, Page, Size};
 use parking_lot::Mutex;
 use std::{
     collections::VecDeque,
@@ -91,7 +91,9 @@ type Composition = (String, String, Vec<(FileId, u32, u8)>);
 pub struct PageRenderer {
     running: Arc<Semaphore>,
     pictures: Jobs<(FileId, u32, u8, Size), Bytes>,
+    blank_checks: Jobs<(FileId, u32), bool>,
     documents: Jobs<Composition, FileRef>,
+    extras: Jobs<FileId, Extras>,
 }
 
 impl Default for PageRenderer {
@@ -99,7 +101,9 @@ impl Default for PageRenderer {
         Self {
             running: Arc::new(Semaphore::new(RUNNING_MAX)),
             pictures: Jobs(Mutex::default()),
+            blank_checks: Jobs(Mutex::default()),
             documents: Jobs(Mutex::default()),
+            extras: Jobs(Mutex::default()),
         }
     }
 }
@@ -123,11 +127,12 @@ impl Backend {
         name: &str,
         pages: &[(FileRef, u32, u8)],
     ) -> Result<FileRef, Failure> {
-        let (mut ids, mut order) = (Vec::new(), Vec::new());
+        let (mut ids, mut counts, mut order) = (Vec::new(), Vec::new(), Vec::new());
         for (file, number, turn) in pages {
             let slot = ids.iter().position(|id| *id == file.id).unwrap_or(ids.len());
             if slot == ids.len() {
                 ids.push(file.id);
+                counts.push(file.pages);
                 self.file_readable(context, file.id).await?;
             }
             order.push(Page { file: slot, number: *number, turn: *turn });
@@ -142,7 +147,7 @@ impl Backend {
             for id in ids {
                 readers.push(backend.read_file(&context, id).await?.1);
             }
-            let (worker, count) = (backend.files.worker.clone(), order.len() as u32);
+            let (worker, count) = (backend.files.worker.for_counts(counts), order.len() as u32);
             let write = move |mut output: &mut dyn std::io::Write| {
                 worker.compose(readers.into_iter().map(Ok), &order, &mut output).map_err(scan_failure)
             };
@@ -152,6 +157,22 @@ impl Backend {
             .documents
             .join(key, |file| file.pages as usize * size_of::<(FileId, u32, u8)>(), work)?
             .await
+    }
+
+    /// Returns what a PDF holds besides its pages. Access must have been checked already.
+    pub async fn extras_of(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: FileId,
+    ) -> Result<v1::FileExtras, Failure> {
+        let (own, context) = (self.clone(), job_context(context));
+        let work = async move {
+            let _place = own.page_renderer.slot().await?;
+            let (worker, (_, reader)) = (own.files.worker.clone(), own.read_file(&context, id).await?);
+            own.files.blocking(move || worker.extras(reader)).await?.map_err(scan_failure)
+        };
+        let extras = self.page_renderer.extras.join(id, |_| size_of::<Extras>(), work)?.await?;
+        Ok(v1::FileExtras { has_signature: extras.is_signed, attachments: extras.attachments })
     }
 }
 
@@ -186,15 +207,36 @@ async fn get_picture(
         return Err(Failure::field("page", &refusal.russian(), &refusal.to_string()));
     }
     backend.record_read(&context, &id.entity().to_string())?;
+    if message.check_blank {
+        let blank = is_blank(&backend, &context, &file, message.page).await?;
+        return Ok(v1::GetPictureResponse { meta: backend.read_meta(), blank, ..Default::default() });
+    }
     let (page, turn) = (message.page, (message.turn / 90) as u8);
     let (size, own) = (if message.full { Size::Full } else { Size::Small }, backend.clone());
     let work = async move {
         let _place = own.page_renderer.slot().await?;
         let (worker, (_, reader)) =
-            (own.files.worker.clone(), own.read_file(&job_context(&context), id).await?);
+            (own.files.worker.for_counts(vec![file.pages]), own.read_file(&job_context(&context), id).await?);
         let drawn = own.files.blocking(move || worker.draw(reader, page, turn, size)).await?;
         drawn.map(Bytes::from).map_err(scan_failure)
     };
     let job = backend.page_renderer.pictures.join((id, page, turn, size), Bytes::len, work)?;
-    Ok(v1::GetPictureResponse { jpeg: job.await?, meta: backend.read_meta() })
+    Ok(v1::GetPictureResponse { jpeg: job.await?, meta: backend.read_meta(), blank: false })
+}
+
+/// Returns true if a page is blank. The caller must have checked the access to the file.
+async fn is_blank(
+    backend: &Arc<Backend>,
+    context: &CallContext,
+    file: &FileRef,
+    page: u32,
+) -> Result<bool, Failure> {
+    let (own, context, id, pages) = (backend.clone(), job_context(context), file.id, file.pages);
+    let work = async move {
+        let _place = own.page_renderer.slot().await?;
+        let (worker, (_, reader)) =
+            (own.files.worker.for_counts(vec![pages]), own.read_file(&context, id).await?);
+        own.files.blocking(move || worker.is_empty(reader, page)).await?.map_err(scan_failure)
+    };
+    backend.page_renderer.blank_checks.join((id, page), |_| 0, work)?.await
 }

@@ -119,7 +119,7 @@ pub fn load_with_proxy(path: &Path) -> Result<(Settings, Option<Proxy>)> {
 }
 
 fn parse(text: &str, folder: &Path) -> Result<(Settings, Option<Proxy>)> {
-    let FileV1 { okno, connector, service } = toml::from_str(text)?;
+    let FileV1 { okno, connector, service } = okno_client::from_toml(text)?;
     let here = |path: PathBuf| if path.is_relative() { folder.join(path) } else { path };
     let url: Uri = service.url.parse().context("service.url")?;
     if url.scheme_str() != Some("https") || url.host().is_none() {

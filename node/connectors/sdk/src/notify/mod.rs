@@ -29,8 +29,6 @@ const SECRET_MAX: u64 = 4_096;
 const SUBJECT_MAX: usize = 250;
 /// Maximum characters of a server's reply quoted in a reason.
 const REPLY_QUOTE_MAX: usize = 200;
-/// The system CA bundle of Debian and its derivatives.
-const SYSTEM_CA: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -60,7 +58,7 @@ enum Transport {
 pub fn load(path: &Path) -> Result<Settings> {
     let read = || {
         let FileV1 { okno, connector, smtp, gateway } =
-            toml::from_str(&okno_client::text::read_text(path, FILE_MAX)?)?;
+            okno_client::from_toml(&okno_client::text::read_text(path, FILE_MAX)?)?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let transport = match (smtp, gateway) {
             (Some(smtp), None) => Transport::Mail(Box::new(smtp::Smtp::new(smtp, folder)?)),
@@ -206,5 +204,5 @@ fn time(key: &str, ms: u64) -> Result<Duration> {
 }
 
 fn authorities(named: Option<PathBuf>, folder: &Path) -> PathBuf {
-    named.map_or_else(|| SYSTEM_CA.into(), |path| folder.join(path))
+    named.map_or_else(okno_pki::files::system_authorities, |path| folder.join(path))
 }

@@ -38,7 +38,7 @@ pub enum Settings {
 /// Reads and validates a settings file. Errors name the file and the key.
 pub fn load(path: &Path) -> Result<Settings> {
     let read = || {
-        let file: FileV1 = toml::from_str(&okno_client::text::read_text(path, FILE_MAX)?)?;
+        let file: FileV1 = okno_client::from_toml(&okno_client::text::read_text(path, FILE_MAX)?)?;
         let folder = path.parent().unwrap_or(Path::new(""));
         match (file.menu, file.connector, file.calls) {
             (Some(MenuV1 { listen }), None, None) => {

@@ -1,6 +1,7 @@
 //! Measures text in the host's DejaVu Sans, and embeds the glyphs that were used.
 
 use super::{compressed, numbers};
+use crate::host::FONT_PATHS;
 use lopdf::{Dictionary, Document, Object, ObjectId, dictionary};
 use std::{collections::BTreeMap, io};
 use subsetter::GlyphRemapper;
@@ -10,18 +11,11 @@ use ttf_parser::{Face, GlyphId};
 pub const NAME: &str = "Values";
 /// The horizontal scale of the text. DejaVu Sans is wider than the fonts for which blanks are designed.
 pub const NARROWING: f64 = 0.88;
-/// The font's paths in Debian, Fedora, Arch and ALT. The sandbox allows reading below `/usr`.
-const PATHS: [&str; 4] = [
-    "/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf",
-    "/usr/share/fonts/dejavu-sans-fonts/DejaVuSans.ttf",
-    "/usr/share/fonts/TTF/DejaVuSans.ttf",
-    "/usr/share/fonts/ttf/dejavu/DejaVuSans.ttf",
-];
 /// PDF requires a prefix of six capitals in the name of a subset.
 const BASE_NAME: &str = "OKNOAA+DejaVuSans";
 
 pub fn read() -> io::Result<Vec<u8>> {
-    let found = PATHS.iter().find_map(|path| std::fs::read(path).ok());
+    let found = FONT_PATHS.iter().find_map(|path| std::fs::read(path).ok());
     found.ok_or_else(|| io::Error::other("the font DejaVu Sans (package fonts-dejavu-core) is not installed"))
 }
 

@@ -11,8 +11,8 @@ mod widgets;
 
 use self::{font::Font, geometry::Geometry, layout::Canvas};
 use super::{
-    Fault,
-    pdf::{self, Composed, DAMAGED, STREAM_BYTES_MAX},
+    Fault, Purpose,
+    pdf::{Composed, DAMAGED, STREAM_BYTES_MAX, Source},
     sniff,
 };
 use crate::{
@@ -25,32 +25,26 @@ use lopdf::{Dictionary, Document, Object, ObjectId, Stream, dictionary};
 const MM: f64 = 72.0 / 25.4;
 
 /// Parses a blank, and copies its pages without scripts, attachments and other parts of the document.
-fn open(bytes: &[u8]) -> Result<(Composed, Vec<ObjectId>), Refusal> {
+fn open(bytes: &[u8]) -> Result<(Composed, Vec<ObjectId>), Fault> {
     let is = sniff::content(bytes);
     if is != Content::Pdf {
-        return Err(Refusal::NotPdf { is });
+        return Err(Refusal::NotPdf { is }.into());
     }
-    let source = pdf::open(bytes)?;
-    if source.was_encrypted() {
-        return Err(Refusal::Encrypted);
+    let source = Source::open(bytes, PAGES_MAX)?;
+    if source.was_encrypted {
+        return Err(Refusal::Encrypted.into());
     }
-    let form = source.catalog().and_then(|catalog| catalog.get_deref(b"AcroForm", &source));
-    if form.and_then(Object::as_dict).is_ok_and(|form| form.has(b"XFA")) {
-        return Err(Refusal::Xfa);
+    if source.section("AcroForm").is_some_and(|form| form.has(b"XFA")) {
+        return Err(Refusal::Xfa.into());
     }
-    let count = source.page_iter().take(PAGES_MAX as usize + 1).count() as u32;
-    match count {
-        0 => return Err(DAMAGED),
-        1..=PAGES_MAX => {}
-        _ => return Err(Refusal::TooManyPages { most: PAGES_MAX }),
-    }
-    let pages: Vec<Page> = (1..=count).map(|number| Page { file: 0, number, turn: 0 }).collect();
+    let numbers = 1..=source.pages.len() as u32;
+    let pages: Vec<Page> = numbers.map(|number| Page { file: 0, number, turn: 0 }).collect();
     let mut composed = Composed::new();
-    let pages = composed.copy(&source, &pages)?;
+    let pages = composed.copy(&source, &pages, Purpose::Blank)?;
     Ok((composed, pages))
 }
 
-pub fn inspect(bytes: &[u8]) -> Result<Inspected, Refusal> {
+pub fn inspect(bytes: &[u8]) -> Result<Inspected, Fault> {
     let (Composed { document, .. }, pages) = open(bytes)?;
     let mut inspected = Inspected { pages: Vec::new(), fields: Vec::new() };
     for (number, id) in (1..).zip(pages) {
@@ -124,12 +118,15 @@ fn background(
     }
     let mut objects = dictionary! { "Page" => document.add_object(compressed(form, content)) };
     let mut content = format!("q {} cm q /Page Do Q\n", geometry.upright().operands());
-    for (index, (drawing, matrix)) in
+    for (index, (drawing, matrix, layer)) in
         widgets::appearances(document, &page, &geometry, areas).into_iter().enumerate()
     {
         // An appearance may omit the type that an XObject needs.
         if let Ok(stream) = document.get_object_mut(drawing).and_then(Object::as_stream_mut) {
             stream.dict.set("Subtype", "Form");
+            if let Some(layer) = layer {
+                stream.dict.set("OC", layer);
+            }
         }
         objects.set(format!("A{index}"), drawing);
         content.push_str(&format!("q {} cm /A{index} Do Q\n", matrix.operands()));

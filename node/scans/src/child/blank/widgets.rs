@@ -119,14 +119,14 @@ fn is_covered([left, top, width, height]: [f64; 4], areas: &[&Area]) -> bool {
     })
 }
 
-/// Returns the drawing of each printable annotation, with the matrix that puts it on the page. A field under
-/// one of `areas` is drawn empty or not at all, so that a sample value does not show through.
+/// Returns the drawing of each printable annotation, with the matrix that puts it on the page and its
+/// layer. A field under one of `areas` is drawn empty or not at all, so that a sample value does not show through.
 pub fn appearances(
     document: &Document,
     page: &Dictionary,
     geometry: &Geometry,
     areas: &[&Area],
-) -> Vec<(ObjectId, Matrix)> {
+) -> Vec<(ObjectId, Matrix, Option<Object>)> {
     let drawing = |one: Annotation<'_>| {
         let place = rectangle(document, one.own, "Rect")?;
         let covered = one.name("Subtype") == b"Widget" && is_covered(geometry.displayed(place)?, areas);
@@ -136,7 +136,8 @@ pub fn appearances(
         let id = one.appearance(if covered { b"Off" } else { one.name("AS") })?;
         let form = &document.get_object(id).ok()?.as_stream().ok()?.dict;
         let matrix = array(document, form, "Matrix").map_or(Matrix::IDENTITY, Matrix);
-        Some((id, Matrix::between(matrix.apply(rectangle(document, form, "BBox")?), place)?))
+        let matrix = Matrix::between(matrix.apply(rectangle(document, form, "BBox")?), place)?;
+        Some((id, matrix, one.own.get(b"OC").ok().cloned()))
     };
     annotations(document, page).filter(|one| one.number("F") & PRINTED != 0).filter_map(drawing).collect()
 }

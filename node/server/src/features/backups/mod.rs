@@ -7,13 +7,18 @@ use self::restored_files::FileRestorer;
 use crate::tasks::backups::Backups;
 use futures::Stream;
 use okno_api::{
-    failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes, wire::timestamp,
+    failure::{Failure, Language},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::timestamp,
 };
 use okno_domain::entity::RefusalClass;
 use okno_ops::backup::{BackupError, Observer, Phase, manifest::Manifest, retention::BackupState};
 use okno_proto::v1::{self, create_backup_response::Update};
 use parking_lot::Mutex;
 use std::{
+    io::ErrorKind,
     pin::Pin,
     sync::Arc,
     time::{Duration, Instant},
@@ -48,23 +53,47 @@ fn message(manifest: &Manifest, state: BackupState) -> v1::Backup {
         complete: state == BackupState::Complete,
         problem: if state == BackupState::Damaged { DAMAGED.to_owned() } else { String::new() },
         seconds: manifest.seconds,
+        target: String::new(),
     }
 }
 
-fn failure(error: &BackupError) -> Failure {
-    let text = error.to_string();
-    let pause = Duration::from_secs(5);
+/// Describes an error in Russian. The technical cause exists only in English, so the text says how to get it.
+fn in_russian(error: &BackupError) -> String {
+    let summary = match error {
+        BackupError::Unfit { russian, .. } => return russian.clone(),
+        BackupError::Stopped => return "сервер останавливается".to_owned(),
+        BackupError::Busy { .. } => "хранилище копий занято другой операцией".to_owned(),
+        BackupError::Io { path, source } => {
+            let cause = match source.kind() {
+                ErrorKind::StorageFull | ErrorKind::QuotaExceeded => "нет места",
+                ErrorKind::PermissionDenied => "нет прав доступа",
+                ErrorKind::ReadOnlyFilesystem => "носитель доступен только для чтения",
+                ErrorKind::NotFound => "нет такого файла или каталога",
+                _ => "не удалось прочитать или записать",
+            };
+            format!("{}: {cause}", path.display())
+        }
+        BackupError::Damaged { place, .. } => format!("{place}: данные повреждены"),
+        BackupError::Newer { place, .. } => format!("{place}: формат новее, чем знает эта программа"),
+        _ => "операция с резервными копиями не удалась".to_owned(),
+    };
+    format!("{summary} (подробности на английском: --lang en)")
+}
+
+fn failure(error: &BackupError, language: Language) -> Failure {
+    let (russian, english) = (in_russian(error), error.to_string());
+    let not_applied =
+        |reason| Failure::not_applied(reason, Duration::from_secs(5), language.pick(&russian, &english));
     match error {
-        BackupError::Busy { .. } => Failure::not_applied("BACKUP_BUSY", pause, text),
-        BackupError::Stopped => Failure::not_applied("NODE_CLOSED", pause, text),
-        BackupError::Refused(_) => {
-            let russian = format!("Резервная копия не сделана: {text}");
-            Failure::refused(RefusalClass::FailedPrecondition, "BACKUP_REFUSED", &russian, &text)
+        BackupError::Busy { .. } => not_applied("BACKUP_BUSY"),
+        BackupError::Stopped => not_applied("NODE_CLOSED"),
+        BackupError::Refused(_) | BackupError::Unfit { .. } => {
+            Failure::refused(RefusalClass::FailedPrecondition, "BACKUP_REFUSED", &russian, &english)
         }
         BackupError::Io { .. }
         | BackupError::Damaged { .. }
         | BackupError::Newer { .. }
-        | BackupError::Storage(_) => Failure::not_applied("BACKUP_FAILED", pause, text),
+        | BackupError::Storage(_) => not_applied("BACKUP_FAILED"),
     }
 }
 
@@ -120,7 +149,7 @@ async fn create_backup(
                 let update = Some(Update::Backup(message(&manifest, BackupState::Complete)));
                 Ok(v1::CreateBackupResponse { served_by, update })
             }
-            Err(error) => Err(failure(&error).status(language)),
+            Err(error) => Err(failure(&error, language).status(language)),
         };
         // The caller may have disconnected.
         let _ = sender.blocking_send(last);
@@ -138,7 +167,7 @@ async fn list_missing_files(
 ) -> Result<v1::ListMissingFilesResponse, Failure> {
     backend.read_barrier(&context, None).await?;
     let (blobs, view) = (backend.files.clone(), backend.cluster.state().view());
-    let page = backend.files.blocking(move || restorer.missing(&blobs, &view, &request.after)).await??;
+    let page = backend.files.blocking(move || restorer.missing(&blobs, view, &request.after)).await??;
     Ok(v1::ListMissingFilesResponse { served_by: backend.node_id, ..page })
 }
 
@@ -159,27 +188,71 @@ async fn return_file(
 
 async fn list_backups(
     (backend, service): (Arc<NodeBackend>, Option<Arc<Backups>>),
-    _: CallContext,
+    context: CallContext,
     _: v1::ListBackupsRequest,
 ) -> Result<v1::ListBackupsResponse, Failure> {
+    let language = context.language;
     let service = service.ok_or_else(no_target)?;
-    let target = service.target().display().to_string();
-    let listed = tokio::task::spawn_blocking(move || service.list())
-        .await
-        .map_err(|error| Failure::Internal { detail: error.to_string() })?
-        .map_err(|error| failure(&error))?;
-    let backups = listed.into_iter().map(|(id, latest)| match latest {
-        Ok((manifest, state)) => message(&manifest, state),
-        Err(error) => v1::Backup { id, problem: error.to_string(), ..v1::Backup::default() },
-    });
-    Ok(v1::ListBackupsResponse { served_by: backend.node_id, target, backups: backups.collect() })
+    let list = move || {
+        let (mut targets, mut backups, mut failed) = (Vec::new(), Vec::new(), Vec::new());
+        for tasks in service.each() {
+            let target = tasks.target().display().to_string();
+            match tasks.list() {
+                Ok(listed) => backups.extend(listed.into_iter().map(|(id, latest)| match latest {
+                    Ok((manifest, state)) => {
+                        v1::Backup { target: target.clone(), ..message(&manifest, state) }
+                    }
+                    Err(error) => unreadable(&target, id, &error),
+                })),
+                // One unavailable target must not hide the backups on the other.
+                Err(error) => {
+                    backups.push(unreadable(&target, String::new(), &error));
+                    failed.push(error);
+                }
+            }
+            targets.push(target);
+        }
+        match failed.first().filter(|_| failed.len() == targets.len()) {
+            Some(error) => Err(failure(error, language)),
+            None => Ok((targets.join(", "), backups)),
+        }
+    };
+    let listed = tokio::task::spawn_blocking(list).await;
+    let (target, backups) = listed.map_err(|error| Failure::Internal { detail: error.to_string() })??;
+    Ok(v1::ListBackupsResponse { served_by: backend.node_id, target, backups })
+}
+
+fn unreadable(target: &str, id: String, error: &BackupError) -> v1::Backup {
+    v1::Backup { id, target: target.to_owned(), problem: error.to_string(), ..v1::Backup::default() }
 }
 
 fn no_target() -> Failure {
     Failure::refused(
         RefusalClass::FailedPrecondition,
         "BACKUP_NO_TARGET",
-        "На этом сервере не задано место для резервных копий (backup.target)",
-        "this node has no backup target (backup.target in its settings)",
+        "На этом сервере не задано место для резервных копий (backup.target или backup.bucket)",
+        "this node has no backup target (backup.target or backup.bucket in its settings)",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_has_one_language() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let unprepared =
+            okno_ops::backup::target::Target::open(folder.path()).map(drop).expect_err("no target");
+        let full = BackupError::Io { path: "/".into(), source: ErrorKind::StorageFull.into() };
+        for error in [unprepared, full, BackupError::Busy { holder: "node 2".into() }, BackupError::Stopped] {
+            let text = |language| failure(&error, language).status(language).message().to_owned();
+            assert!(
+                text(Language::English).is_ascii() && text(Language::English).contains(&error.to_string())
+            );
+            let russian = text(Language::Russian).replace(&folder.path().display().to_string(), "");
+            let prose = russian.split('(').next().unwrap_or_default();
+            assert!(!prose.chars().any(|letter| letter.is_ascii_alphabetic()), "{russian}");
+        }
+    }
 }

@@ -15,9 +15,13 @@ use okno_storage::{
 };
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 const _: () = assert!(referenced::TABLE == Table::FileNamed.number(), "backups read the domain's table");
+const _: () = assert!(referenced::COLD_TABLE == Table::FileCold.number(), "backups read the domain's table");
 
 /// The maximum number of files that one `ListMissingFiles` call examines.
 const PAGE_SIZE: usize = 4_096;
@@ -55,16 +59,19 @@ impl FileRestorer {
     pub fn missing(
         &self,
         blobs: &BlobStore,
-        view: &StateView,
+        view: StateView,
         after: &str,
     ) -> Result<v1::ListMissingFilesResponse, Failure> {
         let after = (!after.is_empty()).then(|| id("after", after)).transpose()?;
-        let ids = referenced::page(view, after.as_ref(), PAGE_SIZE).map_err(read_failure)?;
-        let (store, mut files) = (blobs.store()?, Vec::new());
+        let ids = referenced::page(&view, after.as_ref(), PAGE_SIZE).map_err(read_failure)?;
+        let (store, mut absent) = (blobs.store()?, BTreeMap::new());
         for id in ids.iter().filter(|id| !store.has(id) || blobs.is_damaged(id)) {
-            let index = referenced::touched_at(view, id).map_err(read_failure)?;
-            files.push(v1::MissingFile { id: hex::encode(id), index });
+            absent.insert(*id, referenced::touched_at(&view, id).map_err(read_failure)?);
         }
+        let in_bucket = blobs.held_by_bucket(view, &absent.keys().copied().collect::<Vec<_>>())?;
+        absent.retain(|id, _| !in_bucket.contains(id));
+        let files =
+            absent.into_iter().map(|(id, index)| v1::MissingFile { id: hex::encode(id), index }).collect();
         Ok(v1::ListMissingFilesResponse {
             served_by: 0,
             files,

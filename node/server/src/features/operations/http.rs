@@ -3,6 +3,7 @@
 //! Live means that the process is making progress; if it is not, systemd should restart it. Ready means that
 //! clients may be sent to this node. With `?verbose`, the response lists every check and its result.
 
+use crate::tasks::connectors::Connectors;
 use axum::{
     Router,
     extract::{RawQuery, State},
@@ -16,7 +17,7 @@ use okno_infra::{
     metrics::Metrics,
     tls::Callers,
 };
-use std::{fmt::Write, sync::Arc, time::Instant};
+use std::{collections::BTreeMap, fmt::Write, sync::Arc, time::Instant};
 
 /// A health check. It returns the reason if it fails.
 pub type Check = Box<dyn Fn() -> Result<(), String> + Send + Sync>;
@@ -49,6 +50,9 @@ pub struct Ops {
     pub callers: Arc<Callers>,
     /// The effective settings, as TOML.
     pub settings: String,
+    /// The address at which clients reach each node that the settings list.
+    pub client_addresses: BTreeMap<u64, String>,
+    pub connectors: Arc<Connectors>,
 }
 
 impl Ops {

@@ -110,7 +110,8 @@ pub fn routes(routes: &mut Routes, ops: &Arc<Ops>, home: Option<Arc<RocksHome>>)
         .unary(get_metrics)
         .unary(get_log_filter)
         .unary(set_log_filter)
-        .unary(list_callers);
+        .unary(list_callers)
+        .unary(restart_connector);
 }
 
 async fn list_alarms(
@@ -134,6 +135,7 @@ async fn get_health(
         ready: ready_checks.iter().all(|check| check.ok),
         live_checks,
         ready_checks,
+        client_addresses: ops.client_addresses.clone(),
     })
 }
 
@@ -189,6 +191,23 @@ async fn list_callers(
     let mut certificates: Vec<_> = ops.callers.list().iter().map(certificate).collect();
     certificates.sort_by_key(|one| one.ends.map(|ends| ends.seconds));
     Ok(v1::ListCallersResponse { served_by: backend.node_id, certificates })
+}
+
+async fn restart_connector(
+    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
+    context: CallContext,
+    message: v1::RestartConnectorRequest,
+) -> Result<v1::RestartConnectorResponse, Failure> {
+    backend.record_operated(&context, &format!("restart of connector {:.64}", message.name))?;
+    ops.connectors.restart(message.name.trim()).map_err(|known| {
+        let known = if known.is_empty() { "—".to_owned() } else { known.join(", ") };
+        Failure::not_found(
+            &format!("В настройках узла нет такого коннектора. Есть: {known}"),
+            &format!("the node's settings have no such connector; they have: {known}"),
+            "CONNECTOR_UNKNOWN",
+        )
+    })?;
+    Ok(v1::RestartConnectorResponse { served_by: backend.node_id })
 }
 
 async fn get_support_data(

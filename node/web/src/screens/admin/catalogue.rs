@@ -147,9 +147,9 @@ fn records(l: Language, files: &[File]) -> PageResult<Vec<(&'static str, Table)>
         match difference::records(&file.text) {
             Ok(found) => records.extend(found),
             Err(error) => {
-                let before = error.span().and_then(|span| file.text.get(..span.start)).unwrap_or_default();
-                let line = before.matches('\n').count() + 1;
-                errors = errors.with_field(&file.path, format!("{}:{line}: {}", file.path, error.message()));
+                let error = okno_client::TomlError::new(&file.text, &error);
+                let cause = if l == Language::Russian { &error.russian } else { &error.english };
+                errors = errors.with_field(&file.path, format!("{}:{}: {cause}", file.path, error.line));
             }
         }
     }

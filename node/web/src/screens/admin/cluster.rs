@@ -1,6 +1,6 @@
 //! The system status page, worded for the people who run a centre rather than for server engineers.
 
-use super::{Admin, advice};
+use super::Admin;
 use crate::{
     error::PageResult,
     server::App,
@@ -9,8 +9,14 @@ use crate::{
 };
 use axum::{Router, routing::get};
 use maud::{Markup, html};
-use okno_client::v1::{self, Severity};
+use okno_client::{
+    advice::{self, Area},
+    v1::{self, Severity},
+};
 use std::sync::Arc;
+
+/// The maximum number of alarms shown in full, which keeps the page small. The table of checks covers all of them.
+const CARDS_MAX: usize = 12;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/admin/cluster", get(show)).route("/admin/cluster/now", get(fragment))
@@ -42,13 +48,18 @@ async fn render(visit: &Visit) -> PageResult<Markup> {
     let members = &status.members;
     let connected = members.iter().filter(|member| member.connected || member.self_).count();
     let healthy = alarms.alarms.is_empty() && connected == members.len() && status.leader != 0;
+    let groups = advice::by_kind(&alarms.alarms);
+    let urgent = alarms.alarms.iter().any(is_urgent);
     Ok(html! {
         @if healthy { (note(l, true, l.t("Всё работает, делать ничего не нужно.", "Everything works, nothing is to be done."))) }
         @else if status.leader == 0 { (note(l, false, l.t("Система сейчас ничего не записывает. Приём продолжится сам, когда серверы договорятся.", "The system writes nothing now. Work goes on by itself when the servers agree."))) }
+        @else if urgent { (note(l, false, l.t("Есть срочная неполадка. Ниже сказано, что делать.", "There is an urgent problem. What to do is shown below."))) }
         @else { (note(l, false, l.t("Приём идёт, но есть о чём позаботиться.", "Work goes on, but something needs care."))) }
-        @for alarm in &alarms.alarms { (card(l, alarm, offset)) }
+        @for group in groups.iter().take(CARDS_MAX) { (card(l, group, offset)) }
+        @if groups.len() > CARDS_MAX { p { (l.t("Остальные тревоги покажет инженеру команда ", "The engineer sees the other alarms with ")) code { "oknoctl doctor" } "." } }
+        (checks(l, &alarms.alarms))
         h2 { (l.t("Серверы", "Servers")) }
-        table {
+        table.states {
             thead { tr { th { (l.t("Сервер", "Server")) } th { (l.t("Состояние", "State")) } } }
             tbody { @for member in members {
                 tr {
@@ -65,15 +76,55 @@ async fn render(visit: &Visit) -> PageResult<Markup> {
     })
 }
 
-fn card(l: Language, alarm: &v1::Alarm, offset: i32) -> Markup {
-    let advice = advice::of(&alarm.runbook);
-    let title = if l == Language::English { advice.title_en } else { &alarm.text_ru };
+fn is_urgent(alarm: &v1::Alarm) -> bool {
+    alarm.severity() == Severity::Alarm
+}
+
+/// Renders the state of each part of the service, as `oknoctl doctor` lists them.
+fn checks(l: Language, alarms: &[v1::Alarm]) -> Markup {
+    let worst =
+        |area| alarms.iter().filter(|alarm| advice::of(&alarm.runbook).area == area).map(is_urgent).max();
     html! {
-        section.panel.alarm.urgent[alarm.severity() == Severity::Alarm] data-kind=(alarm.kind) {
+        h2 { (l.t("Проверки", "Checks")) }
+        table #checks .states {
+            thead { tr { th { (l.t("Что проверяется", "What is checked")) } th { (l.t("Состояние", "State")) } } }
+            tbody { @for (area, name, russian, english) in Area::ALL {
+                tr data-check=(name) {
+                    th scope="row" { (l.t(russian, english)) }
+                    td { @match worst(area) {
+                        Some(true) => { span.tag.bad { (l.t("срочно", "urgent")) } }
+                        Some(false) => { span.tag.soon { (l.t("требует внимания", "needs attention")) } }
+                        None => { (l.t("тревог нет", "no alarms")) }
+                    } }
+                }
+            } }
+        }
+    }
+}
+
+/// Renders the alarms of one kind, which may be active on several nodes.
+fn card(l: Language, group: &[&v1::Alarm], offset: i32) -> Markup {
+    let Some(first) = group.first() else { return html! {} };
+    let advice = advice::of(&first.runbook);
+    let title = if l == Language::English { advice.title_en } else { &first.text_ru };
+    let nodes: Vec<String> = group.iter().map(|alarm| alarm.node_id.to_string()).collect();
+    let since = group.iter().filter_map(|alarm| alarm.since.as_ref()).min_by_key(|since| since.seconds);
+    html! {
+        section.panel.alarm.urgent[is_urgent(first)] data-kind=(first.kind) {
             h2 { (title) }
-            p { (l.t("Сервер ", "Server ")) (alarm.node_id) (l.t(", с ", ", since ")) (time::moment(alarm.since.as_ref(), offset)) }
+            p {
+                @if nodes.len() == 1 { (l.t("Сообщает сервер ", "Reported by server ")) } @else { (l.t("Сообщают серверы ", "Reported by servers ")) }
+                (nodes.join(", ")) (l.t(", с ", ", since ")) (time::moment(since, offset))
+            }
             p { strong { (l.t("Что делать: ", "What to do: ")) } (l.t(advice.ru, advice.en)) }
-            details { summary { (l.t("Для инженера", "For the engineer")) } p { code { (alarm.kind) } " " (alarm.reason) } p { "docs/runbooks/" (alarm.runbook) ".md" } }
+            details {
+                summary { (l.t("Для инженера", "For the engineer")) }
+                @for alarm in group { p lang="en" { code { (alarm.kind) } " node " (alarm.node_id) ": " (alarm.reason) } }
+                p { @for (place, part) in l.t(advice.remedy_ru, advice.remedy_en).split('`').enumerate() {
+                    @if place % 2 == 1 { code { (part) } } @else { (part) }
+                } }
+                p { (l.t("Инструкция: docs/runbooks/ru/", "Runbook: docs/runbooks/")) (first.runbook) ".md" }
+            }
         }
     }
 }
@@ -93,7 +144,9 @@ mod tests {
             runbook: "member-down".into(),
             ..Default::default()
         };
-        let html = card(Language::Russian, &alarm, 0).into_string();
+        let other = v1::Alarm { node_id: 4, ..alarm.clone() };
+        let html = card(Language::Russian, &[&alarm, &other], 0).into_string();
+        assert!(html.contains("серверы 2, 4") && html.contains("<code>systemctl start okno</code>"));
         assert!(html.contains("Нет связи с сервером") && html.contains("включён ли сервер"));
         assert!(html.contains("node 3 &lt;at"), "text stays text");
     }

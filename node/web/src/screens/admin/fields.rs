@@ -46,6 +46,9 @@ pub fn expected(l: Language, text: &str) -> String {
             "Возьмите другую букву: У, С, Р и П — у талонов без услуги".to_owned()
         }
         ["opens", "before", ..] => "Открытие должно быть раньше закрытия, в пределах суток".to_owned(),
+        ["an", "address", "such", "as", host, "or", url] => format!("Нужен адрес вида {host} или {url}"),
+        ["64", "hexadecimal", "digits"] => "Нужны 64 шестнадцатеричные цифры".to_owned(),
+        ["only", "with", scheme] => format!("Только для адреса с {scheme}"),
         ["each", "once"] => "Это значение повторяется".to_owned(),
         [.., "letters", "and", "digits"] => "Только буквы и цифры, без пробелов".to_owned(),
         [_, "to", most, "of", "A-Z", ..] => {

@@ -1,6 +1,5 @@
 //! The administrator's pages: people, offices, queue settings, the catalogue, devices and the cluster.
 
-mod advice;
 mod catalogue;
 mod cluster;
 mod devices;
@@ -13,6 +12,7 @@ mod offices;
 mod people;
 mod queue;
 mod queue_form;
+mod scanner;
 mod secret;
 mod signatory;
 mod templates;
@@ -46,6 +46,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(people::routes())
         .merge(offices::routes())
         .merge(windows::routes())
+        .merge(scanner::routes())
         .merge(queue::routes())
         .merge(catalogue::routes())
         .merge(import::routes())

@@ -3,7 +3,7 @@
 use super::{
     Admin, check_unchanged, devices,
     fields::{Fields, letter},
-    offices, queue, record_digest, redirect_done,
+    offices, queue, record_digest, redirect_done, scanner,
 };
 use crate::{
     error::{PageError, PageResult},
@@ -161,6 +161,7 @@ async fn one(admin: Admin, Query(query): Query<WindowQuery>) -> PageResult<Marku
             button { (l.t("Сохранить", "Save")) }
         }
         @if !adding {
+            (scanner::panel(&admin, &window))
             details { summary { (l.t("Удалить окно", "Remove the window")) }
                 form.act method="post" action="/admin/offices/window/remove" {
                     (request())
@@ -180,14 +181,18 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     // Convert a new window's letters to Cyrillic, because the number is announced in Russian. An existing
     // number is left unchanged.
     let number = text("window.number");
-    let wanted = v1::Window {
+    let mut wanted = v1::Window {
         office: text("window.office"),
         number: if fields.has("seen") { number } else { letter(&number) },
         ticket_groups: fields.all("window.ticket_groups").map(str::to_owned).collect(),
         workstation: text("window.workstation"),
+        scanner: None,
     };
     let (office, windows, version) = offices::read_versioned(&admin, &wanted.office).await?;
-    match windows.iter().find(|window| window.number == wanted.number) {
+    let existing = windows.iter().find(|window| window.number == wanted.number);
+    // The scanner has a form of its own.
+    wanted.scanner = existing.and_then(|now| now.scanner.clone());
+    match existing {
         Some(now) if !fields.has("seen") && *now != wanted => {
             let message = l.t("Такое окно уже есть", "There is such a window already");
             return Err(PageError::new(l, message).with_field("window.number", message));

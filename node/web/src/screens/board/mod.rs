@@ -5,6 +5,7 @@
 //! changes them.
 
 mod live;
+pub mod voice;
 
 use crate::{
     assets,
@@ -32,6 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/board", get(show))
         .route("/board/setup", get(setup))
         .route("/board/live", get(live::serve))
+        .route("/board/voice/{word}", get(voice::serve))
 }
 
 /// A board's configuration: the office and the windows that it displays.
@@ -80,6 +82,9 @@ async fn show(device: Device, Query(config): Query<BoardConfig>) -> PageResult {
         h1.unseen { (l.t("Табло", "Board")) }
         div.hall { span { (office.name) } span #clock {} }
         div #calls { p.idle { (l.t("Загружаем вызовы…", "Loading…")) } }
+        p #mute hidden role="alert" {
+            (l.t("Звук не работает: следите за номерами на экране.", "There is no sound: watch the numbers on the screen."))
+        }
         button #sound hidden { (l.t("Включить звук", "Turn the sound on")) }
         script src=(assets::board_script()) defer {}
     };

@@ -5,9 +5,10 @@
 //! field.
 
 use crate::{
-    screens::reception::{countries, parse},
+    screens::reception::{applicant::document_kind, people::written_phone},
     ui::{Language, time},
 };
+use okno_application::{countries, typed};
 use okno_client::v1::{self, RepresentationBasis, applicant::Kind};
 
 /// A label in Russian and English.
@@ -327,26 +328,13 @@ pub fn remove_empty(applicant: &mut v1::Applicant) {
     });
 }
 
-pub const DOCUMENTS: [(&str, Label); 6] = [
-    ("passport", ("Паспорт гражданина РФ", "Passport of a citizen")),
-    ("foreign_passport", ("Паспорт иностранного гражданина", "Foreign passport")),
-    ("residence_permit", ("Вид на жительство", "Residence permit")),
-    ("birth_certificate", ("Свидетельство о рождении", "Birth certificate")),
-    ("refugee_certificate", ("Удостоверение беженца", "Refugee certificate")),
-    ("other", ("Другой документ", "Another document")),
-];
-
 /// Formats a field's value for display, according to the field's name.
 pub fn display_value(l: Language, name: &str, value: &str) -> String {
     match name.rsplit('.').next().unwrap_or_default() {
-        "kind" => DOCUMENTS
-            .iter()
-            .find(|(code, _)| *code == value)
-            .map_or(value, |(_, label)| l.t(label.0, label.1))
-            .to_owned(),
+        "kind" => document_kind(l, value).to_owned(),
         "citizenship" | "country" => countries::name(value).to_owned(),
-        "snils" => parse::snils(value).unwrap_or_else(|| value.to_owned()),
-        "phone" => parse::grouped_phone(value),
+        "snils" => typed::snils(value).unwrap_or_else(|| value.to_owned()),
+        "phone" => written_phone(value),
         "birth_date" | "issued_on" | "valid_until" => time::day(value),
         _ => value.to_owned(),
     }
@@ -413,7 +401,7 @@ pub fn number(applicant: &v1::Applicant) -> Option<String> {
     let last = |end: &str| fields().rfind(|field| field.name.ends_with(end)).map(|field| &*field.value);
     let document =
         || Some(format!("{}{}", last(".series").map_or("", |series| series), last(".identity.number")?));
-    last(".snils").or(last(".inn")).and_then(|number| parse::digits(number)).or_else(document)
+    last(".snils").or(last(".inn")).map(|number| typed::digits(number)).or_else(document)
 }
 
 /// Returns the name of the person or organisation that the case is for.

@@ -3,7 +3,7 @@
 
 use super::{
     CASE_ROLES,
-    applicant::{self, DOCUMENTS, Field as Own, Label},
+    applicant::{self, Field as Own, Label},
     case,
     catalogue::Catalogue,
     steps::suggest_field,
@@ -11,7 +11,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::reception::{countries, people},
+    screens::reception::{applicant::document_kinds, people},
     server::App,
     ui::{
         Language, labels, page,
@@ -26,6 +26,7 @@ use axum::{
     routing::get,
 };
 use maud::{Markup, html};
+use okno_application::countries;
 use okno_client::v1;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -45,6 +46,9 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     let content = html! {
         h1 { (title) }
         p { a href=(format!("/cases/{id}")) { (l.t("Дело", "Case")) " " (labels::number(&case.number)) } }
+        @for doubt in case.applicants.iter().flat_map(|party| people::doubts(l, &people::write(party))) {
+            p.note.doubt role="status" { (doubt) " " a href=(format!("/cases/{id}")) { (l.t("Так в документе", "The document has it so")) } }
+        }
         form.correct method="post" action=(format!("/cases/{id}/applicants")) data-steps {
             (request())
             @for (number, party) in case.applicants.iter_mut().enumerate() {
@@ -56,7 +60,9 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
                     @let typed = typed.filter(|one| signed.has_editions() || !one.name.ends_with(".issuer_code"));
                     fieldset.panel {
                         legend { (l.t(group.title.0, group.title.1)) }
-                        div.row { @for (n, one) in typed.enumerate() { (input(l, one, number + place + n == 0)) } }
+                        div.row { @for (n, one) in typed.enumerate() {
+                            div.long[is_long(&one.name)] { (input(l, one, number + place + n == 0, signed.has_editions())) }
+                        } }
                     }
                 }
                 @if signed.has_editions() { div.row { (lists(l, party, &path, &catalogue)) } }
@@ -96,8 +102,8 @@ fn apply(party: &mut v1::Applicant, path: &str, form: &BTreeMap<String, String>)
         for field in &mut group.fields {
             let Some(typed) = form.get(&field.name).cloned() else { continue };
             moved |= field.is_address_part() && *field.value != typed;
-            *field.value =
-                if is_country(&field.name) { countries::code(&typed).unwrap_or(typed) } else { typed };
+            let code = if is_country(&field.name) { countries::code(&typed) } else { None };
+            *field.value = code.map_or(typed, str::to_owned);
         }
         // The cluster composes the line anew, and the id in ГАР was that of the old address.
         for field in group.fields.iter_mut().filter(|field| moved && field.follows_from_parts()) {
@@ -113,11 +119,12 @@ fn apply(party: &mut v1::Applicant, path: &str, form: &BTreeMap<String, String>)
     applicant::remove_empty(party);
 }
 
-/// Renders the input for one applicant field. If `focus` is set, it receives the initial focus.
-fn input(l: Language, one: &Own<'_>, focus: bool) -> Markup {
+/// Renders the input for one applicant field. If `focus` is set, it receives the initial focus. `recent`
+/// offers the kinds of document that need feature level 9.
+fn input(l: Language, one: &Own<'_>, focus: bool, recent: bool) -> Markup {
     let label = l.t(one.label.0, one.label.1);
     if one.name.ends_with(".kind") {
-        let kinds = DOCUMENTS.iter().map(|(code, text)| (*code, l.t(text.0, text.1)));
+        let kinds: Vec<(&str, &str)> = document_kinds(l, recent).collect();
         return choice(&one.name, label, one.value, kinds);
     }
     let value = applicant::display_value(l, &one.name, one.value);
@@ -126,6 +133,13 @@ fn input(l: Language, one: &Own<'_>, focus: bool) -> Markup {
     }
     let kind = if one.name.ends_with(".phone") { "tel" } else { "" };
     field(Field { name: &one.name, label, value: &value, kind, focus, ..Field::default() })
+}
+
+/// Returns true for the fields whose values need a wide box.
+fn is_long(name: &str) -> bool {
+    [".name", "kind", "issued_by", "certified_by", "address", "birth_place"]
+        .iter()
+        .any(|end| name.ends_with(end))
 }
 
 /// Returns true for country fields, which are typed as names and must be converted to codes for the API.
@@ -151,8 +165,10 @@ async fn save(
         applicants,
         reason: typed("reason").unwrap_or_default(),
     };
-    signed.call(request).await.map_err(|error| attach_field_errors(l, error))?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    let saved = signed.call(request).await.map_err(|error| attach_field_errors(l, error))?;
+    // The form is shown again with what looks mistyped, and the officer corrects or confirms it.
+    let is_doubted = saved.warnings.iter().any(|warning| warning.starts_with("FIELD_DOUBTFUL"));
+    Ok(Redirect::to(&format!("/cases/{id}{}", if is_doubted { "/applicants" } else { "" })).into_response())
 }
 
 /// Attaches the cluster's validation errors to their form fields. The cluster identifies each field by its
@@ -173,11 +189,11 @@ fn attach_field_errors(l: Language, mut error: PageError) -> PageError {
         ".foreign_entity_representative.",
         ".authorised_representative.",
     ];
-    for position in std::mem::take(&mut error.details).into_keys() {
+    for (position, detail) in std::mem::take(&mut error.details) {
         // Date errors arise while the API message is parsed, so their paths still contain the applicant's
         // kind. Strip it.
         let position = KINDS.iter().fold(position, |position, kind| position.replace(kind, "."));
-        let text = people::expected(l, &people::field_of(&position, false));
+        let text = people::refused(l, &people::field_of(&position, false), &detail);
         error.fields.insert(position, text.to_owned());
     }
     error

@@ -5,7 +5,7 @@ use super::{CASE_ROLES, applicant::Label, catalogue::Catalogue};
 use crate::{
     error::PageResult,
     forms,
-    screens::scans,
+    screens::{scanner, scans},
     server::App,
     ui::{
         Language,
@@ -102,6 +102,7 @@ pub fn section(
     html! {
         section #documents.panel {
             h2 { (l.t("Документы", "Documents")) }
+            @if accepts_documents(case.state()) { (scanner::options(signed, &case.case_id)) }
             @if case.documents.is_empty() { (empty_message(l.t("Документов нет", "No documents"))) } @else {
                 table {
                     thead { tr {
@@ -117,7 +118,7 @@ pub fn section(
                             td { (taken_as(l, document)) }
                             td.number { (document.sheets) }
                             td { (time::moment(document.added_at.as_ref(), offset)) }
-                            (scans::case::cell(l, case, scanned, document.number, name))
+                            (scans::case::cell(signed, case, scanned, document.number, name))
                             @if draft { td.actions {
                                 (action_form(&format!("/cases/{}/documents/remove", case.case_id), l.t("Убрать", "Remove"), "", "small", html! { input type="hidden" name="number" value=(document.number); }))
                             } }
@@ -142,7 +143,7 @@ fn add_form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Markup
     html! {
         details.unprinted {
             summary { (l.t("Добавить документ", "Add a document")) }
-            form method="post" action=(format!("/cases/{}/documents", case.case_id)) data-steps {
+            form method="post" action=(format!("/cases/{}/documents", case.case_id)) data-steps data-after-uploads=(case.case_id) {
                 (request())
                 (choice("kind", l.t("Документ", "Document"), first, kinds))
                 div.row {
@@ -150,6 +151,7 @@ fn add_form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Markup
                     (field(Field { name: "sheets", label: l.t("Листов", "Sheets"), value: "1", digits: true, required: true, ..Field::default() }))
                 }
                 (field(Field { name: "reference", label: l.t("Серия, номер, дата", "Series, number, date"), ..Field::default() }))
+                (scanner::case::new_document(signed, &case.case_id))
                 button { (l.t("Добавить", "Add")) }
             }
         }
@@ -164,6 +166,8 @@ struct AddForm {
     form: String,
     sheets: String,
     reference: String,
+    /// The pages that the window's scanner has made for this document.
+    scanned: String,
 }
 
 async fn add(signed: SignedIn, Path(id): Path<String>, Form(added): Form<AddForm>) -> PageResult {
@@ -185,7 +189,11 @@ async fn add(signed: SignedIn, Path(id): Path<String>, Form(added): Form<AddForm
         reference: added.reference,
         note: String::new(),
     };
-    signed.call(request).await?;
+    let pages = scanner::case::pages(&signed, &added.scanned).await?;
+    let document = signed.call(request).await?.document_number;
+    if let Some(pages) = pages {
+        scans::case::edit(&signed, &id, document, &pages).await?;
+    }
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }
 

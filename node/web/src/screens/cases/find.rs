@@ -16,6 +16,8 @@ use std::collections::BTreeSet;
 
 /// The maximum number of cases displayed per kind of search. The user narrows a larger result by typing more.
 const RESULTS_MAX: u32 = 20;
+/// The maximum number of calls per kind of search, enough to read two million names.
+const PAGES_MAX: usize = 8;
 
 /// A possible interpretation of the search text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,10 +34,12 @@ fn search_kinds(text: &str) -> Vec<SearchKind> {
     let letters = text.chars().filter(|letter| letter.is_alphabetic()).count();
     match (letters, digits) {
         (0, 10..=15) if text.contains(['+', '(']) => vec![SearchKind::Phone],
+        (0, 7..=9) if text.contains('+') => vec![SearchKind::Phone],
         (0, 11..=15) => vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone],
         (0, 10) => vec![SearchKind::Applicant, SearchKind::Phone],
         // Birth certificates and foreign passports have letters in their series.
         (_, 6..) => vec![SearchKind::Applicant],
+        (1.., 1..) => vec![SearchKind::Applicant, SearchKind::Name],
         (2.., _) => vec![SearchKind::Name],
         _ => Vec::new(),
     }
@@ -74,6 +78,27 @@ pub struct SearchResults {
     too_short: bool,
     /// True if the office is offline, so that only its replica was searched.
     offline: bool,
+    /// True if the text is the number of an erased case.
+    erased: bool,
+}
+
+/// Fetches the first cases of a list. A search by name in a large office returns short pages.
+async fn list(signed: &SignedIn, by: By) -> PageResult<v1::ListCasesResponse> {
+    let filter = Some(v1::CaseFilter { by: Some(by) });
+    let mut found = v1::ListCasesResponse::default();
+    for _ in 0..PAGES_MAX {
+        let page_size = RESULTS_MAX.saturating_sub(u32::try_from(found.cases.len()).unwrap_or(RESULTS_MAX));
+        let page_token = std::mem::take(&mut found.next_page_token);
+        let request =
+            v1::ListCasesRequest { filter: filter.clone(), page_size, page_token, ..Default::default() };
+        let page = signed.call(request).await?;
+        found.cases.extend(page.cases);
+        found.next_page_token = page.next_page_token;
+        if found.next_page_token.is_empty() || found.cases.len() >= RESULTS_MAX as usize {
+            break;
+        }
+    }
+    Ok(found)
 }
 
 pub async fn find(signed: &SignedIn, text: &str) -> PageResult<SearchResults> {
@@ -85,18 +110,12 @@ pub async fn find(signed: &SignedIn, text: &str) -> PageResult<SearchResults> {
         offline: signed.visit.is_offline(),
         ..SearchResults::default()
     };
-    let answers = join_all(ways.iter().map(|kind| {
-        let filter = v1::CaseFilter { by: Some(filter(*kind, office, text.clone())) };
-        signed.call(v1::ListCasesRequest {
-            filter: Some(filter),
-            page_size: RESULTS_MAX,
-            ..Default::default()
-        })
-    }));
+    let answers = join_all(ways.iter().map(|kind| list(signed, filter(*kind, office, text.clone()))));
     let mut known = BTreeSet::new();
     for (kind, answer) in ways.iter().zip(answers.await) {
         match answer {
             Ok(page) => {
+                found.erased |= !page.erased_id.is_empty();
                 found.more |= !page.next_page_token.is_empty();
                 found.exact |= *kind == SearchKind::Number && !page.cases.is_empty();
                 found.cases.extend(page.cases.into_iter().filter(|case| known.insert(case.case_id.clone())));
@@ -126,6 +145,8 @@ impl SearchResults {
                     "Пока нет связи, здесь есть только открытые дела этого офиса. Закрытые дела и дела других офисов найдутся, когда она появится.",
                     "While the line is down, only this office's open cases are here. Closed cases and those of other offices are found when it is back.",
                 )) }
+            } @else if self.erased {
+                (empty_message(l.t("Персональные данные дела с этим номером уничтожены", "The personal data of the case with this number has been erased")))
             } @else if self.cases.is_empty() {
                 (empty_message(l.t("Ничего не найдено", "Nothing was found")))
                 @if self.errors.iter().any(|one| wrong_digit(&one)) {
@@ -182,6 +203,7 @@ mod tests {
             ("500100732259", vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone]),
             ("IV-АИ 000001", vec![SearchKind::Applicant]),
             ("обр ан", vec![SearchKind::Name]),
+            ("C00X00T", vec![SearchKind::Applicant, SearchKind::Name]),
             ("о", vec![]),
             ("1000", vec![]),
             ("", vec![]),

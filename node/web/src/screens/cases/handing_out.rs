@@ -13,7 +13,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::reception::parse::grouped_phone,
+    screens::reception::people::written_phone,
     screens::{prints, url_with},
     server::App,
     ui::{
@@ -125,7 +125,7 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Markup> {
                 @let telephone = first.into_iter().flat_map(|one| recipients(l, one)).map(|comer| comer.phone).find(|phone| !phone.is_empty());
                 tr {
                     th scope="row" { (first.map(|one| title(l, one)).unwrap_or_default()) }
-                    td.phone { @if let Some(number) = telephone { a href=(format!("tel:{number}")) { (grouped_phone(&number)) } } }
+                    td.phone { @if let Some(number) = telephone { a href=(format!("tel:{number}")) { (written_phone(&number)) } } }
                     td { (titles.service(&case.service)) }
                     td.phone { a href=(format!("/cases/{}", case.case_id)) { (labels::number(&case.number)) } }
                     @if is_ready(case.state()) {
@@ -193,7 +193,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                 }
                 label.one { input #other type="radio" name="comer" value="other" required; (l.t("Другой человек по доверенности", "Somebody else with a power of attorney")) }
             }
-            div.row.other {
+            div.row data-when="comer" data-equals=r#"["other"]"# {
                 (field(Field { name: "name", label: l.t("Фамилия, имя, отчество", "Full name"), ..Field::default() }))
                 (field(Field { name: "authority", label: l.t("Доверенность: номер и дата", "Power of attorney: number and date"), ..Field::default() }))
             }

@@ -120,6 +120,8 @@ fn warnings(l: Language, case: &v1::Case, catalogue: &Catalogue, offset: i32) ->
     let today = time::today(offset).to_string();
     html! {
         @if let Some(returned) = &case.returned { (note(l, false, &format!("{} {}", l.t("Ведомство вернуло дело на исправление:", "The authority returned the case for correction:"), returned.reason))) }
+        @if case.blocked { (note(l, false, l.t("Данные блокированы по обращению человека. Можно только исправить сведения о заявителе или отозвать заявление", "A person's request blocks this case. You can only correct the applicant's details or withdraw the application"))) }
+        @if case.consent_withdrawn { (note(l, false, l.t("Согласие на обработку данных отозвано: уведомления по прежним адресам не отправляются", "Consent to processing was withdrawn: no notice goes to the earlier addresses"))) }
         @if case.suspension_over { (note(l, false, l.t("Срок приостановления истёк: возобновите дело или внесите отказ", "The suspension is over: resume the case or enter the refusal"))) }
         @if case.storage_over { (note(l, false, l.t("Срок хранения результата истёк", "The result was kept for its term"))) }
         @if !missing.is_empty() { (note(l, false, &format!("{} {}", l.t("Не хватает документов:", "Documents are missing:"), missing.join(", ")))) }

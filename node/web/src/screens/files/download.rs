@@ -35,7 +35,14 @@ pub async fn picture(
     Path((file, page)): Path<(String, u32)>,
     Query(query): Query<FileQuery>,
 ) -> PageResult {
-    let request = v1::GetPictureRequest { read: None, file, page, turn: query.turn, full: query.full };
+    let request = v1::GetPictureRequest {
+        read: None,
+        file,
+        page,
+        turn: query.turn,
+        full: query.full,
+        check_blank: false,
+    };
     let options = CallOptions { deadline: Some(RENDER_TIMEOUT), ..CallOptions::default() };
     let answer =
         signed.client.call_with(request, options).await.map_err(|error| PageError::of(signed.l, &error))?;

@@ -34,7 +34,9 @@ use std::sync::Arc;
 
 /// The file extensions that the browser's dialog offers by default. The cluster validates files by their
 /// content.
-pub const SCANS: &str = ".pdf,.jpg,.jpeg,.png,.tif,.tiff,.xml,.sig,.p7s";
+pub const SCANS: &str = ".pdf,.jpg,.jpeg,.png,.tif,.tiff,.heic,.heif,.webp,.bmp,.xml,.sig,.p7s";
+/// The extensions of [`SCANS`] that have pages.
+pub const SHEETS: &str = ".pdf,.jpg,.jpeg,.png,.tif,.tiff,.heic,.heif,.webp,.bmp";
 pub const SIGNATURES: &str = ".sig,.p7s,.sgn";
 /// The media type of a detached signature.
 pub const SIGNATURE: &str = "application/pkcs7-signature";

@@ -228,7 +228,7 @@ fn handed_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Markup
                 @for scan in &transfer.scans { p.signed { a href=(files::link(scan)) download { (l.t("Скан: ", "Scan: ")) (scan.name) } } }
                 form.unprinted method="post" action=(format!("/files{here}")) enctype="multipart/form-data" {
                     (request())
-                    (files::field("signed", l.t("Скан с подписями", "Scan with the signatures"), ".pdf,.jpg,.jpeg,.png,.tif,.tiff", true))
+                    (files::field("signed", l.t("Скан с подписями", "Scan with the signatures"), files::SHEETS, true))
                     button.small { (l.t("Приложить", "Attach")) }
                 }
             }

@@ -120,5 +120,5 @@ fn layout(
         (warnings)
         (content)
     };
-    page::full(signed, title, content)
+    page::figures(signed, title, content)
 }

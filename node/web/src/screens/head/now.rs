@@ -85,7 +85,7 @@ impl Now<'_> {
     fn markup(&self) -> Markup {
         let l = self.l;
         let late: Vec<&v1::Ticket> = self.waiting.iter().filter(|ticket| self.is_late(ticket)).collect();
-        let now = jiff::Timestamp::now().as_second();
+        let now = time::now_ms() / 1_000;
         let now = self.clock(Some(&prost_types::Timestamp { seconds: now, nanos: 0 }));
         html! {
             (self.cards(late.len()))

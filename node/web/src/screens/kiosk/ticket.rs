@@ -151,7 +151,7 @@ async fn show(device: Device, Query(given): Query<TicketQuery>) -> PageResult {
     let paper = prints(&device);
     let again = serde_urlencoded::to_string(&given).unwrap_or_default();
     let content = html! {
-        h1.unprinted {
+        h1.over-slip.unprinted {
             @if paper { (l.t("Возьмите талон", "Take your ticket")) } @else { (l.t("Запомните номер", "Remember your number")) }
         }
         (slip(&device, &ticket, given.ahead, paper).await?)
@@ -181,7 +181,7 @@ async fn given(device: Device, Query(given): Query<TicketQuery>) -> PageResult {
     let Some(ticket) = find(&device, &given.number).await? else { return Ok(start()) };
     let again = serde_urlencoded::to_string(&given).unwrap_or_default();
     let content = html! {
-        h1 { (l.t("Этот талон только что выдан. Он ваш?", "This ticket was given out a moment ago. Is it yours?")) }
+        h1.over-slip { (l.t("Этот талон только что выдан. Он ваш?", "This ticket was given out a moment ago. Is it yours?")) }
         (slip(&device, &ticket, None, false).await?)
         p.hint { (l.t("Если вы следующий посетитель, подождите минуту и возьмите свой талон.", "If you are the next visitor, wait a minute and take your own ticket.")) }
         nav.steps data-back="/kiosk/over" data-after="25" aria-label=(l.t("Шаги", "Steps")) {

@@ -57,6 +57,9 @@ pub fn why(l: Language, notice: &CaseNotice) -> Option<&'static str> {
         ),
         (_, "outdated") => l.t("Дело уже пошло дальше", "The case has gone on"),
         (_, "choice-changed") => l.t("Заявитель изменил выбор", "The applicant has chosen otherwise"),
+        (_, "restricted") => {
+            l.t("Данные блокированы или согласие отозвано", "The data is blocked, or consent was withdrawn")
+        }
         (_, "rules-changed") => l.t("Об этом больше не сообщают", "The region tells of it no more"),
         _ => return None,
     })

@@ -5,7 +5,7 @@
 
 use super::tasks;
 use crate::{
-    office::{OfficeStatus, millis},
+    office::{OfficeClock, OfficeStatus, millis},
     ui::{Language, counted, time},
     visit::SignedIn,
 };
@@ -104,6 +104,7 @@ fn on_office_server(l: Language, status: &OfficeStatus, offset: Option<i32>) -> 
     let offline_ms = status.offline_since.map(millis);
     let offline = l.t("Работаем без связи", "Works alone");
     let markup = html! {
+        (clock(l, status, offset.map(|offset| time::moment(Some(&moment(now_ms)), offset))))
         @if let Some(offline_ms) = offline_ms {
             @if status.link_up {
                 p.sending data-line="sending" {
@@ -143,6 +144,43 @@ fn on_office_server(l: Language, status: &OfficeStatus, offset: Option<i32>) -> 
         }
     };
     LinkBanner { markup, announcement: if offline_ms.is_some() { offline } else { "" }, tasks: status.tasks }
+}
+
+/// Renders the warning about the server's clock. `now` is the date and time that it puts on papers.
+fn clock(l: Language, status: &OfficeStatus, now: Option<String>) -> Markup {
+    let (what, advice) = match status.clock {
+        OfficeClock::Right => return html! {},
+        // With the link, the cluster confirms the time in a moment.
+        OfficeClock::Unconfirmed | OfficeClock::Lost if status.offline_since.is_none() => return html! {},
+        OfficeClock::Ignored => (
+            l.t("Часы офисного сервера сбились.", "The office server's clock is wrong."),
+            l.t(
+                "Программа им не следует. Если эта дата верна, работайте как обычно. Сообщите администратору.",
+                "The program does not follow it. If this date is right, work as usual. Tell an administrator.",
+            ),
+        ),
+        OfficeClock::Unconfirmed => (
+            l.t("Сервер включили без связи: проверьте дату.", "The server started without the line: check the date."),
+            l.t(
+                "Если она неверна, не принимайте документы и позвоните администратору.",
+                "If it is wrong, accept no documents and call an administrator.",
+            ),
+        ),
+        OfficeClock::Lost => (
+            l.t("Сервер не знает, какое сегодня число.", "The server does not know today's date."),
+            l.t(
+                "Если эта дата неверна, не принимайте документы. Попросите администратора выставить часы сервера.",
+                "If this date is wrong, accept no documents. Ask an administrator to set the server's clock.",
+            ),
+        ),
+    };
+    html! {
+        p.urgent[status.clock != OfficeClock::Unconfirmed] data-line="clock" {
+            strong { (what) } " "
+            @if let Some(now) = now { (l.t("В расписках будет: ", "Receipts will say: ")) (now) ". " }
+            (advice)
+        }
+    }
 }
 
 fn moment(ms: i64) -> Timestamp {
@@ -228,6 +266,12 @@ mod tests {
             (OfficeStatus { link_up: true, ..offline(2) }, "Связь есть, отправляем: 17."),
             (OfficeStatus { numbers: 42, ..offline(2) }, "Номеров хватит на 42 дела."),
             (OfficeStatus { numbers: 0, ..offline(2) }, "Номера дел закончились"),
+            (OfficeStatus { clock: OfficeClock::Ignored, ..linked.clone() }, "сбились"),
+            (
+                OfficeStatus { clock: OfficeClock::Unconfirmed, ..offline(2) },
+                "В расписках будет: 23.12.2026 13:26.",
+            ),
+            (OfficeStatus { clock: OfficeClock::Lost, ..offline(2) }, "не знает, какое сегодня число"),
             (offline(8 * 24), "до 02.01.2027 11:26"),
             (OfficeStatus { offline_too_long: true, ..offline(241) }, "приём остановлен"),
             (OfficeStatus { fenced: true, ..linked.clone() }, "отключён от системы"),

@@ -33,10 +33,13 @@ async fn print_all(
 ) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let (mut sheets, mut notes) = (String::from("<!DOCTYPE html>\n<html lang=\"ru\">"), Vec::new());
+    // Firefox prints an empty page for a break before the first form, or after an official blank's own break.
+    let mut before = "auto";
     for form in ["receipt", "application", "consent"] {
         let (sheet, note) = stored(&signed, &id, form).await?;
         // Browsers ignore a sheet's own preamble here. The frame's policy still applies to all of them.
-        sheets.push_str(&format!("<section style=\"break-before: page\">{sheet}</section>\n"));
+        sheets.push_str(&format!("<section style=\"break-before: {before}\">{sheet}</section>\n"));
+        before = if sheet.contains("<img class=\"official ") { "auto" } else { "page" };
         notes.push(note);
     }
     if local_path(&query.back).is_none() {

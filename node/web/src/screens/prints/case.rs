@@ -182,7 +182,7 @@ pub fn section(
                     form method="post" action=(format!("/files/signed/{}", case.case_id)) enctype="multipart/form-data" {
                         (request())
                         (choice("print", l.t("Какой бланк", "Which form"), "", titles.iter().map(|(number, title)| (number.as_str(), title.as_str()))))
-                        (files::field("signed", l.t("Скан", "Scan"), ".pdf,.jpg,.jpeg,.png,.tif,.tiff", true))
+                        (files::field("signed", l.t("Скан", "Scan"), files::SHEETS, true))
                         button { (l.t("Приложить к бланку", "Add to the form")) }
                     }
                 }

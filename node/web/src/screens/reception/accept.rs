@@ -51,7 +51,7 @@ fn step(reception: &Reception, service: &v1::Service, sent: &StepForm) -> PageRe
             Ok(Step::RefuseAcceptance(v1::RefuseAcceptanceStep { grounds, reason }))
         };
     }
-    let reference = super::parse::normalize(sent.fields.get("reference"));
+    let reference = okno_application::typed::normalise(sent.fields.get("reference"));
     match service.route() {
         _ if reference.chars().count() > REFERENCE_MAX => invalid("reference", too_long),
         Route::OnTheSpot => {

@@ -1,11 +1,10 @@
 //! The second step of a reception: the parties, one per page. The identity document comes first, because it
 //! prefills the other fields for a returning visitor.
 //!
-//! All kinds of applicant share one form. CSS shows only the fields of the chosen kind (`data-for`), so no
+//! All kinds of applicant share one form. The script shows only the fields of the chosen kind (`data-when`), so no
 //! input is lost when the kind changes.
 
 use super::{
-    countries,
     draft::{Fields, Reception, StepForm},
     parties::{self, PARTIES_MAX},
     people::{self, BASES, KINDS, REPRESENTATIVE, SEXES},
@@ -20,6 +19,10 @@ use crate::{
 };
 use axum::{Form, extract::Query, response::IntoResponse};
 use maud::{Markup, html};
+use okno_application::{
+    countries,
+    typed::{DOCUMENT_KINDS, DocumentKind},
+};
 use okno_client::v1;
 use serde::Deserialize;
 
@@ -47,12 +50,11 @@ impl FieldSpec {
         }
     }
 
-    /// Returns the values and labels of a drop-down list. A text field has none.
-    pub fn choices(&self, l: Language) -> Vec<(&'static str, &'static str)> {
+    /// Returns the values and labels of a drop-down list. A text field has none. `recent` adds the values that
+    /// need feature level 9.
+    pub fn choices(&self, l: Language, recent: bool) -> Vec<(&'static str, &'static str)> {
         match self.name {
-            "document_kind" => {
-                DOCUMENTS.iter().map(|(one, russian, english)| (*one, l.t(russian, english))).collect()
-            }
+            "document_kind" => document_kinds(l, recent).collect(),
             "sex" => SEXES.iter().map(|(one, russian, english, _)| (*one, l.t(russian, english))).collect(),
             "basis" => BASES.iter().map(|(one, russian, english, _)| (*one, l.t(russian, english))).collect(),
             _ => Vec::new(),
@@ -142,22 +144,15 @@ pub const ROWS: [&[FieldSpec]; 10] = [
     ],
 ];
 
-/// The kinds of identity document: the API code, and the Russian and English labels.
-const DOCUMENTS: [(&str, &str, &str); 6] = [
-    ("passport", "Паспорт гражданина России", "Passport of a citizen of Russia"),
-    ("foreign_passport", "Паспорт иностранного гражданина", "Foreign passport"),
-    ("residence_permit", "Вид на жительство", "Residence permit"),
-    ("birth_certificate", "Свидетельство о рождении", "Birth certificate"),
-    ("refugee_certificate", "Удостоверение беженца", "Refugee certificate"),
-    ("other", "Другой документ", "Another document"),
-];
+/// Returns the codes and labels of the kinds of identity document. `recent` adds those of feature level 9.
+pub fn document_kinds(l: Language, recent: bool) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let kinds = DOCUMENT_KINDS.into_iter().filter(move |kind| recent || !kind.recent);
+    kinds.map(move |kind| (kind.code, l.t(kind.russian, kind.english)))
+}
 
 /// Returns the label of a kind of identity document.
 pub fn document_kind(l: Language, kind: &str) -> &str {
-    DOCUMENTS
-        .iter()
-        .find(|(one, ..)| *one == kind)
-        .map_or(kind, |(_, russian, english)| l.t(russian, english))
+    DocumentKind::of(kind).map_or(kind, |kind| l.t(kind.russian, kind.english))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -281,10 +276,12 @@ fn lines(
             div.row {
                 @for line in row.iter().filter(is_shown) {
                     @let name = format!("{prefix}{}", line.name);
-                    @let choices = line.choices(l);
-                    div.line data-name=(line.name) data-for=[prefix.is_empty().then_some(line.of)] {
+                    @let choices = line.choices(l, reception.has_services_level());
+                    @let kinds = prefix.is_empty().then(|| serde_json::Value::from_iter(line.of.split(' ')).to_string());
+                    div.line data-name=(line.name) data-when=[kinds.as_ref().map(|_| "kind")] data-equals=[kinds]
+                        hidden[prefix.is_empty() && !line.is_of(kind)] {
                         @if !choices.is_empty() {
-                            @let usual = if kind == "person" || !prefix.is_empty() { "passport" } else { "foreign_passport" };
+                            @let usual = people::usual_document(kind, prefix);
                             @let chosen = if fields.has(&name) || line.name != "document_kind" { fields.get(&name) } else { usual };
                             (choice(&name, line.label(l, ""), chosen, choices))
                             @if errors.has(&name) { small.wrong { (errors.get(&name)) } }
@@ -302,6 +299,7 @@ fn lines(
                                 kind: if line.name == "phone" { "tel" } else { "text" },
                                 find: visits::NUMBERS.contains(&line.name).then_some(("/reception/known", &find)),
                                 personal: visits::NUMBERS.contains(&line.name),
+                                list: if ["citizenship", "country"].contains(&line.name) { "countries" } else { "" },
                                 ..Field::default()
                             }))
                         }

@@ -2,6 +2,7 @@
 //!
 //! The draft holds the answers as typed (`answers`, in JSON), with the service (`answers_of`) and the edition
 //! (`edition`) whose form was shown. If another edition is in force, the answers are carried over to its form.
+//! `answers_filled` holds what the applicant's details gave then, so that a corrected detail reaches its answer.
 
 use super::{
     draft::{Fields, Reception, StepForm},
@@ -17,11 +18,33 @@ use maud::html;
 use okno_application::{Answers, Form, Problem, from_flat, lines, to_flat, validate};
 use okno_client::v1;
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// Returns the answers that were typed for this service, if any.
 fn typed(draft: &Fields, service: &v1::Service) -> Option<Answers> {
     (draft.get("answers_of") == service.code)
         .then(|| serde_json::from_str(draft.get("answers")).unwrap_or_default())
+}
+
+/// Returns the answers that follow from the first party's details, by path.
+fn from_applicant(draft: &Fields, form: &Form) -> BTreeMap<String, String> {
+    let answers = okno_application::prefill(form, &|fill| people::fill(draft, fill), &Answers::new());
+    to_flat(&validate(form, &answers).answers)
+}
+
+/// Applies corrections of the applicant to the answers that were prefilled and have not been edited.
+fn corrected(draft: &Fields, form: &Form, answers: Answers) -> Answers {
+    let before: BTreeMap<String, String> =
+        serde_json::from_str(draft.get("answers_filled")).unwrap_or_default();
+    let now = from_applicant(draft, form);
+    if before.is_empty() || before == now {
+        return answers;
+    }
+    let (mut values, normal) = (to_flat(&answers), to_flat(&validate(form, &answers).answers));
+    for (path, _) in before.iter().filter(|(path, old)| normal.get(*path) == Some(*old)) {
+        values.insert(path.clone(), now.get(path).cloned().unwrap_or_default());
+    }
+    from_flat(form, values.iter().map(|(path, text)| (path.as_str(), text.as_str())))
 }
 
 fn edition(fields: &Fields) -> u32 {
@@ -34,7 +57,7 @@ pub fn valid(draft: &Fields, service: &v1::Service, form: &Form) -> Option<Answe
         return Some(Answers::new());
     }
     let answers = typed(draft, service).filter(|_| edition(draft) == service.edition)?;
-    let checked = validate(form, &answers);
+    let checked = validate(form, &corrected(draft, form, answers));
     checked.problems.is_empty().then_some(checked.answers)
 }
 
@@ -54,6 +77,10 @@ pub async fn changes(reception: &Reception, posted: &Fields) -> PageResult<(Fiel
     let mut changes = posted.clone();
     changes.retain(|name, _| !application::is_control(name));
     changes.set("answers", Value::Object(answers).to_string());
+    changes.set(
+        "answers_filled",
+        serde_json::to_string(&from_applicant(&reception.fields, &form)).unwrap_or_default(),
+    );
     Ok((changes, pressed))
 }
 
@@ -72,7 +99,9 @@ pub async fn next(mut reception: Reception, axum::Form(sent): axum::Form<StepFor
     reception.check_base(&sent.base)?;
     let (mut changes, pressed) = changes(&reception, &sent.fields).await?;
     let (service, form) = service::chosen_with_form(&reception).await?;
-    let next = match valid(&changes, &service, &form) {
+    let mut draft = reception.fields.clone();
+    draft.merge(changes.clone());
+    let next = match valid(&draft, &service, &form) {
         _ if sent.go == "applicant" => "applicant",
         Some(_) if !pressed => "documents",
         _ => "application",
@@ -108,7 +137,7 @@ async fn page(
                 left_out.extend(lost);
                 carried
             } else {
-                answers
+                corrected(draft, form, answers)
             }
         }
         None => {

@@ -4,7 +4,7 @@ use super::{
     applicant::{self, ROWS},
     application, documents,
     draft::{Fields, Reception},
-    fee, parse, parties,
+    fee, parties,
     people::{self, KINDS, REPRESENTATIVE},
     scans::{self, Scans},
     service, visits,
@@ -20,15 +20,15 @@ use crate::{
 use axum::response::IntoResponse;
 use jiff::{ToSpan, civil::Date};
 use maud::{Markup, html};
-use okno_application::Answers;
+use okno_application::{
+    Answers,
+    typed::{self, BirthDate},
+};
 use okno_client::v1::{self, Route};
 use std::collections::BTreeMap;
 
 /// The ages at which a Russian passport expires. It remains usable for another 90 days.
 const PASSPORT_EXPIRY_AGES: [i32; 2] = [20, 45];
-
-/// The age from which a person acts without a parent or guardian.
-const ADULT_YEARS: i32 = 18;
 
 /// The form field whose answer prefills the number of a result from the state portal.
 const PORTAL_NUMBER: &str = "order_number";
@@ -76,7 +76,13 @@ pub async fn show(reception: Reception) -> PageResult {
                 a href=(format!("/cases/{id}")) { (number) } " (" (state) ")"
             }
         }
-        @for party in &parties {
+        @for (n, party) in parties.iter().enumerate() {
+            @for doubt in people::doubts(l, party) {
+                p.note.doubt role="status" {
+                    (doubt) " " (l.t("Сверьте с документом: если всё верно, принимайте.", "Compare it with the document, and go on if it is right."))
+                    @if !reception.is_sealed() { " " a href=(reception.party_path(n)) { (l.t("Исправить", "Correct")) } }
+                }
+            }
             @for warning in warnings(l, party, today) {
                 p.note role="status" { @if parties.len() > 1 { (people::name(party)) ". " } (warning) }
             }
@@ -231,7 +237,7 @@ fn person(l: Language, fields: &Fields, prefix: &str) -> Markup {
             @for line in lines.filter(|line| !hidden(line.name)) {
                 dt { @if line.name == "document" { (applicant::document_kind(l, own.get("document_kind"))) } @else if line.name == "address" { (l.t("Адрес", "Address")) } @else { (line.label(l, own.get("basis"))) } }
                 @let text = own.get(line.name);
-                dd { (line.choices(l).into_iter().find(|(value, _)| *value == text).map_or(text, |(_, label)| label)) }
+                dd { (line.choices(l, true).into_iter().find(|(value, _)| *value == text).map_or(text, |(_, label)| label)) }
             }
         }
     }
@@ -288,17 +294,14 @@ fn has_phone(party: &Fields) -> bool {
 /// Returns a party's warnings, which do not block acceptance: an expired passport or power of attorney, or a
 /// minor without a representative.
 fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
-    let day = |name: &str| parse::date(fields.get(name), today);
+    let day = |name: &str| typed::date(fields.get(name));
     let passport = fields.get("document_kind") == "passport";
     let over = passport
-        && day("birth_date")
+        && BirthDate::parse(fields.get("birth_date"))
             .zip(day("issued_on"))
             .is_some_and(|(born, issued)| passport_expired(born, issued, today));
     let authority =
         ["poa_valid_until", "rep_poa_valid_until"].into_iter().filter_map(day).any(|last| last < today);
-    let minor = day("birth_date").map_or(fields.get("document_kind") == "birth_certificate", |born| {
-        today < born.saturating_add(ADULT_YEARS.years())
-    });
     [
         (
             over,
@@ -309,7 +312,7 @@ fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
         ),
         (authority, l.t("Срок доверенности вышел.", "The power of attorney is over.")),
         (
-            minor && !people::is_represented(fields),
+            people::is_minor(fields, today) && !people::is_represented(fields),
             l.t(
                 "Заявителю нет 18 лет, а представителя нет. Проверьте, может ли он обратиться сам.",
                 "The applicant is under 18 and has no representative. Check that they may apply alone.",
@@ -321,11 +324,12 @@ fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
     .collect()
 }
 
-fn passport_expired(born: Date, issued: Date, today: Date) -> bool {
-    PASSPORT_EXPIRY_AGES
-        .into_iter()
-        .map(|age| born.saturating_add(age.years()))
-        .any(|birthday| issued < birthday && birthday.saturating_add(90.days()) < today)
+/// Returns true if the passport has expired whenever in the possible days its holder was born.
+fn passport_expired(born: BirthDate, issued: Date, today: Date) -> bool {
+    PASSPORT_EXPIRY_AGES.into_iter().any(|age| {
+        let [first, last] = [born.earliest(), born.latest()].map(|day| day.saturating_add(age.years()));
+        issued < first && last.saturating_add(90.days()) < today
+    })
 }
 
 #[cfg(test)]
@@ -335,11 +339,14 @@ mod tests {
 
     #[test]
     fn a_passport_ends_at_20_and_at_45() {
-        let born = date(1990, 2, 1);
+        let born = date(1990, 2, 1).into();
         let today = date(2026, 12, 22);
         assert!(passport_expired(born, date(2004, 3, 1), today), "given at 14");
         assert!(!passport_expired(born, date(2010, 2, 1), today), "given at 20");
-        assert!(!passport_expired(date(2006, 11, 1), date(2020, 12, 1), today), "90 days are not over");
+        assert!(
+            !passport_expired(date(2006, 11, 1).into(), date(2020, 12, 1), today),
+            "90 days are not over"
+        );
     }
 
     #[test]

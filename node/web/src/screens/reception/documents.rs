@@ -3,7 +3,7 @@
 
 use super::{
     draft::{Fields, Reception, StepForm},
-    parse, parties,
+    parties,
     people::{self, FieldErrors, REPRESENTATIVE},
     scans::{self, Scans},
     service,
@@ -17,6 +17,7 @@ use axum::{
     response::{IntoResponse, Redirect},
 };
 use maud::{Markup, html};
+use okno_application::typed::{self, Citation, DocumentKind};
 use okno_client::v1::{self, DocumentForm, DocumentHandling, DocumentNeed, DocumentPresentation};
 
 /// The kind of a document that is not in the catalogue. Its name is stored in the note.
@@ -67,6 +68,9 @@ pub struct Row {
     way: usize,
     sheets: String,
     reference: String,
+    /// What the applicant step says about this document. The form posts it back as `cited`, so that a later
+    /// correction of that step can be applied to `reference`.
+    cited: String,
 }
 
 impl Row {
@@ -77,7 +81,7 @@ impl Row {
     /// Formats the row's details, e.g. `оригинал, 2 листа, 4512 123456`.
     pub fn details(&self, l: Language) -> String {
         let (_, russian, english, ..) = WAYS[self.way];
-        let count = parse::digits(&self.sheets).and_then(|digits| digits.parse().ok()).unwrap_or(1);
+        let count = typed::digits(&self.sheets).parse().unwrap_or(1);
         let parts = [l.t(russian, english).to_lowercase(), sheets(l, count), self.reference.clone()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
     }
@@ -100,7 +104,7 @@ pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
             DocumentPresentation::Copy | DocumentPresentation::OriginalAndCopy => "copy",
             _ => "original",
         });
-        let name = String::new();
+        let (name, cited) = (String::new(), cited(&kind.code, &parties));
         if saved {
             let text = |name: &str| own.get(name).to_owned();
             let (taken, way) = (!own.get("taken").is_empty(), way_of(own.get("form")));
@@ -111,17 +115,40 @@ pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
                 taken,
                 way,
                 sheets: text("sheets"),
-                reference: text("reference"),
+                reference: recited(own.get("reference"), own.get("cited"), &cited),
+                cited,
             };
         }
-        let known: Vec<String> =
-            parties.iter().filter_map(|party| known_reference(&kind.code, party)).collect();
-        let taken = kind.need() == DocumentNeed::Required || (kind.code != "passport" && !known.is_empty());
-        let reference = known.join("; ");
-        Row { field, kind: Some(kind.clone()), name, taken, way, sheets: "1".to_owned(), reference }
+        let taken = kind.need() == DocumentNeed::Required || (kind.code != "passport" && !cited.is_empty());
+        let reference = cited.clone();
+        Row { field, kind: Some(kind.clone()), name, taken, way, sheets: "1".to_owned(), reference, cited }
     });
     let added = (0..ADDED_MAX).filter(|_| saved).map(|n| added(fields, n)).filter(|row| row.taken);
     listed.chain(added).collect()
+}
+
+/// Returns the fields that tick a row and give it a number of sheets. If the draft has no checklist for this service
+/// yet, they include the default one.
+pub fn with_sheets(service: &v1::Service, fields: &Fields, row: &str, sheets: u32) -> Fields {
+    let mut changes = Fields::default();
+    if fields.get("documents_of") != service.code {
+        changes.set("documents_of", service.code.as_str());
+        for Row { field, taken, way, sheets, reference, cited, .. } in rows(service, fields) {
+            let taken = if taken { "1" } else { "" };
+            for (name, text) in [
+                ("taken", taken),
+                ("form", WAYS[way].0),
+                ("sheets", &sheets),
+                ("reference", &reference),
+                ("cited", &cited),
+            ] {
+                changes.set(format!("{field}{name}"), text);
+            }
+        }
+    }
+    changes.set(format!("{row}taken"), "1");
+    changes.set(format!("{row}sheets"), sheets.to_string());
+    changes
 }
 
 /// Returns the row of the `n`-th document that the officer added.
@@ -138,6 +165,35 @@ fn added(fields: &Fields, n: usize) -> Row {
         way,
         sheets: text("sheets"),
         reference: text("reference"),
+        cited: String::new(),
+    }
+}
+
+/// Returns the numbers and dates that the parties' fields give for a kind of document.
+fn cited(code: &str, parties: &[Fields]) -> String {
+    parties.iter().filter_map(|party| known_reference(code, party)).collect::<Vec<_>>().join("; ")
+}
+
+/// Brings a row's reference up to date after the applicant step changed what it cites from `before` to `now`.
+/// What the officer has added to the reference is kept.
+fn recited(reference: &str, before: &str, now: &str) -> String {
+    if reference == before {
+        return now.to_owned();
+    }
+    let citations = |text: &str| -> Vec<Citation> {
+        let parts = text.split("; ").map(|one| one.split_once(" от ").unwrap_or((one, "")));
+        parts
+            .map(|(number, day)| Citation { number: number.to_owned(), issued_on: typed::date(day) })
+            .collect()
+    };
+    let (old, new) = (citations(before), citations(now));
+    if before.is_empty() || now.is_empty() {
+        reference.to_owned()
+    } else if old.len() == new.len() {
+        let changed: Vec<_> = old.into_iter().zip(new).filter(|(old, new)| old != new).collect();
+        typed::corrected_reference(reference, &changed)
+    } else {
+        reference.replacen(before, now, 1)
     }
 }
 
@@ -150,7 +206,7 @@ fn known_reference(code: &str, party: &Fields) -> Option<String> {
     let (of, number, day) = match code {
         "passport" => (&present, "document", "issued_on"),
         "power-of-attorney" if !is_parent => (&present, "poa_number", "poa_issued_on"),
-        "birth-certificate" if party.get("document_kind") == "birth_certificate" => {
+        "birth-certificate" if DocumentKind::is_of_child(party.get("document_kind")) => {
             (party, "document", "issued_on")
         }
         "birth-certificate" if is_parent => (&present, "poa_number", "poa_issued_on"),
@@ -168,11 +224,7 @@ pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, F
     let mut errors = FieldErrors::new();
     let mut all = Vec::new();
     for row in rows.iter().filter(|row| row.taken) {
-        let sheets = if row.sheets.is_empty() {
-            Some(1)
-        } else {
-            parse::digits(&row.sheets).and_then(|digits| digits.parse().ok())
-        };
+        let sheets = if row.sheets.is_empty() { Some(1) } else { typed::digits(&row.sheets).parse().ok() };
         if !sheets.is_some_and(|sheets| (1..=SHEETS_MAX).contains(&sheets)) {
             errors.insert(
                 format!("{}sheets", row.field),
@@ -214,7 +266,7 @@ pub async fn show(reception: Reception) -> PageResult {
     let code = reception.fields.get("service");
     let (service, scans) = tokio::try_join!(service::chosen(&reception), Scans::of(&reception))?;
     let guide = crate::screens::registers::guides::panel(&reception.signed, code, true).await;
-    let content = html! { (guide) (form(&reception, &service, &scans)) };
+    let content = html! { (guide) (scans::scanner_options(&reception)) (form(&reception, &service, &scans)) };
     Ok(super::step(&reception, "documents", Some(&service), content).into_response())
 }
 
@@ -257,7 +309,7 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
     let label = |words: &str| format!("{words}: {of}");
     let need = row.kind.as_ref().map(v1::DocumentKind::need);
     html! {
-        tr data-need=[(need == Some(DocumentNeed::Required)).then_some("required")] {
+        tr {
             td {
                 @match &row.kind {
                     Some(kind) => {
@@ -265,12 +317,13 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
                         input type="hidden" name=(name("taken")) value="";
                         label {
                             input type="checkbox" name=(name("taken")) value="1" checked[row.taken];
-                            (service::document(l, kind))
+                            span { (service::document(l, kind)) }
+                            @if matches!(need, Some(DocumentNeed::Required)) {
+                                small.missing { (l.t("Обязателен: в расписке будет, что его нет", "Required: the receipt will say that it is missing")) }
+                            }
                         }
                         @match need {
-                            Some(DocumentNeed::Required) => small.missing {
-                                (l.t("Обязателен: в расписке будет, что его нет", "Required: the receipt will say that it is missing"))
-                            },
+                            Some(DocumentNeed::Required) => {},
                             Some(DocumentNeed::Interagency) => small { (l.t("Можно не приносить: запросим сами", "We can ask for it ourselves")) },
                             _ => small { (l.t("Если нужен в этом случае", "If this case calls for it")) },
                         }
@@ -291,7 +344,10 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
                 input.sheets name=(name("sheets")) value=(if row.sheets.is_empty() { "1" } else { &row.sheets })
                     inputmode="numeric" autocomplete="off" aria-label=(label(l.t("Листов", "Sheets")));
             }
-            td { input name=(name("reference")) value=(row.reference) autocomplete="off" aria-label=(label(l.t("Номер, дата", "Number, date"))); }
+            td {
+                input name=(name("reference")) value=(row.reference) autocomplete="off" aria-label=(label(l.t("Номер, дата", "Number, date")));
+                @if row.kind.is_some() { input type="hidden" name=(name("cited")) value=(row.cited); }
+            }
             td.scan { (scans.summary(reception, &row.field)) (scans::button(reception, &row.field, of)) }
         }
     }
@@ -300,7 +356,9 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
 pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageResult {
     reception.check_base(&sent.base)?;
     let service = service::chosen(&reception).await?;
-    let checked = taken(reception.l, &rows(&service, &sent.fields));
+    let mut draft = reception.fields.clone();
+    draft.merge(sent.fields.clone());
+    let checked = taken(reception.l, &rows(&service, &draft));
     let more = sent.fields.has("more");
     let next = match (sent.go.as_str(), &checked) {
         ("", Ok(_)) if !more => "check",
@@ -309,6 +367,14 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
         _ => "documents",
     };
     let mut fields = sent.fields;
+    // A page of the previous release does not post what it cited.
+    let parties = parties::all(&draft);
+    for kind in &service.documents {
+        let name = format!("doc.{}.cited", kind.code);
+        if !fields.has(&name) {
+            fields.set(name, cited(&kind.code, &parties));
+        }
+    }
     fields.set("step", next);
     fields.set("more", if more { "1" } else { "" });
     reception.save(&sent.base, &sent.request, fields).await?;
@@ -344,6 +410,37 @@ mod tests {
             (taken[0].kind.as_str(), taken[0].sheets, taken[0].reference.as_str()),
             ("passport", 1, "4512 123456")
         );
+    }
+
+    #[test]
+    fn a_scanned_row_is_ticked_and_counted_and_the_others_keep_their_defaults() {
+        let mut fields = Fields::default();
+        let changes = with_sheets(&service(), &fields, "doc.fee.", 4);
+        fields.merge(changes);
+        let taken = taken(Language::Russian, &rows(&service(), &fields)).expect("nothing is wrong");
+        let taken: Vec<_> = taken.iter().map(|one| (one.kind.as_str(), one.sheets)).collect();
+        assert_eq!(taken, [("passport", 1), ("fee", 4)]);
+    }
+
+    #[test]
+    fn a_corrected_passport_corrects_its_row() {
+        for (reference, corrected) in [
+            ("0000 777777 от 01.03.2002", "0000 777778 от 01.03.2004"),
+            ("0000 777777 от 01.03.2002, с пропиской", "0000 777778 от 01.03.2004, с пропиской"),
+            ("паспорт супруга", "паспорт супруга"),
+        ] {
+            let mut fields = Fields::default();
+            for (name, text) in [
+                ("document", "0000 777778"),
+                ("issued_on", "01.03.2004"),
+                ("documents_of", "mvd.passport"),
+                ("doc.passport.cited", "0000 777777 от 01.03.2002"),
+                ("doc.passport.reference", reference),
+            ] {
+                fields.set(name, text);
+            }
+            assert_eq!(rows(&service(), &fields)[0].reference, corrected);
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@
 use super::{
     draft::{Fields, Reception, StepForm},
     opening::{self, Contents},
-    parking, parse,
+    parking,
     people::{self, FieldErrors},
     service,
 };
@@ -54,7 +54,8 @@ impl Payment {
             exemption: exemption.map(|one| one.code.clone()).unwrap_or_default(),
             ..Self::default()
         };
-        let (reference, typed) = (parse::normalize(draft.get("fee_reference")), draft.get("fee_paid"));
+        let (reference, typed) =
+            (okno_application::typed::normalise(draft.get("fee_reference")), draft.get("fee_paid"));
         let (name, error) = match kopecks(typed) {
             _ if reference.is_empty() && typed.is_empty() => return Some(payment),
             _ if reference.is_empty() => (

@@ -13,20 +13,19 @@
 //! - `search`: finds a service.
 //! - `scans`: scans made before the case has its documents.
 //! - `receipt`: prints and reprints the receipt.
-//! - `parse`, `countries`: parse numbers, dates and countries as people write them.
+//!
+//! The rules for typed input are those of the API, in `okno_application::typed`.
 
 mod accept;
 mod addresses;
-mod applicant;
+pub mod applicant;
 mod application;
 mod check;
-pub mod countries;
 pub mod documents;
 pub mod draft;
 mod fee;
 mod opening;
 mod parking;
-pub mod parse;
 mod parties;
 pub mod people;
 mod receipt;
@@ -65,6 +64,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/reception/check", get(check::show).post(accept::accept))
         .route("/reception/scans", get(scans::show))
         .route("/files/reception", super::files::upload_route(scans::change))
+        .route("/files/reception/scanner", post(scans::scan))
         .route("/reception/draft", post(autosave))
         .route("/reception/discard", post(discard))
         .route("/reception/again", post(receipt::again))

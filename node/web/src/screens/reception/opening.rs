@@ -236,12 +236,15 @@ fn applicant_errors(l: Language, draft: &Fields, error: &PageError) -> (Fields, 
         return (invalid, first);
     }
     let long = error.is("FIELD_TOO_LONG").then(|| l.t("Слишком длинно", "Too long"));
-    for path in error.details.keys() {
+    for (path, detail) in &error.details {
         let number = path.strip_prefix("applicants[").and_then(|rest| rest.split_once(']'));
         let Some(n) = number.and_then(|(number, _)| number.parse::<usize>().ok()) else { continue };
         let prefix = parties::prefix(n);
         let field = people::field_of(path, people::is_represented(&draft.within(&prefix)));
-        invalid.set(format!("{prefix}wrong.{field}"), long.unwrap_or_else(|| people::expected(l, &field)));
+        invalid.set(
+            format!("{prefix}wrong.{field}"),
+            long.unwrap_or_else(|| people::refused(l, &field, detail)),
+        );
         first = first.or(Some(n));
     }
     (invalid, first)

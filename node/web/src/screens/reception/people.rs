@@ -3,18 +3,24 @@
 //! All kinds of applicant share one set of field names. A representative's fields have the same names with
 //! the prefix `rep_`.
 
-use super::{countries, draft::Fields, parse};
+mod messages;
+
+pub use messages::{field_of, refused};
+
+use super::draft::Fields;
 use crate::ui::{Language, time};
 use jiff::{ToSpan, civil::Date};
+use messages::expected;
+use okno_application::{
+    countries,
+    typed::{self, BirthDate, DateFault, DocumentKind, PASSPORT_YEARS, Phone},
+    validators,
+};
 use okno_client::v1::{self, ReceiverKind, RepresentationBasis, Sex, applicant::Kind};
 use std::collections::BTreeMap;
 
 /// The prefix of a representative's field names.
 pub const REPRESENTATIVE: &str = "rep_";
-/// The minimum age for holding a Russian passport.
-const PASSPORT_YEARS: i32 = 14;
-
-const ADULT_YEARS: i32 = 18;
 
 /// Validation messages by form field name.
 pub type FieldErrors = BTreeMap<String, String>;
@@ -68,6 +74,8 @@ pub const SEXES: [(&str, &str, &str, Sex); 3] = [
     ("female", "Женский", "Female", Sex::Female),
 ];
 
+const NAME: [&str; 3] = ["last_name", "first_name", "middle_name"];
+
 /// The parts of an address in their written order. Each has the form field `address_<part>`.
 const ADDRESS_PARTS: [&str; 8] =
     ["postcode", "region", "district", "locality", "street", "house", "building", "flat"];
@@ -91,7 +99,8 @@ pub fn address(fields: &Fields) -> String {
 /// Returns the value that prefills an application's field, given a source such as `applicant.phone`.
 pub fn fill(party: &Fields, source: &str) -> Option<String> {
     let own = |name: &str| party.get(name).to_owned();
-    let (series, number) = party.get("document").rsplit_once(' ').unwrap_or(("", party.get("document")));
+    let (series, number) =
+        typed::document(party.get("document_kind"), party.get("document")).unwrap_or_default();
     let text = match source.strip_prefix("applicant.")? {
         "name" => name(party),
         "address" => address(party),
@@ -99,8 +108,8 @@ pub fn fill(party: &Fields, source: &str) -> Option<String> {
         // A child is reached through the parent.
         contact @ ("phone" | "email") if !party.has(contact) => own(&format!("{REPRESENTATIVE}{contact}")),
         "document.kind" => own("document_kind"),
-        "document.series" => series.to_owned(),
-        "document.number" => number.to_owned(),
+        "document.series" => series,
+        "document.number" => number,
         other => own(&other.trim_start_matches("document.").replace('.', "_")),
     };
     Some(text).filter(|text| !text.is_empty())
@@ -124,14 +133,21 @@ pub fn is_represented(fields: &Fields) -> bool {
         .any(|(name, text)| !chosen.contains(&name) && !text.trim().is_empty())
 }
 
+/// Parses a date of birth. A year of two digits gives the last date that is not after `latest`.
+pub fn birth_date(text: &str, latest: Date) -> Option<BirthDate> {
+    BirthDate::parse(text).or_else(|| typed::date_until(text, latest).map(BirthDate::from))
+}
+
+/// Returns true if the person may be under age, judging by the date of birth or else by the kind of document.
+pub fn is_minor(fields: &Fields, today: Date) -> bool {
+    let born = birth_date(fields.get("birth_date"), today);
+    born.map_or(DocumentKind::is_of_child(fields.get("document_kind")), |born| born.may_be_minor(today))
+}
+
 /// Makes a minor's representative a parent, unless another capacity or a power of attorney was entered.
 pub fn assume_parent(fields: &mut Fields, today: Date) {
-    let is_minor = match parse::date(fields.get("birth_date"), today) {
-        Some(born) => born > today.saturating_sub(ADULT_YEARS.years()),
-        None => fields.get("document_kind") == "birth_certificate",
-    };
     let is_unsaid = fields.get("rep_basis").is_empty() && fields.get("rep_poa_number").is_empty();
-    if is_minor && is_unsaid && matches!(kind(fields), "person" | "foreign_person") {
+    if is_minor(fields, today) && is_unsaid && matches!(kind(fields), "person" | "foreign_person") {
         fields.set("rep_basis", "parent");
     }
 }
@@ -146,7 +162,23 @@ pub fn name(fields: &Fields) -> String {
 
 /// Returns the full name of the person in the form. For an organisation, this is its head or representative.
 pub fn person(fields: &Fields) -> String {
-    ["last_name", "first_name", "middle_name"].map(|name| fields.get(name)).join(" ").trim().to_owned()
+    let parts = NAME.map(|name| fields.get(name));
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the warnings about names and telephone numbers that look mistyped. The fields are those of [`write()`].
+pub fn doubts(l: Language, fields: &Fields) -> Vec<String> {
+    let people = [fields.clone(), fields.within(REPRESENTATIVE)];
+    let doubts = people.iter().flat_map(|person| {
+        let phone = Phone::parse(person.get("phone")).and_then(|phone| phone.doubt());
+        typed::name_doubts(NAME.map(|name| person.get(name))).into_iter().chain([phone]).flatten()
+    });
+    doubts.map(|doubt| if l == Language::English { doubt.en } else { doubt.ru }).collect()
+}
+
+/// Writes a telephone number for display. Text that is no number is returned unchanged.
+pub fn written_phone(text: &str) -> String {
+    Phone::parse(text).map_or_else(|| text.to_owned(), |phone| phone.written())
 }
 
 /// Builds the applicant from a form's fields, or returns the validation errors.
@@ -158,8 +190,8 @@ pub fn read(l: Language, fields: &Fields, today: Date) -> Result<v1::Applicant, 
         let basis = form.basis();
         let representative = v1::AuthorisedRepresentative {
             name: form.name(true),
-            snils: form.number("snils", parse::snils),
-            identity: form.identity(),
+            snils: form.number("snils", typed::snils),
+            identity: form.identity(None),
             authority: form.authority_by(basis, &principal),
             contact: form.contact(),
             principal: Some(Box::new(principal)),
@@ -185,7 +217,7 @@ struct FormReader<'a> {
 
 impl FormReader<'_> {
     fn text(&self, name: &str) -> String {
-        parse::normalize(self.fields.get(&format!("{}{name}", self.prefix)))
+        typed::normalise(self.fields.get(&format!("{}{name}", self.prefix)))
     }
 
     fn mark_invalid(&mut self, name: &str) {
@@ -200,9 +232,9 @@ impl FormReader<'_> {
         text
     }
 
-    /// Reads an optional number, validated and normalised by `check`.
+    /// Reads an optional number, validated and normalised by `check`. A word for "none" leaves it empty.
     fn number(&mut self, name: &str, check: fn(&str) -> Option<String>) -> String {
-        let text = self.text(name);
+        let text = typed::optional(&self.text(name)).to_owned();
         if text.is_empty() {
             return text;
         }
@@ -212,80 +244,119 @@ impl FormReader<'_> {
         })
     }
 
-    /// Reads an optional date that must not be after `latest`, and returns it in ISO format.
-    fn date(&mut self, name: &str, latest: Date) -> String {
-        let text = self.text(name);
-        if text.is_empty() {
-            return text;
+    fn needed_number(&mut self, name: &str, check: fn(&str) -> Option<String>) -> String {
+        let number = self.number(name, check);
+        if number.is_empty() {
+            self.mark_invalid(name);
         }
-        match parse::date(&text, latest).filter(|date| *date <= latest) {
-            Some(date) => date.to_string(),
-            None => {
-                self.mark_invalid(name);
-                text
-            }
+        number
+    }
+
+    /// Reads an optional field with `parse`, and marks it if that fails.
+    fn parsed<T>(&mut self, name: &str, parse: impl FnOnce(&str) -> Option<T>) -> Option<T> {
+        let text = Some(self.text(name)).filter(|text| !text.is_empty())?;
+        let value = parse(&text);
+        if value.is_none() {
+            self.mark_invalid(name);
         }
+        value
+    }
+
+    /// Marks a date that the cluster would refuse, unless its field already has an error.
+    fn mark_impossible(&mut self, name: &str, fault: Option<DateFault>) {
+        if let Some((russian, english)) = fault.map(DateFault::message) {
+            let text = self.l.t(russian, english).to_owned();
+            self.errors.entry(format!("{}{name}", self.prefix)).or_insert(text);
+        }
+    }
+
+    /// Reads an optional date in the past.
+    fn past(&mut self, name: &str) -> Option<Date> {
+        let today = self.today;
+        let day = self.parsed(name, |text| typed::date_until(text, today));
+        self.mark_impossible(name, day.and_then(|day| DateFault::of_past(day, today)));
+        day
+    }
+
+    fn born(&mut self) -> Option<BirthDate> {
+        let years = if self.document_kind() == "passport" && !self.text("document").is_empty() {
+            PASSPORT_YEARS
+        } else {
+            0
+        };
+        let latest = self.today.saturating_sub(years.years());
+        let born = self.parsed("birth_date", |text| birth_date(text, latest));
+        self.mark_impossible(
+            "birth_date",
+            born.and_then(|born| DateFault::of_past(born.earliest(), self.today)),
+        );
+        born
+    }
+
+    fn country(&mut self, name: &str) -> String {
+        self.parsed(name, countries::code).unwrap_or_default().to_owned()
     }
 
     fn applicant(&mut self, kind: &str) -> Kind {
         match kind {
-            "foreign_person" => Kind::ForeignPerson(v1::ForeignPerson {
-                identity: self.identity(),
-                snils: self.number("snils", parse::snils),
-                name: self.name(true),
-                birth_date: self.date("birth_date", self.today),
-                birth_place: self.text("birth_place"),
-                citizenship: self.number("citizenship", countries::code),
-                contact: self.contact(),
-                sex: self.sex(),
-            }),
-            "sole_trader" => {
-                self.needed("inn");
-                Kind::SoleTrader(v1::SoleTrader {
-                    inn: self.number("inn", parse::inn_of_person),
-                    ogrnip: self.number("ogrnip", parse::ogrnip),
+            "foreign_person" => {
+                let born = self.born();
+                let (identity, snils) = (self.identity(born), self.number("snils", typed::snils));
+                if identity.is_none() && snils.is_empty() {
+                    self.mark_invalid("document");
+                }
+                Kind::ForeignPerson(v1::ForeignPerson {
+                    identity,
+                    snils,
                     name: self.name(true),
+                    birth_date: written(born),
+                    birth_place: self.text("birth_place"),
+                    citizenship: self.country("citizenship"),
                     contact: self.contact(),
+                    sex: self.sex(),
                 })
             }
-            "legal_entity" => {
-                self.needed("inn");
-                Kind::LegalEntity(v1::LegalEntity {
-                    inn: self.number("inn", parse::inn_of_entity),
-                    name: self.needed("organisation"),
-                    kpp: self.number("kpp", parse::kpp),
-                    ogrn: self.number("ogrn", parse::ogrn),
-                    head: self.name(false),
-                    head_position: self.text("position"),
-                    contact: self.contact(),
-                })
-            }
+            "sole_trader" => Kind::SoleTrader(v1::SoleTrader {
+                inn: self.needed_number("inn", typed::inn_of_person),
+                ogrnip: self.number("ogrnip", typed::ogrnip),
+                name: self.name(true),
+                contact: self.contact(),
+            }),
+            "legal_entity" => Kind::LegalEntity(v1::LegalEntity {
+                inn: self.needed_number("inn", typed::inn_of_entity),
+                name: self.needed("organisation"),
+                kpp: self.number("kpp", typed::kpp),
+                ogrn: self.number("ogrn", typed::ogrn),
+                head: self.name(false),
+                head_position: self.text("position"),
+                contact: self.contact(),
+            }),
             "foreign_entity_representative" => {
                 self.needed("country");
                 Kind::ForeignEntityRepresentative(v1::ForeignEntityRepresentative {
                     organisation: self.needed("organisation"),
-                    country: self.number("country", countries::code),
+                    country: self.country("country"),
                     registration_number: self.text("registration"),
-                    identity: self.identity(),
+                    identity: self.identity(None),
                     name: self.name(true),
                     authority: self.authority(),
                     contact: self.contact(),
                 })
             }
             _ => {
-                let identity = self.identity();
-                let holder = identity.as_ref().is_some_and(|identity| identity.kind == "passport");
-                let youngest =
-                    if holder { self.today.saturating_sub(PASSPORT_YEARS.years()) } else { self.today };
-                if identity.is_none() && self.text("snils").is_empty() && self.text("inn").is_empty() {
+                let born = self.born();
+                let identity = self.identity(born);
+                let (snils, inn) =
+                    (self.number("snils", typed::snils), self.number("inn", typed::inn_of_person));
+                if identity.is_none() && snils.is_empty() && inn.is_empty() {
                     self.mark_invalid("document");
                 }
                 Kind::Person(v1::Person {
                     identity,
-                    snils: self.number("snils", parse::snils),
-                    inn: self.number("inn", parse::inn_of_person),
+                    snils,
+                    inn,
                     name: self.name(true),
-                    birth_date: self.date("birth_date", youngest),
+                    birth_date: written(born),
                     birth_place: self.text("birth_place"),
                     contact: self.contact(),
                     sex: self.sex(),
@@ -294,40 +365,56 @@ impl FormReader<'_> {
         }
     }
 
-    /// Reads a person's name. If `needed` is set, the last name is required. A full name pasted into the last
-    /// name field is split into its parts.
+    /// Reads a person's name. If `needed` is set, a last name or a first name is required.
     fn name(&mut self, needed: bool) -> Option<v1::PersonName> {
-        let last_name = if needed { self.needed("last_name") } else { self.text("last_name") };
-        let mut names = [last_name, self.text("first_name"), self.text("middle_name")];
-        let words: Vec<String> = names[0].split_whitespace().map(str::to_owned).collect();
-        if let (Ok(whole), true) = (words.try_into(), names[1].is_empty() && names[2].is_empty()) {
-            names = whole;
+        let texts = NAME.map(|name| self.text(name));
+        let [last_name, first_name, middle_name] = typed::person_name(texts.each_ref().map(String::as_str));
+        if needed && last_name.is_empty() && first_name.is_empty() {
+            self.mark_invalid("last_name");
         }
-        let [last_name, first_name, middle_name] = names.map(|name| parse::name(&name));
         Some(v1::PersonName { last_name, first_name, middle_name })
     }
 
-    fn identity(&mut self) -> Option<v1::IdentityDocument> {
-        let text = self.text("document");
+    fn document_kind(&self) -> String {
+        match self.text("document_kind") {
+            chosen if chosen.is_empty() => usual_document(kind(self.fields), self.prefix).to_owned(),
+            chosen => chosen,
+        }
+    }
+
+    fn identity(&mut self, born: Option<BirthDate>) -> Option<v1::IdentityDocument> {
+        let (kind, text) = (self.document_kind(), self.text("document"));
         if text.is_empty() {
             return None;
         }
-        let kind = match self.text("document_kind") {
-            kind if kind.is_empty() => "passport".to_owned(),
-            kind => kind,
-        };
-        let (series, number) = parse::document(&kind, &text).unwrap_or_else(|| {
-            self.mark_invalid("document");
+        let (series, number) = typed::document(&kind, &text).unwrap_or_else(|| {
+            let message = if kind == "passport" {
+                self.l.t(
+                    "Проверьте серию и номер: в паспорте 4 и 6 цифр. Если документ другой, выберите его вид",
+                    "Check series and number: a passport has 4 and 6 digits. For another document, choose its kind",
+                )
+            } else {
+                expected(self.l, "document")
+            };
+            self.errors.insert(format!("{}document", self.prefix), message.to_owned());
             (String::new(), text)
         });
-        let issued_on = self.date("issued_on", self.today);
+        let issued_on = self.past("issued_on");
+        let fault = DateFault::of_issue(&kind, issued_on, born, self.today);
+        self.mark_impossible(if issued_on.is_some() { "issued_on" } else { "birth_date" }, fault);
+        // Only a Russian passport's code has a fixed format.
+        let issuer_code = if kind == "passport" {
+            self.number("issuer_code", typed::issuer_code)
+        } else {
+            self.text("issuer_code")
+        };
         Some(v1::IdentityDocument {
             kind,
             series,
             number,
-            issued_on,
+            issued_on: written(issued_on),
             issued_by: self.text("issued_by"),
-            issuer_code: self.number("issuer_code", parse::issuer_code),
+            issuer_code,
         })
     }
 
@@ -370,17 +457,19 @@ impl FormReader<'_> {
     }
 
     fn authority(&mut self) -> Option<v1::PowerOfAttorney> {
+        let (issued_on, latest) = (self.past("poa_issued_on"), self.today.saturating_add(50.years()));
+        let valid_until = self.parsed("poa_valid_until", |text| typed::date_until(text, latest));
         Some(v1::PowerOfAttorney {
             number: self.needed("poa_number"),
-            issued_on: self.date("poa_issued_on", self.today),
-            valid_until: self.date("poa_valid_until", self.today.saturating_add(50.years())),
+            issued_on: written(issued_on),
+            valid_until: written(valid_until),
             certified_by: self.text("poa_certified_by"),
         })
     }
 
     fn contact(&mut self) -> Option<v1::Contact> {
         let parts = v1::PostalAddress {
-            postcode: self.number("address_postcode", parse::postcode),
+            postcode: self.number("address_postcode", typed::postcode),
             region: self.text("address_region"),
             district: self.text("address_district"),
             locality: self.text("address_locality"),
@@ -400,12 +489,25 @@ impl FormReader<'_> {
             self.errors.insert(format!("{}address", self.prefix), text.to_owned());
         }
         Some(v1::Contact {
-            phone: self.number("phone", parse::phone),
-            email: self.number("email", parse::email),
+            phone: self.number("phone", |text| Phone::parse(text).map(|phone| phone.written())),
+            email: self.number("email", |text| {
+                Some(typed::email(text)).filter(|email| validators::email(email).is_ok())
+            }),
             address,
             address_parts,
         })
     }
+}
+
+/// Returns a date as the API takes it, or an empty text.
+fn written(date: Option<impl ToString>) -> String {
+    date.map(|date| date.to_string()).unwrap_or_default()
+}
+
+/// Returns the kind of document that is preselected for a kind of applicant, or for a representative if `prefix`
+/// is not empty.
+pub fn usual_document(kind: &str, prefix: &str) -> &'static str {
+    if kind == "person" || !prefix.is_empty() { "passport" } else { "foreign_passport" }
 }
 
 /// Returns a child's birth certificate as the document of a parent's authority.
@@ -415,81 +517,13 @@ fn birth_certificate(child: &v1::Applicant) -> Option<v1::PowerOfAttorney> {
         Some(Kind::ForeignPerson(one)) => one.identity.as_ref(),
         _ => None,
     };
-    let identity = identity.filter(|identity| identity.kind == "birth_certificate")?;
+    let identity = identity.filter(|identity| DocumentKind::is_of_child(&identity.kind))?;
     Some(v1::PowerOfAttorney {
         number: format!("{} {}", identity.series, identity.number).trim().to_owned(),
         issued_on: identity.issued_on.clone(),
         valid_until: String::new(),
         certified_by: identity.issued_by.clone(),
     })
-}
-
-/// Returns the message that tells the officer what a field should contain.
-pub fn expected(l: Language, name: &str) -> &'static str {
-    match name.trim_start_matches(REPRESENTATIVE) {
-        "document" => l.t(
-            "Проверьте серию и номер: в паспорте 4 и 6 цифр",
-            "Check series and number: a passport has 4 and 6 digits",
-        ),
-        "snils" => {
-            l.t("Проверьте цифры СНИЛС: такого номера не бывает", "Check the digits: there is no such СНИЛС")
-        }
-        "inn" => {
-            l.t("Проверьте цифры ИНН: такого номера не бывает", "Check the digits: there is no such ИНН")
-        }
-        "ogrn" | "ogrnip" => {
-            l.t("Проверьте цифры ОГРН: такого номера не бывает", "Check the digits: there is no such ОГРН")
-        }
-        "kpp" => l.t("В КПП девять знаков", "КПП has nine characters"),
-        "last_name" => l.t("Впишите фамилию", "Type the last name"),
-        "organisation" => l.t("Впишите название организации", "Type the organisation's name"),
-        "birth_date" | "issued_on" | "poa_issued_on" | "poa_valid_until" => {
-            l.t("Проверьте дату. Пример: 01.02.1990", "Check the date. Example: 01.02.1990")
-        }
-        "poa_number" => l.t(
-            "Впишите номер доверенности или другого документа о полномочиях",
-            "Type the number of the power of attorney or other document of authority",
-        ),
-        "basis" => l.t(
-            "Родитель представляет ребёнка до 18 лет, опекун — человека, руководитель — организацию",
-            "A parent acts for a child under 18, a guardian for a person, and a director for a legal entity",
-        ),
-        "issuer_code" => {
-            l.t("В коде шесть цифр. Пример: 770-001", "The code has six digits. Example: 770-001")
-        }
-        "address_postcode" => l.t("В индексе шесть цифр", "A postcode has six digits"),
-        "citizenship" | "country" => l.t("Выберите страну из списка", "Choose a country from the list"),
-        "phone" => {
-            l.t("Проверьте телефон. Пример: +7 900 000-00-00", "Check the number. Example: +7 900 000-00-00")
-        }
-        "email" => l.t(
-            "Проверьте адрес почты. Пример: anna@example.ru",
-            "Check the address. Example: anna@example.ru",
-        ),
-        _ => l.t("Проверьте это поле", "Check this field"),
-    }
-}
-
-/// Maps a path in the cluster's refusal, such as `applicants[0].principal.identity.series`, to the name of a
-/// form field.
-pub fn field_of(path: &str, represented: bool) -> String {
-    let mut steps = path.rsplit('.');
-    let (last, above) = (steps.next().unwrap_or_default(), steps.next().unwrap_or_default());
-    let name = match (above, last) {
-        ("identity", "kind") => "document_kind".to_owned(),
-        ("identity", "series" | "number") => "document".to_owned(),
-        ("authority", last) => format!("poa_{last}"),
-        ("address_parts", last) => format!("address_{last}"),
-        (_, "role") => return "role".to_owned(),
-        (_, "name") => "organisation".to_owned(),
-        (_, "head_position") => "position".to_owned(),
-        (_, "registration_number") => "registration".to_owned(),
-        // An error on the applicant as a whole means that nothing identifies them.
-        (_, last) if last == "principal" || last.ends_with(']') => "document".to_owned(),
-        (_, last) => last.to_owned(),
-    };
-    let representative = represented && !path.contains("principal");
-    if representative { format!("{REPRESENTATIVE}{name}") } else { name }
 }
 
 /// Converts an applicant to form fields, with numbers and dates in their familiar formats.
@@ -598,7 +632,7 @@ fn put_authority(fields: &mut Fields, authority: Option<&v1::PowerOfAttorney>) {
 
 fn put_contact(fields: &mut Fields, contact: Option<&v1::Contact>) {
     let Some(contact) = contact else { return };
-    fields.set("phone", parse::grouped_phone(&contact.phone));
+    fields.set("phone", written_phone(&contact.phone));
     fields.set("email", &contact.email);
     match &contact.address_parts {
         Some(one) => {

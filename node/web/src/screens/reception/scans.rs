@@ -7,6 +7,7 @@ use crate::{
     error::{PageError, PageResult},
     screens::{
         files::{self, SCANS, UploadForm},
+        scanner::{self, Batch, Placed, patiently},
         scans::{
             case,
             edit::Edit,
@@ -17,10 +18,11 @@ use crate::{
     ui::page,
 };
 use axum::{
+    Form,
     extract::Query,
     response::{IntoResponse, Redirect},
 };
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use maud::{Markup, html};
 use okno_client::v1::{self, Scan};
 use prost::Message;
@@ -37,6 +39,9 @@ pub struct Scans {
     /// The scans, keyed by the field prefix of their checklist row.
     #[prost(btree_map = "string, message", tag = "1")]
     of: BTreeMap<String, Scan>,
+    /// The number of sheets of each row that the window's scanner has added to.
+    #[prost(btree_map = "string, uint32", tag = "2")]
+    sheets: BTreeMap<String, u32>,
 }
 
 /// Returns the name of the scans draft. It depends on [`Reception::base`], so the next reception with the
@@ -104,11 +109,22 @@ impl Scans {
     }
 }
 
-/// Renders the scan button of a checklist row. It submits [`form`], which is placed outside the checklist's
-/// own form.
+/// Renders the scan buttons of a checklist row. They submit [`scanner_options`] and [`form`], which are placed
+/// outside the checklist's own form.
 pub fn button(reception: &Reception, row: &str, label: &str) -> Markup {
     let form = format!("form-{row}");
-    files::button("add", &format!("add-{row}"), reception.l.t("Скан", "Scan"), label, SCANS, Some(&form))
+    html! {
+        (scanner_button(reception, row, label))
+        (files::button("add", &format!("add-{row}"), scanner::file_label(&reception.signed), label, SCANS, Some(&form)))
+    }
+}
+
+fn scanner_button(reception: &Reception, row: &str, label: &str) -> Markup {
+    scanner::button(&reception.signed, &path(reception, "/files/reception/scanner", row, ""), label)
+}
+
+pub fn scanner_options(reception: &Reception) -> Markup {
+    scanner::options(&reception.signed, &name(reception))
 }
 
 pub fn form(reception: &Reception, row: &str) -> Markup {
@@ -152,31 +168,44 @@ pub async fn show(reception: Reception, Query(query): Query<ScanQuery>) -> PageR
     let action = path(&reception, "/files/reception", &query.row, "");
     let content = html! {
         h1 { (title) }
+        @if scanner::of(&reception.signed).is_some() { (scanner_options(&reception)) p { (scanner_button(&reception, &query.row, "")) } }
         div data-of=(name(&reception)) { (Editor { l, scan: &scan, action: &action, open: true, signs: true, at: &query.at }.show()) }
         p { a.button href=(reception.path("documents")) { (l.t("Готово: к документам", "Done: to the documents")) } }
     };
     Ok(page::full(&reception.signed, &title, content).into_response())
 }
 
-pub async fn change(reception: Reception, Query(query): Query<ScanQuery>, form: UploadForm) -> PageResult {
-    let l = reception.l;
-    if reception.is_sealed() || reception.check_base(&query.base).is_err() {
-        let russian = "Этот приём уже закончен. Добавьте скан на странице дела.";
+fn expect_open(reception: &Reception, base: &str) -> PageResult<()> {
+    if reception.is_sealed() || reception.check_base(base).is_err() {
+        let (l, russian) = (reception.l, "Этот приём уже закончен. Добавьте скан на странице дела.");
         return Err(PageError::new(
             l,
             l.t(russian, "This reception is over. Add the scan on the case's page."),
         ));
     }
-    let (edit, mut tries) = (Edit::of(&form)?, 0);
+    Ok(())
+}
+
+/// Applies an edit to a row's scan. `sheets` is the number of sheets that its new pages come from, if a scanner has
+/// counted them. Returns the row's total of counted sheets.
+async fn apply(reception: &Reception, row: &str, edit: &Edit, sheets: Option<u32>) -> PageResult<u32> {
+    let (l, mut tries) = (reception.l, 0);
     loop {
-        let (mut scans, revision) = read(&reception).await?;
-        edit.apply(l, scans.of.entry(query.row.clone()).or_default())?;
+        let (mut scans, revision) = read(reception).await?;
+        let scan = scans.of.entry(row.to_owned()).or_default();
+        let before = scan.pages.len();
+        edit.apply(l, scan)?;
+        // A repeated edit adds no page. Pages that came from files count as one sheet each.
+        if let Some(sheets) = sheets.filter(|_| scan.pages.len() > before) {
+            *scans.sheets.entry(row.to_owned()).or_insert(before as u32) += sheets;
+        }
         scans.of.retain(|_, scan| !scan.files.is_empty());
+        scans.sheets.retain(|row, _| scans.of.contains_key(row));
         let (office, text) = (reception.office.code.clone(), scans.encode_to_vec().into());
-        let put = v1::PutDraftRequest { meta: None, office, name: name(&reception), text, revision };
+        let put = v1::PutDraftRequest { meta: None, office, name: name(reception), text, revision };
         tries += 1;
         match reception.signed.call(put).await {
-            Ok(_) => break,
+            Ok(_) => return Ok(scans.sheets.get(row).copied().unwrap_or(1)),
             Err(error) if error.is("DRAFT_CHANGED") && tries < TRIES_MAX => {}
             Err(error) if error.is("BODY_TOO_LARGE") => {
                 let russian =
@@ -189,5 +218,52 @@ pub async fn change(reception: Reception, Query(query): Query<ScanQuery>, form: 
             Err(error) => return Err(error),
         }
     }
+}
+
+pub async fn change(reception: Reception, Query(query): Query<ScanQuery>, form: UploadForm) -> PageResult {
+    expect_open(&reception, &query.base)?;
+    let edit = Edit::of(&form)?;
+    apply(&reception, &query.row, &edit, None).await?;
     Ok(Redirect::to(&path(&reception, "/reception/scans", &query.row, &edit.button(&form))).into_response())
+}
+
+/// Scans into a row with the window's scanner.
+pub async fn scan(
+    reception: Reception,
+    Query(query): Query<ScanQuery>,
+    headers: HeaderMap,
+    Form(options): Form<scanner::Options>,
+) -> PageResult {
+    expect_open(&reception, &query.base)?;
+    let scan = Scans::of(&reception).await?.of.remove(&query.row).unwrap_or_default();
+    let (files, back) = (scan.files.into_iter().map(|file| file.id).collect(), reception.path("documents"));
+    let order = scanner::Order { signed: reception.signed.clone(), headers, options, files, back };
+    let place = move |batch: Batch| async move {
+        let (edit, sheets) = (Edit::Scanned(batch.pages), batch.sheets);
+        let total = patiently(|| add_scanned(&reception, &query, &edit, sheets)).await?;
+        let fill = [
+            (format!("{}taken", query.row), "1".to_owned()),
+            (format!("{}sheets", query.row), total.to_string()),
+        ];
+        Ok(Placed { fill: fill.into(), ..Placed::default() })
+    };
+    order.run(place).await
+}
+
+/// Adds scanned pages to a row, ticks it and fills in its number of sheets, which it returns. `began` is the reception
+/// as it was when the scan began.
+async fn add_scanned(began: &Reception, query: &ScanQuery, edit: &Edit, sheets: u32) -> PageResult<u32> {
+    let mut tries = 0;
+    loop {
+        let mut reception = Reception::open(began.signed.clone(), began.name.clone()).await?;
+        expect_open(&reception, &query.base)?;
+        let total = apply(&reception, &query.row, edit, Some(sheets)).await?;
+        let service = service::chosen(&reception).await?;
+        let changes = documents::with_sheets(&service, &reception.fields, &query.row, total);
+        tries += 1;
+        match reception.save_once(&query.base, changes).await {
+            Err(error) if error.is("DRAFT_CHANGED") && tries < TRIES_MAX => {}
+            saved => return saved.map(|()| total),
+        }
+    }
 }

@@ -1,27 +1,20 @@
 //! Searches an office's services by a few letters of their name, synonyms or authority, best match first.
 
 use crate::screens::names::{self, ServiceList};
+use okno_application::typed::russian_layout;
 use okno_client::v1::ServiceSummary;
 
 /// Returns the office's services that match all typed words, followed by their other variants. If none matches,
 /// it retries as if the text had been typed in the wrong keyboard layout.
 pub fn search<'a>(list: &'a ServiceList, office: &str, text: &str) -> Vec<&'a ServiceSummary> {
     let found = matching(list, office, text);
-    if found.is_empty() { matching(list, office, &other_layout(text)) } else { found }
+    if found.is_empty() { matching(list, office, &russian_layout(text)) } else { found }
 }
 
 fn matching<'a>(list: &'a ServiceList, office: &str, text: &str) -> Vec<&'a ServiceSummary> {
     let mut found = list.ranked(text);
     found.retain(|service| names::is_offered(service, office));
     found
-}
-
-/// Converts text typed in the Latin keyboard layout to the Russian one, e.g. "gfcgjhn" → "паспорт".
-fn other_layout(text: &str) -> String {
-    const LATIN: &str = "qwertyuiop[]asdfghjkl;'zxcvbnm,.`";
-    const RUSSIAN: &str = "йцукенгшщзхъфывапролджэячсмитьбюё";
-    let other = |letter: char| LATIN.chars().zip(RUSSIAN.chars()).find(|(latin, _)| *latin == letter);
-    text.to_lowercase().chars().map(|letter| other(letter).map_or(letter, |(_, russian)| russian)).collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 
 use super::{
     draft::Fields,
-    parse,
     people::{self, REPRESENTATIVE},
 };
 use crate::{
@@ -16,6 +15,7 @@ use axum::{
 };
 use http::StatusCode;
 use maud::{Markup, html};
+use okno_application::typed;
 use okno_client::v1::{self, CaseState, case_filter::By};
 
 /// The form fields that identify a person.
@@ -63,14 +63,14 @@ pub fn is_open(state: CaseState) -> bool {
 /// Normalises an identifying number for a lookup. Returns `None` if it is not complete yet.
 fn complete_number(name: &str, text: &str) -> Option<String> {
     match name {
-        "snils" => parse::snils(text),
-        "inn" => parse::inn_of_person(text).or_else(|| parse::inn_of_entity(text)),
+        "snils" => typed::snils(text),
+        "inn" => typed::inn_of_person(text).or_else(|| typed::inn_of_entity(text)),
         // Digits alone must be a Russian passport, which has ten. Other documents have letters and no fixed
-        // length.
-        _ => match parse::digits(text) {
-            Some(digits) => (digits.len() == 10).then_some(digits),
-            None => parse::document("other", text).map(|(series, number)| format!("{series}{number}")),
-        },
+        // length. The cluster finds no number without a digit.
+        _ => typed::document("passport", text)
+            .or_else(|| typed::document("other", text).filter(|_| text.contains(char::is_alphabetic)))
+            .map(|(series, number)| format!("{series}{number}"))
+            .filter(|number| number.contains(|letter: char| letter.is_ascii_digit())),
     }
 }
 
@@ -200,6 +200,7 @@ mod tests {
         assert_eq!(complete_number("document", "45 12 123456").as_deref(), Some("4512123456"));
         assert_eq!(complete_number("document", "45 12 12345"), None);
         assert_eq!(complete_number("document", "IV-АИ 123456").as_deref(), Some("IV-АИ123456"));
+        assert_eq!(complete_number("document", "C0000000L").as_deref(), Some("C0000000L"));
         assert_eq!(complete_number("snils", "112-233-445 9"), None);
         assert_eq!(complete_number("inn", "7707083893").as_deref(), Some("7707083893"));
     }

@@ -52,6 +52,8 @@ pub struct DeliveryForm {
 pub fn fields(l: Language, step: &str, answer: bool) -> Markup {
     let id = |name: &str| format!("{step}-{name}");
     let line = |name, label| field(Field { id: &id(name), name, label, ..Field::default() });
+    let means =
+        serde_json::Value::from_iter(MEANS.map(|(means, ..)| i32::from(means).to_string())).to_string();
     html! {
         div.way {
             div.field {
@@ -61,7 +63,7 @@ pub fn fields(l: Language, step: &str, answer: bool) -> Markup {
                     @for (means, russian, english) in MEANS { option value=(i32::from(means)) { (l.t(russian, english)) } }
                 }
             }
-            div.said {
+            div.said data-when="way.means" data-equals=(means) {
                 (line("way.number", if answer { l.t("Входящий номер", "Incoming number") } else { l.t("Исходящий номер", "Outgoing number") }))
                 (line("way.person", l.t("Кто говорил или подписал", "Who spoke or signed")))
                 (line("way.phone", l.t("Телефон", "Telephone")))

@@ -3,6 +3,7 @@
 
 use super::{
     edit::Edit,
+    notes,
     view::{self, Editor},
 };
 use crate::{
@@ -11,7 +12,7 @@ use crate::{
     screens::{
         cases::{self, CASE_ROLES, catalogue::Catalogue, documents::accepts_documents},
         files::{self, SCANS, UploadForm, named},
-        signing, url_with,
+        scanner, signing, url_with,
     },
     server::App,
     ui::{
@@ -53,7 +54,7 @@ pub async fn of(signed: &SignedIn, case: &str) -> PageResult<Vec<Scan>> {
     Ok(signed.call(v1::ListScansRequest { case_id: case.to_owned(), ..Default::default() }).await?.scans)
 }
 
-async fn one(signed: &SignedIn, case: &str, document: u32) -> PageResult<Scan> {
+pub async fn one(signed: &SignedIn, case: &str, document: u32) -> PageResult<Scan> {
     let found = of(signed, case).await?.into_iter().find(|scan| scan.document == document);
     Ok(found.unwrap_or_else(|| Scan { document, ..Default::default() }))
 }
@@ -67,23 +68,26 @@ fn action(case: &str, document: u32) -> String {
 }
 
 /// Returns true if an officer has certified that the scan matches the paper original, with a signature not
-/// known to be invalid.
+/// known to be invalid. Earlier releases also certified documents with files that no page shows, which does not count.
 fn is_certified(scan: &Scan) -> bool {
-    scan.certified.as_ref().is_some_and(|certified| certified.check() != v1::SignatureCheck::Invalid)
+    scan.undrawn.is_empty()
+        && scan.certified.as_ref().is_some_and(|certified| certified.check() != v1::SignatureCheck::Invalid)
 }
 
 /// Renders the scan cell of a row in the case's document list.
-pub fn cell(l: Language, case: &v1::Case, scans: &[Scan], document: u32, name: &str) -> Markup {
-    let id = format!("scan-{document}");
+pub fn cell(signed: &SignedIn, case: &v1::Case, scans: &[Scan], document: u32, name: &str) -> Markup {
+    let (l, id) = (signed.l, format!("scan-{document}"));
     html! {
         td.scan id=(id) data-uploaded {
             @if let Some(scan) = scans.iter().find(|scan| scan.document == document) {
                 (view::thumbnails(l, scan, &path(&case.case_id, document)))
                 @if is_certified(scan) { small { (l.t("соответствует бумаге", "matches the paper")) } " " }
                 (view::signature_status(l, scan))
+                @if accepts_documents(case.state()) && !scan.fixed && !is_certified(scan) { (scanner::case::button(signed, &case.case_id, document, name)) }
             } @else if accepts_documents(case.state()) {
                 form.unprinted method="post" action=(action(&case.case_id, document)) enctype="multipart/form-data" data-at-once {
-                    (files::button("add", &format!("add-{id}"), l.t("Скан", "Scan"), name, SCANS, None))
+                    (scanner::case::button(signed, &case.case_id, document, name))
+                    (files::button("add", &format!("add-{id}"), scanner::file_label(signed), name, SCANS, None))
                 }
             }
         }
@@ -134,6 +138,7 @@ async fn show(
         }
         None => String::new(),
     };
+    let extras = notes::extras(&signed, &scan).await;
     let content = html! {
         p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) " " (labels::number(&case.number)) } }
         h1 { (title) }
@@ -141,6 +146,7 @@ async fn show(
             (note(l, false, l.t("Скан из приёма не удалось приложить: он слишком велик или загружен больше недели назад. Дело открыто, но ещё не принято. Загрузите скан заново и примите документы на странице дела.", "The reception's scan could not be attached: it is too large, or was uploaded more than a week ago. The case is opened and not accepted yet. Upload the scan again and accept the case on its page.")))
         }
         @if scan.fixed { p { (l.t("Дело пошло дальше с этим сканом: его страницы больше не меняются.", "The case has gone on with this scan: its pages change no more.")) } }
+        @if editor.open && scanner::of(&signed).is_some() { (scanner::options(&signed, &id)) p { (scanner::case::button(&signed, &id, number, "")) } }
         (editor.show())
         section #scan-whole.panel data-uploaded {
             h2 { (l.t("Соответствие бумаге", "Matching the paper")) }
@@ -151,6 +157,7 @@ async fn show(
                     (view::signature(l, certified))
                 }
             }
+            (extras)
             (whole(l, &scan, &action, signs, query.at == WHOLE))
         }
         p { a.button.second href=(format!("/cases/{id}")) { (l.t("Готово: к делу", "Done: to the case")) } }
@@ -161,7 +168,9 @@ async fn show(
 /// Renders the single-file version of the document, and the form with which the officer certifies it.
 fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Markup {
     html! {
-        @if let Some(whole) = &scan.whole {
+        @if !scan.undrawn.is_empty() {
+            (notes::undrawn(l, scan))
+        } @else if let Some(whole) = &scan.whole {
             p { (l.t("Документ одним файлом: ", "The document as one file: ")) a #to-sign href=(files::link(whole)) download autofocus[focus] { (whole.name) } }
             @if signs && !is_certified(scan) {
                 p { (l.t("Сверьте страницы с бумагой и подпишите этот файл своей электронной подписью: так вы заверяете, что скан ей соответствует.", "Compare the pages with the paper and sign this file: that is your word that the scan matches it.")) }
@@ -207,7 +216,7 @@ pub async fn store(signed: &SignedIn, case: &str, before: &Scan, after: &Scan) -
     Ok(())
 }
 
-async fn edit(signed: &SignedIn, case: &str, document: u32, edit: &Edit) -> PageResult<()> {
+pub async fn edit(signed: &SignedIn, case: &str, document: u32, edit: &Edit) -> PageResult<()> {
     let mut tries = 0;
     loop {
         let before = one(signed, case, document).await?;

@@ -8,13 +8,15 @@ use crate::{
 use okno_client::v1::{self, FileRef, Scan, ScanPage};
 
 /// The cluster's limits on the files and signatures of one scan.
-const FILES_MAX: usize = 100;
+pub const FILES_MAX: usize = 100;
 const SIGNATURES_MAX: usize = 32;
 
 #[derive(Debug, Clone)]
 pub enum Edit {
     /// Adds files. A signature among them is attached to the file that it is named after.
     Add(Vec<FileRef>),
+    /// Adds chosen pages of new files: a file and a page number each.
+    Scanned(Vec<(FileRef, u32)>),
     /// Rotates a page to an absolute angle, in degrees.
     Turn(String, u32),
     /// Moves one page in front of another. Both are identified by their [`key`], the moved page first.
@@ -82,6 +84,15 @@ impl Edit {
                 for signature in files.iter().filter(|file| file.media_type == SIGNATURE) {
                     let signs = signed_by(l, scan, signature)?;
                     sign(l, scan, &signs, signature)?;
+                }
+            }
+            Self::Scanned(pages) => {
+                for (file, page) in pages {
+                    let page = ScanPage { file: file.id.clone(), page: *page, turn: 0 };
+                    if place(scan, &key(&page)).is_none() {
+                        add_file(scan, file);
+                        scan.pages.push(page);
+                    }
                 }
             }
             Self::Turn(page, turn) => {

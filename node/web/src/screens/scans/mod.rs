@@ -4,6 +4,7 @@
 //! Code map:
 //! - `edit`: applies a form's change to a scan.
 //! - `view`: renders a scan's pages and files.
+//! - `notes`: tells the officer what the pages do not show.
 //! - `case`: the scans of a case. `reception::scans` handles those made before the case is opened.
 //!
 //! A form identifies a page by its file and number, and describes the desired state rather than a relative
@@ -11,6 +12,7 @@
 
 pub mod case;
 pub mod edit;
+mod notes;
 pub mod view;
 
 pub use case::routes;

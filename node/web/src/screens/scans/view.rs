@@ -82,7 +82,7 @@ impl Editor<'_> {
                 @if self.open {
                     (self.form(html! {
                         (files::button("add", "add", l.t("Добавить страницы", "Add pages"), "", SCANS, None))
-                        " " small { (l.t("PDF, JPEG, PNG или TIFF, можно несколько сразу и вместе с подписями. Пока они загружаются, можно работать дальше.", "PDF, JPEG, PNG or TIFF, several at once and with their signatures. Work goes on while they are uploaded.")) }
+                        " " small { (l.t("PDF, JPEG, PNG, TIFF, HEIC, WebP или BMP, можно несколько сразу и вместе с подписями. Пока они загружаются, можно работать дальше.", "PDF, JPEG, PNG, TIFF, HEIC, WebP or BMP, several at once and with their signatures. Work goes on while they are uploaded.")) }
                     }))
                 }
             }
@@ -141,7 +141,9 @@ impl Editor<'_> {
         let l = self.l;
         html! {
             tr {
-                th scope="row" { (download(file)) br; small { (files::size(l, file.size)) } }
+                th scope="row" { (download(file)) br; small { (files::size(l, file.size))
+                    @if file.pages == 0 { ", " (l.t("среди страниц не показан", "not shown among the pages")) }
+                } }
                 td { @for one in self.scan.signatures.iter().filter(|one| one.signs == file.id) { p { (signature(l, one)) } } }
                 td.actions { (self.form(html! {
                     input type="hidden" name="file" value=(file.id);

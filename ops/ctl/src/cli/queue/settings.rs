@@ -166,7 +166,8 @@ fn changes(args: &SetArgs) -> Result<(Vec<Change>, Option<u64>), Failure> {
         let mut file: Value = if text.trim_start().starts_with('{') {
             serde_json::from_str(&text).map_err(|error| file_error(error.to_string()))?
         } else {
-            let table: toml::Table = toml::from_str(&text).map_err(|error| file_error(error.to_string()))?;
+            let table: toml::Table =
+                okno_settings::from_toml(&text).map_err(|error| file_error(error.to_string()))?;
             json_of(toml::Value::Table(table))
         };
         let fields = file.as_object_mut().ok_or_else(|| file_error("these are no settings".to_owned()))?;

@@ -2,27 +2,46 @@
 //! encrypted for the backup recipients, so a restore needs no node's key.
 
 use super::{
-    partition::{FileState, IndexEntry, Partition},
+    partition::{self, FileState, IndexEntry, Partition},
     referenced,
 };
 use crate::backup::{
     BackupError,
     crypt::Recipients,
-    objects::{self, CopyError, HashingWriter, Progress, StoredForm, SyncingFile, sum},
-    target::{Folder, WorkLock, remove, sync_folder},
+    medium::Staged,
+    objects::{self, CopyError, HashingWriter, Progress, StoredForm, sum},
+    target::{Folder, WorkLock},
 };
 use okno_storage::{
-    files::{Files, Id},
+    files::{Files, Id, Reader},
     state::StateView,
 };
 use std::{
-    fs::{self, File},
+    collections::BTreeSet,
     path::Path,
     time::{Duration, Instant},
 };
 
 /// The number of files written per index update, which bounds the work lost to an interruption.
 const BATCH: usize = 32;
+/// The size at which a batch ends early. For a bucket, the last part of each file waits in memory.
+const BATCH_BYTES: u64 = 16 * 1024 * 1024;
+
+/// The files that a node can supply.
+pub trait FileSource {
+    fn has(&self, id: &Id) -> bool;
+    /// Returns `None` if the file is not available.
+    fn read(&self, id: &Id) -> Option<Reader>;
+}
+
+impl FileSource for Files {
+    fn has(&self, id: &Id) -> bool {
+        Self::has(self, id)
+    }
+    fn read(&self, id: &Id) -> Option<Reader> {
+        Self::read(self, id).ok()
+    }
+}
 
 /// Copies files from a node's store to one cluster's folder on the target.
 pub struct Copier<'a> {
@@ -30,7 +49,7 @@ pub struct Copier<'a> {
     pub lock: &'a mut WorkLock,
     pub recipients: &'a Recipients,
     /// The node's file store; `None` if it is unavailable, in which case no file can be copied.
-    pub store: Option<&'a Files>,
+    pub store: Option<&'a dyn FileSource>,
     pub progress: Progress<'a>,
 }
 
@@ -39,7 +58,7 @@ impl Copier<'_> {
         Partition::of(self.folder, &self.recipients.name(), first)
     }
 
-    /// Copies every file that a backup's state references, and records them as referenced at `index`. A file
+    /// Copies every file that a backup's state references on the nodes' disks, and records them as referenced at `index`. A file
     /// stays marked as wanted if the node does not have it, or if its copy has not started `within` the time
     /// limit.
     pub fn copy_referenced(
@@ -49,9 +68,19 @@ impl Copier<'_> {
         within: Duration,
     ) -> Result<(), BackupError> {
         let begun = Instant::now();
+        let mut other_sets = partition::recipient_sets(self.folder)?;
+        other_sets.retain(|set| *set != self.recipients.name());
         for first in 0..=u8::MAX {
-            let named: Vec<(Id, u64)> =
-                referenced::in_partition(view, first)?.into_iter().map(|id| (id, index)).collect();
+            let referenced::InPartition { local, mut cold } = referenced::in_partition(view, first)?;
+            let kept = take_indexed(&self.partition(first), &mut cold, |_| true)?;
+            // A copy for earlier recipients stays if it is the only one.
+            for other in other_sets.iter().map(|set| Partition::of(self.folder, set, first)) {
+                let kept = take_indexed(&other, &mut cold, IndexEntry::is_intact)?;
+                if !kept.is_empty() {
+                    record_references(&other, &kept.into_iter().map(|id| (id, index)).collect::<Vec<_>>())?;
+                }
+            }
+            let named: Vec<(Id, u64)> = local.into_iter().chain(kept).map(|id| (id, index)).collect();
             if !named.is_empty() {
                 let partition = self.partition(first);
                 for batch in record_references(&partition, &named)?
@@ -68,71 +97,96 @@ impl Copier<'_> {
     /// Copies the given files, which must already be in the partition's index. Returns those that the node
     /// cannot supply.
     pub(super) fn copy_files(&mut self, partition: &Partition, ids: &[Id]) -> Result<Vec<Id>, BackupError> {
-        let mut missing = Vec::new();
-        for batch in ids.chunks(BATCH) {
-            let mut written = Vec::new();
-            for id in batch {
-                self.progress.observer.step("blob")?;
-                let temporary = self.lock.temporary();
-                match self.write(id, &temporary)? {
-                    Some(form) => written.push((id, temporary, form)),
-                    None => {
-                        remove(&temporary)?;
-                        missing.push(*id);
-                    }
-                }
+        let (mut missing, mut written) = (Vec::new(), Vec::new());
+        for id in ids {
+            self.progress.observer.step("blob")?;
+            match self.write(id, &partition.file_path(id))? {
+                Some((staged, form)) => written.push((*id, staged, form)),
+                None => missing.push(*id),
             }
-            if written.is_empty() {
-                continue;
+            if written.len() >= BATCH || written.iter().map(|(_, _, form)| form.0).sum::<u64>() >= BATCH_BYTES
+            {
+                self.commit(partition, std::mem::take(&mut written))?;
             }
-            self.progress.observer.step("blobs written")?;
-            partition.change(|index| {
-                for (id, temporary, form) in written {
-                    match index.get_mut(id).filter(|entry| !entry.is_intact()) {
-                        Some(entry) => {
-                            let location = partition.file_path(id);
-                            fs::rename(&temporary, &location).map_err(BackupError::io(&location))?;
-                            entry.state = FileState::Intact(form);
-                        }
-                        // The backup and the archive both copied this file, and the other one finished first.
-                        None => remove(&temporary)?,
-                    }
-                }
-                sync_folder(partition.path())
-            })?;
         }
+        self.commit(partition, written)?;
         Ok(missing)
     }
 
-    /// Encrypts one file into `temporary` and returns its stored form. Returns `None` if the node has no
+    /// Moves written files into place, and records them in the partition's index.
+    fn commit(
+        &self,
+        partition: &Partition,
+        written: Vec<(Id, Staged, StoredForm)>,
+    ) -> Result<(), BackupError> {
+        if written.is_empty() {
+            return Ok(());
+        }
+        self.progress.observer.step("blobs written")?;
+        partition.change(|index, held| {
+            let mut needed = Vec::new();
+            for (id, staged, form) in written {
+                match index.get_mut(&id).filter(|entry| !entry.is_intact()) {
+                    Some(entry) => {
+                        entry.state = FileState::Intact(form);
+                        needed.push(staged);
+                    }
+                    // The backup and the archive both copied this file, and the other one finished first.
+                    None => staged.discard()?,
+                }
+            }
+            held.confirm()?;
+            Staged::commit_all(needed)
+        })
+    }
+
+    /// Encrypts one file for `location` and returns it with its stored form. Returns `None` if the node has no
     /// intact replica; the node's own repair deals with that, and it must not hold up other files.
-    fn write(&mut self, id: &Id, temporary: &Path) -> Result<Option<StoredForm>, BackupError> {
-        let Some(Ok(reader)) = self.store.map(|store| store.read(id)) else { return Ok(None) };
+    fn write(&mut self, id: &Id, location: &Path) -> Result<Option<(Staged, StoredForm)>, BackupError> {
+        let Some(reader) = self.store.and_then(|store| store.read(id)) else { return Ok(None) };
         self.progress.total += reader.size();
-        let io = BackupError::io(temporary);
-        let file = SyncingFile::new(File::create(temporary).map_err(&io)?);
-        let mut plain = HashingWriter::new(self.recipients.seal(HashingWriter::new(file)).map_err(&io)?);
+        let io = BackupError::io(location);
+        let staged = self.folder.medium().stage(&self.lock.temporary(), location)?;
+        let mut plain = HashingWriter::new(self.recipients.seal(HashingWriter::new(staged)).map_err(&io)?);
         match objects::copy(reader, &mut plain, &mut self.progress) {
             Err(CopyError::Read(error)) => {
                 tracing::warn!(file = hex::encode(id), %error, "a file cannot be read for the backup");
-                return Ok(None);
             }
-            other => other.map_err(|cut| cut.into_error(temporary, temporary))?,
-        }
-        if sum(plain.hash) != hex::encode(id) {
-            return Ok(None);
+            other => other.map_err(|cut| cut.into_error(location, location))?,
         }
         let stored = plain.into.finish().map_err(&io)?;
-        stored.into.sync().map_err(&io)?;
-        Ok(Some((stored.bytes, sum(stored.hash))))
+        if sum(plain.hash) != hex::encode(id) {
+            return stored.into.discard().map(|()| None);
+        }
+        stored.into.sync()?;
+        Ok(Some((stored.into, (stored.bytes, sum(stored.hash)))))
     }
+}
+
+/// Removes from `ids` the files that have a matching entry in the partition's index, and returns them.
+fn take_indexed(
+    partition: &Partition,
+    ids: &mut BTreeSet<Id>,
+    matches: impl Fn(&IndexEntry) -> bool,
+) -> Result<Vec<Id>, BackupError> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let index = match partition.index() {
+        // Without an index, pruning leaves the stored files alone.
+        Err(BackupError::Damaged { .. }) => return Ok(Vec::new()),
+        other => other?,
+    };
+    Ok(index.into_iter().filter(|(id, entry)| matches(entry) && ids.remove(id)).map(|(id, _)| id).collect())
 }
 
 /// Records in the partition's index that each file is referenced at the given log entry. Returns the files
 /// that have no intact copy on the target.
 pub(super) fn record_references(partition: &Partition, named: &[(Id, u64)]) -> Result<Vec<Id>, BackupError> {
-    partition.change(|index| {
-        let mut wanted = Vec::new();
+    partition.change(|index, _| {
+        let is_stored = |id: &Id| index.get(id).is_some_and(IndexEntry::is_intact);
+        let stored: Vec<Id> = named.iter().map(|(id, _)| *id).filter(is_stored).collect();
+        let (sizes, mut wanted) = (partition.sizes(stored.into_iter())?, Vec::new());
         for (id, at) in named {
             let entry =
                 index.entry(*id).or_insert(IndexEntry { referenced_at: *at, state: FileState::Wanted });
@@ -140,7 +194,7 @@ pub(super) fn record_references(partition: &Partition, named: &[(Id, u64)]) -> R
             // Check only the size here. There are too many files to read for every backup, so the scrub does
             // that.
             if let FileState::Intact(form) = &entry.state
-                && !partition.file_path(id).metadata().is_ok_and(|found| found.len() == form.0)
+                && sizes.get(&partition.file_path(id)) != Some(&form.0)
             {
                 entry.state = FileState::Damaged(form.clone());
             }

@@ -9,12 +9,9 @@ use super::{
     copy::{Copier, record_references},
     referenced,
 };
-use crate::backup::{
-    BackupError,
-    target::{Folder, make_folder, write_atomically},
-};
+use crate::backup::{BackupError, target::Folder};
 use okno_storage::{files::Id, state::StateView};
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{collections::BTreeMap, path::PathBuf};
 
 /// The number of journal rows per page, and (`PAGES_MAX`) the number of pages per turn.
 const ROWS: usize = 1_024;
@@ -24,6 +21,7 @@ const PAGES_MAX: usize = 256;
 const WAITING_MAX: usize = 10_000;
 /// The maximum number of older missing files copied per turn, so that new files do not wait long.
 const BACKFILL_MAX: usize = 64;
+const WATERMARK_BYTES_MAX: u64 = 64;
 
 fn watermark_path(folder: &Folder) -> PathBuf {
     folder.files().join("archived")
@@ -31,7 +29,8 @@ fn watermark_path(folder: &Folder) -> PathBuf {
 
 /// Returns the log index up to which all new files are archived; 0 if the file archive has not started.
 pub fn reached(folder: &Folder) -> u64 {
-    fs::read_to_string(watermark_path(folder)).ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0)
+    let bytes = folder.medium().read(&watermark_path(folder), WATERMARK_BYTES_MAX).ok().flatten();
+    String::from_utf8_lossy(&bytes.unwrap_or_default()).trim().parse().unwrap_or(0)
 }
 
 /// The state of the file archive's writer between turns.
@@ -75,9 +74,9 @@ impl FileArchiver {
         }
         let now = self.waiting.values().min().map_or(self.read, |first| first - 1);
         if now > before {
-            let mark = watermark_path(copier.folder);
-            make_folder(&copier.folder.files())?;
-            write_atomically(&copier.lock.temporary(), &mark, format!("{now}\n").as_bytes())?;
+            copier.lock.confirm()?;
+            copier.folder.medium().make_folder(&copier.folder.files())?;
+            copier.folder.medium().write(&watermark_path(copier.folder), format!("{now}\n").as_bytes())?;
         }
         self.backfill(copier)?;
         Ok(now)

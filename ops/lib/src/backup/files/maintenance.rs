@@ -2,17 +2,19 @@
 //! verifying that a backup has all its files.
 
 use super::{
-    locations, open,
+    locations_in, open,
     partition::{self, FileState, Partition},
     referenced,
 };
 use crate::backup::{
     BackupError, Observer, Phase,
     crypt::Identities,
+    lock::Held,
     manifest::Manifest,
+    medium,
     objects::{self, CopyError, HashingWriter, Progress, sum},
     retention::Pruned,
-    target::{Folder, remove},
+    target::Folder,
 };
 use okno_storage::{files::Id, state::StateView};
 use std::{collections::BTreeSet, io};
@@ -39,16 +41,17 @@ pub fn prune(
         partitions.retain(current);
     }
     for partition in partitions {
-        let mut sweep = |index: &mut partition::Index| {
+        let mut sweep = |index: &mut partition::Index, held: Option<&Held>| {
             for (id, _) in index.clone().into_iter().filter(|(_, entry)| entry.referenced_at < oldest) {
                 observer.step("blob removed")?;
                 let place = partition.file_path(&id);
-                if let Ok(found) = place.metadata() {
-                    (pruned.blobs, pruned.bytes) = (pruned.blobs + 1, pruned.bytes + found.len());
+                if let Some(found) = folder.medium().stat(&place)? {
+                    (pruned.blobs, pruned.bytes) = (pruned.blobs + 1, pruned.bytes + found.size);
                     observer.progress(Phase::Prune, pruned.objects + pruned.blobs, 0);
                 }
-                if !dry_run {
-                    remove(&place)?;
+                if let Some(held) = held {
+                    held.confirm()?;
+                    folder.medium().remove(&[place])?;
                     index.remove(&id);
                 }
             }
@@ -57,10 +60,10 @@ pub fn prune(
         match partition.index() {
             // With a damaged index, it is unknown which files are still needed, so skip the partition.
             Err(BackupError::Damaged { .. }) => {}
-            index if dry_run => sweep(&mut index?)?,
+            index if dry_run => sweep(&mut index?, None)?,
             index => {
                 if index?.values().any(|entry| entry.referenced_at < oldest) {
-                    partition.change(sweep)?;
+                    partition.change(|index, held| sweep(index, Some(held)))?;
                 }
             }
         }
@@ -85,7 +88,7 @@ pub fn scrub(folder: &Folder, progress: &mut Progress<'_>) -> Result<(u64, Vec<S
             let (FileState::Intact(form) | FileState::Damaged(form)) = &entry.state else { continue };
             (count, progress.total) = (count + 1, progress.total + form.0);
             let place = partition.file_path(&id);
-            let problem = match objects::read_stored(&place, progress)? {
+            let problem = match objects::read_stored(folder, &place, progress)? {
                 Ok(found) if found == *form => None,
                 Ok(_) => Some("does not match its SHA-256 as stored".to_owned()),
                 Err(detail) => Some(detail),
@@ -99,7 +102,7 @@ pub fn scrub(folder: &Folder, progress: &mut Progress<'_>) -> Result<(u64, Vec<S
                 FileState::Intact(form.clone())
             };
             // The file may have been pruned or rewritten since its index entry was read.
-            let still = partition.change(|index| {
+            let still = partition.change(|index, _| {
                 Ok(index
                     .get_mut(&id)
                     .filter(|now| now.state == entry.state)
@@ -138,6 +141,8 @@ pub struct VerifiedFiles {
     /// The number of files that the backup references but that were never written, because the node did not
     /// have them or the archive has not copied them yet.
     pub lacking: u64,
+    /// The number of files that are in the bucket of old files and have no copy for these recipients. They are not checked.
+    pub in_bucket: u64,
 }
 
 /// Decrypts every file that the backup's state references, and every file added later, and verifies each
@@ -152,26 +157,30 @@ pub fn verify(
     let mut read = VerifiedFiles::default();
     let sets = partition::recipient_sets(folder)?;
     for first in 0..=u8::MAX {
-        let mut ids: BTreeSet<Id> = referenced::in_partition(view, first)?.into_iter().collect();
+        let referenced::InPartition { local, mut cold } = referenced::in_partition(view, first)?;
+        let mut ids: BTreeSet<Id> = local.into_iter().collect();
         let mut wanted = BTreeSet::new();
         for set in &sets {
             for (id, entry) in Partition::of(folder, set, first).index()? {
                 if entry.state == FileState::Wanted {
                     wanted.insert(id);
-                } else if entry.referenced_at > manifest.index && *set == manifest.recipients_name {
+                } else if *set == manifest.recipients_name
+                    && (cold.remove(&id) || entry.referenced_at > manifest.index)
+                {
                     ids.insert(id);
                 }
             }
         }
+        read.in_bucket += cold.len() as u64;
         for id in ids {
             let missing = BackupError::damaged(format!("file {}", hex::encode(id)), "is missing");
-            let (places, mut size) = (locations(folder, &id)?, Err(missing));
+            let (places, mut size) = (locations_in(folder, &sets, &id)?, Err(missing));
             if places.is_empty() && wanted.contains(&id) {
                 read.lacking += 1;
                 continue;
             }
             for place in places {
-                size = size.or_else(|_| plain_size(&place, &id, identities, progress));
+                size = size.or_else(|_| plain_size(folder, &place, &id, identities, progress));
             }
             (read.files, read.bytes) = (read.files + 1, read.bytes + size?);
         }
@@ -180,6 +189,7 @@ pub fn verify(
 }
 
 fn plain_size(
+    folder: &Folder,
     place: &std::path::Path,
     id: &Id,
     identities: &Identities,
@@ -187,9 +197,8 @@ fn plain_size(
 ) -> Result<u64, BackupError> {
     let damaged = |detail: String| BackupError::damaged(place.display().to_string(), detail);
     let mut plain = HashingWriter::new(io::sink());
-    match objects::copy(open(place, identities)?, &mut plain, progress) {
-        // A decryption failure surfaces as a read error without an OS error code.
-        Err(CopyError::Read(error)) if error.raw_os_error().is_none() => {
+    match objects::copy(open(folder, place, identities)?, &mut plain, progress) {
+        Err(CopyError::Read(error)) if !medium::is_failure(&error) => {
             Err(damaged(format!("cannot be decrypted: {error}")))
         }
         Err(cut) => Err(cut.into_error(place, place)),

@@ -12,6 +12,9 @@
 //! referenced. A backup records its own index for all its files, and the archive records the entry that added
 //! a new file. So a file whose recorded entry precedes the oldest backup is not referenced at any restorable
 //! point, and can be deleted.
+//!
+//! A backup does not copy the files that were moved to the bucket of old files. It only keeps the copies that the target
+//! got earlier, from which a lost bucket can be refilled.
 
 pub mod copy;
 pub mod follow;
@@ -23,7 +26,6 @@ use super::{BackupError, crypt::Identities, target::Folder};
 use okno_storage::files::Id;
 use partition::Partition;
 use std::{
-    fs::File,
     io::{self, Read},
     path::PathBuf,
 };
@@ -31,18 +33,25 @@ use std::{
 /// Returns the paths of a file's stored copies, one for each recipient set that it was written for. Works
 /// without the partition indexes.
 pub fn locations(folder: &Folder, id: &Id) -> Result<Vec<PathBuf>, BackupError> {
-    let sets = partition::recipient_sets(folder)?;
-    Ok(sets
-        .iter()
-        .map(|set| Partition::of(folder, set, id[0]).file_path(id))
-        .filter(|location| location.is_file())
-        .collect())
+    locations_in(folder, &partition::recipient_sets(folder)?, id)
+}
+
+fn locations_in(folder: &Folder, sets: &[String], id: &Id) -> Result<Vec<PathBuf>, BackupError> {
+    let mut found = Vec::new();
+    for location in sets.iter().map(|set| Partition::of(folder, set, id[0]).file_path(id)) {
+        found.extend(folder.medium().stat(&location)?.map(|_| location));
+    }
+    Ok(found)
 }
 
 /// Opens one of the [`locations`] and returns a reader of its plaintext. The caller must verify the content
 /// against the file's id.
-pub fn open(location: &std::path::Path, identities: &Identities) -> Result<Box<dyn Read>, BackupError> {
-    let file = io::BufReader::new(File::open(location).map_err(BackupError::io(location))?);
+pub fn open(
+    folder: &Folder,
+    location: &std::path::Path,
+    identities: &Identities,
+) -> Result<Box<dyn Read>, BackupError> {
+    let (_, file) = folder.medium().open(location)?.ok_or_else(|| BackupError::missing(location))?;
     let encrypted = location.extension().is_some_and(|extension| extension == "age");
-    identities.open(&location.display().to_string(), encrypted, file)
+    identities.open(&location.display().to_string(), encrypted, io::BufReader::new(file))
 }

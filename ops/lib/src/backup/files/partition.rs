@@ -14,25 +14,18 @@
 //! file.
 
 use crate::backup::{
-    BackupError,
-    crypt::PLAIN,
-    objects::StoredForm,
-    target::{Folder, make_folder, names, write_atomically},
+    BackupError, crypt::PLAIN, lock::Held, medium::Medium, objects::StoredForm, target::Folder,
 };
 use okno_storage::files::Id;
 use sha2::{Digest, Sha256};
-use std::{
-    collections::BTreeMap,
-    fmt::Write as _,
-    fs::{self, File},
-    io,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, fmt::Write as _, path::PathBuf};
 
 const INDEX: &str = "index";
 /// The maximum size of an index; a larger one is treated as damaged. It fits about 400,000 lines, or a
 /// hundred million files over all partitions.
 const INDEX_BYTES_MAX: u64 = 64 * 1024 * 1024;
+/// For more files than this, one listing of the partition is cheaper than asking for each.
+const ASKED_SINGLY_MAX: usize = 32;
 
 /// The state of one file on the target.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,36 +53,54 @@ impl IndexEntry {
 pub type Index = BTreeMap<Id, IndexEntry>;
 
 pub struct Partition {
+    medium: Medium,
     path: PathBuf,
     encrypted: bool,
 }
 
 /// Returns the names of the recipient sets for which files have been written.
 pub fn recipient_sets(folder: &Folder) -> Result<Vec<String>, BackupError> {
-    let mut all = names(&folder.files())?;
-    all.retain(|name| folder.files().join(name).is_dir());
+    let mut all = folder.medium().names(&folder.files())?;
+    all.retain(|name| name == PLAIN || name.bytes().all(|b| b.is_ascii_hexdigit()));
     Ok(all)
 }
 
 /// Returns every existing partition of every recipient set.
 pub fn all(folder: &Folder) -> Result<Vec<Partition>, BackupError> {
-    let sets = recipient_sets(folder)?;
-    let partitions =
-        sets.iter().flat_map(|set| (0..=u8::MAX).map(move |first| Partition::of(folder, set, first)));
-    Ok(partitions.filter(|partition| partition.path.is_dir()).collect())
+    let mut all = Vec::new();
+    for set in recipient_sets(folder)? {
+        for name in folder.medium().names(&folder.files().join(&set))? {
+            if let Ok([first]) = hex::decode(name).as_deref() {
+                all.push(Partition::of(folder, &set, *first));
+            }
+        }
+    }
+    Ok(all)
 }
 
 impl Partition {
     pub fn of(folder: &Folder, set: &str, first: u8) -> Self {
-        Self { path: folder.files().join(set).join(hex::encode([first])), encrypted: set != PLAIN }
+        let path = folder.files().join(set).join(hex::encode([first]));
+        Self { medium: folder.medium().clone(), path, encrypted: set != PLAIN }
     }
 
     pub fn is_of(&self, set: &str) -> bool {
         self.path.parent().is_some_and(|up| up.ends_with(set))
     }
 
-    pub fn path(&self) -> &Path {
-        &self.path
+    /// Returns the sizes of those of the given files that are stored, and possibly of others.
+    pub fn sizes(
+        &self,
+        ids: impl ExactSizeIterator<Item = Id>,
+    ) -> Result<BTreeMap<PathBuf, u64>, BackupError> {
+        if ids.len() > ASKED_SINGLY_MAX {
+            return self.medium.sizes(&self.path);
+        }
+        let mut sizes = BTreeMap::new();
+        for path in ids.map(|id| self.file_path(&id)) {
+            sizes.extend(self.medium.stat(&path)?.map(|found| (path, found.size)));
+        }
+        Ok(sizes)
     }
 
     pub fn file_path(&self, id: &Id) -> PathBuf {
@@ -100,27 +111,22 @@ impl Partition {
     pub fn index(&self) -> Result<Index, BackupError> {
         let path = self.path.join(INDEX);
         let damaged = || BackupError::damaged(path.display().to_string(), "does not match its SHA-256");
-        match path.metadata() {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Index::new()),
-            Ok(found) if found.len() > INDEX_BYTES_MAX => Err(damaged()),
-            _ => decode(&fs::read(&path).map_err(BackupError::io(&path))?).ok_or_else(damaged),
-        }
+        self.medium
+            .read(&path, INDEX_BYTES_MAX)?
+            .map_or(Ok(Index::new()), |bytes| decode(&bytes).ok_or_else(damaged))
     }
 
     /// Updates the index while holding the partition's lock. `change` must be quick, because other writers
-    /// wait for it.
+    /// wait for it, and it must confirm the lock before it changes a file.
     ///
     /// A damaged index is replaced by an empty one. The next backup then rewrites the files that are still
     /// referenced; the others are never pruned.
     pub fn change<T>(
         &self,
-        change: impl FnOnce(&mut Index) -> Result<T, BackupError>,
+        change: impl FnOnce(&mut Index, &Held) -> Result<T, BackupError>,
     ) -> Result<T, BackupError> {
-        let upper: Vec<&Path> = self.path.ancestors().take(3).collect();
-        upper.into_iter().rev().try_for_each(make_folder)?;
-        let lock = self.path.join("lock");
-        let held = File::options().create(true).truncate(false).write(true).open(&lock);
-        let _held = held.and_then(|file| file.lock().map(|()| file)).map_err(BackupError::io(&lock))?;
+        self.medium.make_folder(&self.path)?;
+        let held = Held::wait_for(&self.medium, &self.path.join("lock"))?;
         let before = match self.index() {
             Err(error @ BackupError::Damaged { .. }) => {
                 tracing::warn!(%error, "the index of a shelf of files is begun anew");
@@ -129,13 +135,10 @@ impl Partition {
             other => Some(other?),
         };
         let mut index = before.clone().unwrap_or_default();
-        let changed = change(&mut index)?;
+        let changed = change(&mut index, &held)?;
         if before.as_ref() != Some(&index) {
-            write_atomically(
-                &self.path.join(".index.new"),
-                &self.path.join(INDEX),
-                encode(&index).as_bytes(),
-            )?;
+            held.confirm()?;
+            self.medium.write(&self.path.join(INDEX), encode(&index).as_bytes())?;
         }
         Ok(changed)
     }

@@ -11,25 +11,32 @@
 //!
 //! The tasks block and run on four dedicated threads ([`BackupTasks::run_backups`], [`BackupTasks::run_archive`],
 //! [`BackupTasks::run_file_archive`], [`BackupTasks::run_scrubs`]). A hung target therefore delays nothing else, and the
-//! process exits without waiting for these threads.
+//! process exits without waiting for these threads. Each target of a node has tasks of its own ([`Targets`]).
 
 mod files;
+mod rank;
+mod targets;
+
+pub use rank::{MemberView, rank};
+pub use targets::{OnTarget, Targets};
 
 use super::{
     BackupError, Observer, Phase,
     archive::{self, ArchiveStatus, Archiver, LogSource},
     crypt::Recipients,
+    files::copy::FileSource,
     manifest::{self, Manifest},
+    medium::Medium,
     now_ms,
     objects::StoredForms,
     retention::{self, Pruned},
     scrub::{self, Damage, ScrubRecord},
     settings::BackupSection,
     take::{BackupInfo, Options, Source, take},
-    target::{Folder, Target, Work},
+    target::{Folder, Place, Target, Work},
     throttle,
 };
-use okno_storage::{files::Files, state::StateView};
+use okno_storage::state::StateView;
 use std::{
     path::PathBuf,
     sync::{
@@ -58,25 +65,8 @@ const SCRUB_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 /// files to a new target may take days, and the database must not be without a backup and an archive for that
 /// long.
 const FILES_WITHIN: Duration = Duration::from_secs(600);
-
-/// This node's view of the cluster's members, from which it computes its [`rank`].
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MemberView {
-    pub own: u64,
-    pub leader: Option<u64>,
-    /// The members that this node is connected to, including itself.
-    pub connected: Vec<u64>,
-}
-
-/// Returns this node's position in the order in which nodes take on backup work, starting at 0. Returns
-/// `None` if there is no leader, in which case no work is started.
-pub fn rank(member_view: &MemberView) -> Option<u32> {
-    let leader = member_view.leader?;
-    let mut order: Vec<u64> = member_view.connected.clone();
-    order.sort_by_key(|id| (*id == leader, *id));
-    order.dedup();
-    order.iter().position(|id| *id == member_view.own).and_then(|position| u32::try_from(position).ok())
-}
+/// The interval at which a bucket that worked is tested again.
+const BUCKET_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The alarms that the backup tasks can raise on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -101,7 +91,7 @@ pub trait Node: LogSource + Source {
     /// Returns the node's data directory.
     fn data(&self) -> PathBuf;
     /// Returns the node's store of files outside the log, or `None` while it is unavailable.
-    fn store(&self) -> Option<&Files>;
+    fn store(&self) -> Option<&dyn FileSource>;
     /// Returns a view of the currently applied state.
     fn view(&self) -> StateView;
     /// Asks the node to retain the log after the index `behind`, as far as space allows, because it is not
@@ -154,10 +144,15 @@ struct State {
     files_behind: Option<String>,
     /// The last time at which the newest backup was found to be missing files.
     missing_files_at: Option<Instant>,
+    /// The first index of the last archive segment that another node wrote.
+    last_segment: u64,
+    /// The time at which the target, if it is a bucket, passed its latest test.
+    bucket_checked: Option<Instant>,
 }
 
 pub struct BackupTasks<N> {
     pub node: N,
+    place: Place,
     settings: BackupSection,
     recipients: Recipients,
     begun: Instant,
@@ -185,7 +180,7 @@ impl Observer for Cancellable<'_> {
 }
 
 impl<N: Node> BackupTasks<N> {
-    pub fn new(node: N, settings: BackupSection) -> Result<Arc<Self>, BackupError> {
+    pub fn new(node: N, place: Place, settings: BackupSection) -> Result<Arc<Self>, BackupError> {
         let recipients = Recipients::parse(&settings.recipients)?;
         let applied = node.applied();
         if settings.archive {
@@ -195,6 +190,7 @@ impl<N: Node> BackupTasks<N> {
         }
         Ok(Arc::new(Self {
             node,
+            place,
             settings,
             recipients,
             begun: Instant::now(),
@@ -234,15 +230,35 @@ impl<N: Node> BackupTasks<N> {
     /// Opens this cluster's folder on the target. Fails if the target shares a medium with the data and the
     /// settings do not allow that.
     fn folder(&self) -> Result<Folder, BackupError> {
-        let target = Target::open(&self.settings.target)?;
+        let target = Target::open(self.place.clone())?;
         if !self.settings.same_medium && !target.on_another_medium(&self.node.data())? {
-            return Err(BackupError::Refused(format!(
-                "{} lies on the medium of the data and would be lost with them: use another one, or allow it with \
-                 backup.same_medium",
-                target.root().display()
-            )));
+            let root = target.root().display();
+            return Err(BackupError::Unfit {
+                english: format!(
+                    "{root} lies on the medium of the data and would be lost with them: use another one, or allow it \
+                     with backup.same_medium"
+                ),
+                russian: format!(
+                    "{root} находится на одном носителе с данными и пропадёт вместе с ними: выберите другой носитель \
+                     или разрешите это настройкой backup.same_medium"
+                ),
+            });
         }
         Ok(target.folder(self.node.cluster()))
+    }
+
+    /// Tests a bucket from time to time, so that an alarm names its fault before a backup depends on it.
+    fn check_bucket(&self) -> Result<(), BackupError> {
+        let Medium::Bucket(bucket) = self.place.medium() else { return Ok(()) };
+        if self
+            .state()
+            .bucket_checked
+            .is_none_or(|at| at.elapsed() >= BUCKET_CHECK_INTERVAL.min(self.settings.every))
+        {
+            bucket.check().map_err(BackupError::bucket(self.target()))?;
+            self.state().bucket_checked = Some(Instant::now());
+        }
+        Ok(())
     }
 
     /// Takes backups whenever they are due, until stopped.
@@ -256,7 +272,7 @@ impl<N: Node> BackupTasks<N> {
     /// Runs one check: reads the target's state, updates the alarms, and takes a backup if one is due on this
     /// node.
     pub fn check(&self) {
-        let folder = match self.folder() {
+        let folder = match self.check_bucket().and_then(|()| self.folder()) {
             Ok(folder) => folder,
             Err(error) => {
                 self.node.alarm(BackupAlarm::Target, Some(error.to_string()));
@@ -265,14 +281,11 @@ impl<N: Node> BackupTasks<N> {
             }
         };
         let same = self.settings.same_medium
-            && Target::open(&self.settings.target)
+            && Target::open(self.place.clone())
                 .and_then(|target| target.on_another_medium(&self.node.data()))
                 .is_ok_and(|another| !another);
         let warning = same.then(|| {
-            format!(
-                "{} lies on the medium of the data: a lost disk takes both",
-                self.settings.target.display()
-            )
+            format!("{} lies on the medium of the data: a lost disk takes both", self.target().display())
         });
         self.node.alarm(BackupAlarm::Target, warning);
         if let Err(error) = self.refresh(&folder) {
@@ -296,15 +309,19 @@ impl<N: Node> BackupTasks<N> {
 
     /// Loads the newest readable manifest from the target, so that it is known even after the node restarts.
     fn refresh(&self, folder: &Folder) -> Result<(), BackupError> {
-        let ids = super::target::names(&folder.backups())?;
+        let ids = folder.backup_ids()?;
         let known = self.state().newest.as_ref().map(|m| m.id.clone());
         for id in ids.iter().rev() {
             if known.as_ref() == Some(id) {
                 return Ok(());
             }
-            if let Ok(manifest) = Manifest::load(folder, id) {
-                self.state().newest = Some(manifest);
-                return Ok(());
+            match Manifest::load(folder, id) {
+                Ok(manifest) => {
+                    self.state().newest = Some(manifest);
+                    return Ok(());
+                }
+                Err(error) if error.is_of_bucket() => return Err(error),
+                Err(_) => {}
             }
         }
         self.state().newest = None;
@@ -344,7 +361,8 @@ impl<N: Node> BackupTasks<N> {
 
     /// Takes a backup immediately, on an operator's request.
     pub fn create(&self, observer: &dyn Observer) -> Result<Manifest, BackupError> {
-        let folder = self.folder()?;
+        self.state().bucket_checked = None;
+        let folder = self.check_bucket().and_then(|()| self.folder())?;
         match self.run(&folder, None, observer)? {
             Some(manifest) => Ok(manifest),
             None => Err(BackupError::Stopped),
@@ -367,7 +385,7 @@ impl<N: Node> BackupTasks<N> {
         let holder = format!("node {}, process {}", info.node, std::process::id());
         let mut lock = folder.lock_exclusive(Work::Backup, &holder)?;
         if let Some(known) = unless_newer {
-            let newest = super::target::names(&folder.backups())?.pop();
+            let newest = folder.backup_ids()?.pop();
             if newest.is_some_and(|newest| newest.as_str() > known) {
                 self.refresh(folder)?;
                 return Ok(None);
@@ -477,6 +495,10 @@ impl<N: Node> BackupTasks<N> {
         *led = leads;
         let before = Instant::now();
         let outcome = self.write_archive(writer, &member_view);
+        if outcome.is_err() {
+            // Releasing a lease may wait for the bucket, so the state must not be locked yet.
+            *writer = None;
+        }
         let mut state = self.state();
         state.archiving = writer.is_some();
         match outcome {
@@ -491,8 +513,7 @@ impl<N: Node> BackupTasks<N> {
             Ok(Some(ArchiveStatus::Behind { archived })) => state.archived = archived,
             Ok(Some(ArchiveStatus::NoBackup) | None) => {}
             Err(error) => {
-                *writer = None;
-                state.archiving = false;
+                (state.archiving, state.bucket_checked) = (false, None);
                 tracing::warn!(%error, "the log is not archived");
             }
         }
@@ -522,7 +543,10 @@ impl<N: Node> BackupTasks<N> {
             let generation = self.node.generation();
             // If the archive has grown, or covers everything applied here, another node is writing it.
             let applied = self.node.applied();
-            let archived = archive::segments(&folder, generation)?.last().map_or(0, |name| name.to);
+            let known = self.state().last_segment;
+            let (from, archived) = archive::last_segment(&folder, generation, known)?
+                .map_or((0, 0), |name| (name.from, name.to));
+            self.state().last_segment = from;
             let reaches = archived > 0 && {
                 let mut state = self.state();
                 let grown = archived > state.archived;
@@ -565,10 +589,10 @@ impl<N: Node> BackupTasks<N> {
     pub fn list(
         &self,
     ) -> Result<Vec<(String, Result<(Manifest, retention::BackupState), BackupError>)>, BackupError> {
-        let folder = Target::open(&self.settings.target)?.folder(self.node.cluster());
+        let folder = Target::open(self.place.clone())?.folder(self.node.cluster());
         let listed = manifest::list(&folder)?;
         let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-        let damage = Damage::on(&folder);
+        let damage = Damage::on(&folder)?;
         Ok(listed
             .into_iter()
             .map(|(id, manifest)| {
@@ -582,7 +606,7 @@ impl<N: Node> BackupTasks<N> {
     }
 
     pub fn target(&self) -> &std::path::Path {
-        &self.settings.target
+        self.place.root()
     }
 
     pub fn metrics(&self) -> Figures {
@@ -601,22 +625,5 @@ impl<N: Node> BackupTasks<N> {
             scrub_age: state.scrubbed.as_ref().map(|s| (now_ms() - s.at_ms).max(0) as f64 / 1e3),
             damaged: state.scrubbed.as_ref().map_or(0.0, |s| s.damaged as f64),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn followers_come_first_in_order_of_their_ids() {
-        let at =
-            |own, leader, connected: &[u64]| rank(&MemberView { own, leader, connected: connected.to_vec() });
-        assert_eq!(at(1, Some(1), &[1, 2, 3]), Some(2), "the leader is last");
-        assert_eq!(at(2, Some(1), &[3, 1, 2]), Some(0));
-        assert_eq!(at(3, Some(1), &[1, 2, 3]), Some(1));
-        assert_eq!(at(3, Some(1), &[1, 3]), Some(0), "node 2 is away");
-        assert_eq!(at(1, Some(1), &[1]), Some(0), "alone");
-        assert_eq!(at(2, None, &[1, 2, 3]), None, "nobody leads");
     }
 }

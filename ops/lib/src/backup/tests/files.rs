@@ -16,6 +16,10 @@ use std::io::Read as _;
 impl Node {
     /// Commits the row that references a file, or its removal, in the same form as the domain.
     fn name(&mut self, id: &Id, named: bool) {
+        self.set_row(id, referenced::TABLE, named);
+    }
+
+    fn set_row(&mut self, id: &Id, table: u16, named: bool) {
         let key = format!("file/{}", hex::encode(id));
         let before =
             self.state.reader().view().last_of(&EntityKey::parse(&key).expect("a key")).expect("reads");
@@ -23,18 +27,17 @@ impl Node {
         let tag = RecordTag { kind: 1, version: 1 };
         made.events = vec![Record { tag, body: "event".into() }];
         made.root = Some(Value { tag, body: Body::Inline("root".into()) });
-        made.rows =
-            vec![RowChange { table: referenced::TABLE, key: "".into(), value: named.then_some(None) }];
+        made.rows = vec![RowChange { table, key: "".into(), value: named.then_some(None) }];
         self.append(&[made]);
     }
 
-    fn upload(&mut self, text: &str) -> Id {
+    pub(super) fn upload(&mut self, text: &str) -> Id {
         let (id, _) = self.files.put(None, text.as_bytes()).expect("kept");
         self.name(&id, true);
         id
     }
 
-    fn remove(&mut self, id: &Id) {
+    pub(super) fn remove(&mut self, id: &Id) {
         self.name(id, false);
         self.files.remove(id).expect("removed");
     }
@@ -42,7 +45,7 @@ impl Node {
 
 impl Fixture {
     /// Runs the file archive for `turns` cycles and returns the log index reached.
-    fn follow(&self, archiver: &mut FileArchiver, turns: usize) -> u64 {
+    pub(super) fn follow(&self, archiver: &mut FileArchiver, turns: usize) -> u64 {
         let folder = self.folder();
         let mut lock = folder.lock_exclusive(Work::Files, "test").expect("free");
         let backup = manifest::readable(&folder).expect("listed").pop().expect("a backup").index;
@@ -53,7 +56,7 @@ impl Fixture {
             done: 0,
             total: 0,
         };
-        let (recipients, store) = (&self.recipients, Some(&self.node.files));
+        let (recipients, store) = (&self.recipients, Some(&self.node.files as &dyn files::copy::FileSource));
         let mut copier = Copier { folder: &folder, lock: &mut lock, recipients, store, progress };
         let mut turn =
             || archiver.turn(|| self.node.state.reader().view(), backup, &mut copier).expect("archived");
@@ -64,16 +67,16 @@ impl Fixture {
         files::locations(&self.folder(), id).expect("listed").pop()
     }
 
-    fn text(&self, id: &Id) -> Option<String> {
+    pub(super) fn text(&self, id: &Id) -> Option<String> {
         let mut text = String::new();
-        files::open(&self.place(id)?, &self.identities)
+        files::open(&self.folder(), &self.place(id)?, &self.identities)
             .expect("opens")
             .read_to_string(&mut text)
             .expect("reads");
         Some(text)
     }
 
-    fn keep_last(&self, last: usize, dry_run: bool) -> u64 {
+    pub(super) fn keep_last(&self, last: usize, dry_run: bool) -> u64 {
         let folder = self.folder();
         let lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
         let policy = Policy { last, daily: 0, weekly: 0, monthly: 0 };
@@ -103,7 +106,7 @@ fn a_file_is_written_once_and_stays_while_any_moment_needs_it() {
         assert_eq!(written(&fixture), Some(first));
         assert_eq!(
             fixture.verify(&third.id).expect("whole").blobs,
-            maintenance::VerifiedFiles { files: 2, bytes: 11, lacking: 0 }
+            maintenance::VerifiedFiles { files: 2, bytes: 11, lacking: 0, in_bucket: 0 }
         );
         assert_eq!(fixture.restore(Until::Backup, "out").expect("restored").blobs, 1);
 
@@ -140,7 +143,7 @@ fn files_missing_on_the_node_do_not_block_a_backup_and_are_added_later() {
     assert_eq!(maintenance::lacking(&fixture.folder(), &manifest, 10).expect("counted"), 0);
     assert_eq!(
         fixture.verify(&manifest.id).expect("whole").blobs,
-        maintenance::VerifiedFiles { files: 3, bytes: 12, lacking: 0 }
+        maintenance::VerifiedFiles { files: 3, bytes: 12, lacking: 0, in_bucket: 0 }
     );
 }
 
@@ -198,9 +201,39 @@ fn a_blob_store_has_exactly_its_own_files() {
         (0..count).for_each(|n| fixture.node.name(&id(first, n), true));
     }
     let view = fixture.node.state.reader().view();
-    let counts =
-        [0x08, 0x09, 0x0a, 0x0b].map(|first| referenced::in_partition(&view, first).expect("reads").len());
+    let counts = [0x08, 0x09, 0x0a, 0x0b]
+        .map(|first| referenced::in_partition(&view, first).expect("reads").local.len());
     let mut all = 0;
     referenced::for_each(&view, |_| all += 1).expect("reads");
     assert_eq!((counts, all), ([0, 2, 1_030, 2], 1_034));
+}
+
+#[test]
+fn files_in_the_bucket_are_not_copied_and_keep_the_copies_they_have() {
+    let mut fixture = Fixture::new(false);
+    let copied = fixture.node.upload("copied");
+    fixture.take();
+    let (never, local) = (fixture.node.upload("never"), fixture.node.upload("local"));
+    for id in [copied, never] {
+        fixture.node.set_row(&id, referenced::COLD_TABLE, true);
+        fixture.node.files.remove(&id).expect("evicted");
+    }
+    let second = fixture.take();
+    assert_eq!(maintenance::lacking(&fixture.folder(), &second, 10).expect("counted"), 0);
+    assert_eq!(
+        fixture.verify(&second.id).expect("whole").blobs,
+        maintenance::VerifiedFiles { files: 2, bytes: 11, lacking: 0, in_bucket: 1 }
+    );
+    let restored = fixture.restore(Until::End, "out").expect("restored");
+    assert_eq!((restored.blobs, restored.in_bucket), (1, 2));
+    // New recipients get only the local file, and the old copy of the other outlives the old backups.
+    let sealed = Fixture::new(true);
+    (fixture.recipients, fixture.identities) = (sealed.recipients, sealed.identities);
+    fixture.node.grow(1);
+    fixture.take();
+    assert_eq!(fixture.keep_last(1, false), 1);
+    assert_eq!(
+        [copied, never, local].map(|id| fixture.text(&id)),
+        [Some("copied".into()), None, Some("local".into())]
+    );
 }

@@ -2,9 +2,15 @@
 //! leave complete backups intact, and that a restore returns the original data.
 
 mod archives;
+mod buckets;
+mod dropped;
 mod files;
+mod increments;
+mod ledgers;
 mod restores;
 mod scrubs;
+mod software;
+mod standbys;
 
 use super::{
     BackupError, NoObserver, Observer,
@@ -368,7 +374,7 @@ fn check_member(directory: &Path, id: u64, restored: &Restored) {
     let (cluster, members) = state.reader().view().founding().expect("reads").expect("founded");
     assert_eq!(cluster, restored.cluster);
     assert!(members.iter().map(|m| (m.node_id, m.incarnation)).eq(record.pins.iter().copied()));
-    assert_eq!(names_in(directory), ["db", "identity"]);
+    assert_eq!(names_in(directory), ["db", super::ledger::PENDING, "identity"]);
 }
 
 fn names_in(directory: &Path) -> Vec<String> {
@@ -472,7 +478,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
         fs::write(path.join(manifest::SUM), sum).expect("written");
         error_text(fixture.verify(&manifest.id))
     };
-    assert!(rewrite(&|m| m.format = 2).contains("format 2, this program knows formats up to 1"));
+    assert!(rewrite(&|m| m.format = 3).contains("format 3, this program knows formats up to 2"));
     assert!(rewrite(&|m| m.cluster = Uuid::from_u128(9)).contains("lies under cluster"));
     assert!(rewrite(&|m| m.index += 1).contains("index of the data"));
     assert!(rewrite(&|m| m.digest = "00".repeat(32)).contains("digest of the data"));

@@ -22,6 +22,9 @@ fn the_next_backup_repairs_shared_data_for_all_backups() {
         fixture.node.grow(300);
         let first = fixture.take();
         flip(&object_of(&fixture, &first), 300);
+        // Writing the file has changed its time, whatever the resolution of the clock.
+        let later = std::time::SystemTime::now() + Duration::from_secs(1);
+        fs::File::open(object_of(&fixture, &first)).expect("there").set_modified(later).expect("set");
         assert!(fixture.verify(&first.id).is_err());
         fixture.node.grow(1);
         let second = fixture.take();
@@ -59,7 +62,7 @@ fn a_flipped_byte_a_missing_file_and_a_torn_manifest_are_found_without_a_key() {
         assert_eq!(found.damaged, 1, "{found:?}");
         let state_of = |damage: &Damage| state(&fixture.folder(), &first, &StoredForms::of([&first]), damage);
         assert_eq!(state_of(&Damage::default()), BackupState::Complete, "its files lie there in their sizes");
-        let damage = Damage::on(&fixture.folder());
+        let damage = Damage::on(&fixture.folder()).expect("listed");
         let (now, minute) = (std::time::SystemTime::now(), Duration::from_secs(60));
         let written = |at| fs::File::open(&object).expect("there").set_modified(at).expect("set");
         written(now - minute);

@@ -19,6 +19,9 @@
 //! - `measure link`: an officer's page over the slowest link that the law allows.
 //! - `measure timers [TIMERS]`: commands and restarts without and with pending timers (1,000,000).
 //! - `measure calendar [CASES]`: a calendar change that moves the deadlines of open cases (100,000).
+//! - `measure erasure [CASES]`: a retention term that erases ended cases (100,000) beside running work; the time
+//!   and the share of freed bytes.
+//! - `measure intake [CASES]`: disk use over rounds of this many new cases (5,000), with and without a term.
 //! - `measure reports [SECONDS]`: commands at half load with and without report collection, in eight phases
 //!   of this length (15).
 //! - `measure scans [OFFICERS]`: commands without scans and while this many officers each add 2 MB per minute
@@ -34,6 +37,7 @@
 
 mod boards;
 mod calendar;
+mod erasure;
 mod mains;
 mod maintenance;
 mod office;
@@ -94,6 +98,10 @@ fn main() -> ExitCode {
         "link" => runtime.block_on(pages::link()),
         "timers" => runtime.block_on(timers::timers(number.unwrap_or(1_000_000))),
         "calendar" => runtime.block_on(calendar::calendar(number.unwrap_or(100_000))),
+        "erasure" => {
+            runtime.block_on(erasure::erasure(u32::try_from(small(number, 100_000)).unwrap_or(100_000)))
+        }
+        "intake" => runtime.block_on(erasure::intake(u32::try_from(small(number, 5_000)).unwrap_or(5_000))),
         "reports" => runtime.block_on(reports::reports(u32::try_from(small(number, 15)).unwrap_or(15))),
         "scans" => runtime.block_on(scans::scans(u32::try_from(small(number, 50)).unwrap_or(50))),
         "smev" => match std::env::args().nth(3).map_or(Ok(100_000), |text| text.parse()) {
@@ -115,6 +123,7 @@ fn usage(problem: &str) -> ExitCode {
         "measure: {problem}\nusage: measure failover [N] | transfer [N] | rolling [N] | replace [N] | mains [N] | \
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
          calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG] | \
+         erasure [CASES] | intake [CASES] | \
          strangers [CONNECTIONS] | office [all|break|first|day|pages|days] [PERCENT]"
     );
     ExitCode::from(2)

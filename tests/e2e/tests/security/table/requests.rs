@@ -30,7 +30,7 @@ impl Values {
             "register": REGISTER, "authority": AUTHORITY, "name": DRAFT, "form": "consent", "kind": "other",
             "day": ticket.day, "from": ticket.day, "to": ticket.day,
             "id": "spare", "code": "spare", "person_id": "spare", "principal": "operator/spare",
-            "instance": "table", "column": "accepted", "answers_json": "{}",
+            "instance": "table", "run": "table", "column": "accepted", "answers_json": "{}",
         });
         let words = json!({
             "reason": "Проверка", "text": "Проверка", "subject": "Проверка", "answer": "Проверка",
@@ -87,9 +87,17 @@ impl Values {
             "PutAccount.password": "запасной пароль 7 окон", "RevokeGrant.kind": "portal", "TransferLeader.to": 99,
             "AskChannels.code": "side", "ChooseNotices.email": "primer@example.org", "OpenCase.ticket": null,
             "OpenCase.answers_json": null, "ReturnFile.id": file, "InviteMachine.code": "ABCD2345".repeat(3),
+            "RestartConnector.name": "absent",
             "ReviewApplication.refuse": {"reason": "Проверка"},
         });
-        let groups = [texts, words, scalars, messages, entries, reads, writes];
+        let privacy = json!({
+            "record": "entry/spare/1", "request": "1/2000", "FindPersonRecords.person": "Запасной",
+            "RetentionTerm": {"kind": "complaint", "term": "forever"},
+            "PrivacySettings": {"operator_name": "Запасной", "operator_address": "Запасная, 1"},
+            "ListErasures.sheets": true,
+            "RegisterPrivacyRequest.kind": "access", "RegisterPrivacyRequest.reference": "1",
+        });
+        let groups = [privacy, texts, words, scalars, messages, entries, reads, writes];
         Self(
             groups
                 .iter()

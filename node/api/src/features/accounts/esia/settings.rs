@@ -34,7 +34,7 @@ section! {
         /// The issuer that tokens must name.
         issuer: String = "http://esia.gosuslugi.ru/".to_owned();
         /// The PEM file with the certificate authorities that are trusted for TLS connections to `url`.
-        ca: PathBuf = PathBuf::from("/etc/ssl/certs/ca-certificates.crt");
+        ca: PathBuf = okno_pki::files::system_authorities();
         /// An outbound proxy for the node's requests to `url`, as "http://host:port". It must allow CONNECT. Empty: no proxy.
         proxy: String = String::new();
         /// A file with one line `user:password` for the proxy. It is read at every sign-in. Empty: no credentials.

@@ -1,10 +1,12 @@
 //! File metadata from the replicated state, and read access to files. Knowing a file's id neither grants
 //! access to the file nor reveals whether it exists.
 
+use super::cold::cold_file;
 use crate::{
     backend::Backend, failure::Failure, features::channels, middleware::CallContext,
     node_backend::NodeBackend, platform::link_needed_for,
 };
+use okno_bucket::cold::ColdFile;
 use okno_domain::{
     access,
     case::Case,
@@ -28,6 +30,8 @@ pub struct FileInfo {
     pub file: FileRef,
     pub holders: Vec<u64>,
     pub until_ms: Option<i64>,
+    /// The file's place in the bucket, if it has been moved there.
+    pub(super) cold: Option<ColdFile>,
     readers: Vec<Reader>,
 }
 
@@ -99,6 +103,11 @@ impl Backend {
                 file: file.named(FileId(*id), "")?,
                 holders: head.kept.as_ref()?.holders.clone(),
                 until_ms: head.until_ms,
+                cold: head
+                    .cold
+                    .as_ref()
+                    .zip(head.kept.as_ref())
+                    .map(|(cold, kept)| cold_file(FileId(*id), kept.size, cold)),
                 readers: file.readers().cloned().collect(),
             })
         }))

@@ -6,12 +6,13 @@
 //!
 //! - A file is on the disks of a quorum of voters before it is committed.
 //! - A replica is removed only if the state, read after a ReadIndex, does not know the file, and no upload
-//!   has pinned it recently.
+//!   has pinned it recently. A file that is in the bucket counts as unknown for this purpose (see `cold`).
 //! - No file error stops the node.
 //! - File work runs on low-priority threads, so that it does not delay requests.
 
 mod blanks;
 mod clamd;
+mod cold;
 mod known;
 mod locks;
 pub(crate) mod members;
@@ -23,9 +24,13 @@ mod sweep;
 mod upload;
 mod virus_check;
 
+pub(crate) use sweep::sweep as sweep_now;
+
 use crate::{failure::Failure, node_backend::NodeBackend};
+pub use cold::{Backups, Retained};
 pub use known::{FileInfo, IN_TRANSIT, id_of, in_transit};
 pub use office::run_in_office;
+use okno_bucket::BucketSection;
 use okno_infra::{
     alarms::{Alarms, kinds},
     tls::PeerDialer,
@@ -86,7 +91,7 @@ section! {
         /// office's day is in its local time. 50 windows that each upload a 2 MB scan a minute produce 67 GiB
         /// in twelve hours.
         office_day_bytes_max: ByteSize = ByteSize::gib(100), at_least(ByteSize::kib(1));
-        /// Whether to accept files other than PDF, JPEG, PNG, TIFF, XML and signatures, such as archives and
+        /// Whether to accept files other than PDF, pictures, XML and signatures, such as archives and
         /// office documents. They can be stored and downloaded, but are never displayed.
         other_kinds: bool = true;
         /// An unfinished upload is deleted after it has been idle for this long.
@@ -107,6 +112,17 @@ section! {
         scanner_bytes_max: ByteSize = ByteSize::mib(25), between(ByteSize::kib(1), ByteSize::gib(1));
         /// The maximum time for scanning one file, including the connection and the transfer.
         scanner_timeout: Duration = Duration::from_secs(60), between(Duration::from_secs(1), Duration::from_secs(600));
+        /// The age, from its latest upload, at which a file moves to `bucket`.
+        move_after: Duration = 90 * DAY, at_least(Duration::from_secs(1));
+        /// The number of bytes that are moved to the bucket per second.
+        move_rate: ByteSize = ByteSize::mib(32), at_least(ByteSize::kib(64));
+        /// The maximum total size of this node's replicas of files that are in the bucket.
+        cache_bytes_max: ByteSize = ByteSize::gib(10);
+        /// How long the bucket keeps a removed file if this node has no backup target and so cannot tell which backups
+        /// still name the file. An erased file is always deleted at once.
+        removed_kept: Duration = 400 * DAY;
+        /// A bucket for old files. Give all nodes the same one.
+        bucket: BucketSection = BucketSection::default();
     }
     check = virus_check::check_settings;
 }
@@ -145,6 +161,7 @@ pub struct BlobStore {
     locks: locks::KeyedLocks,
     uploads: Mutex<upload::Uploads>,
     missing: repair::MissingFiles,
+    cold: cold::ColdTier,
     /// The time when an upload last pinned each replica. Pins from before the node started are unknown, so
     /// every replica counts as pinned at `started`.
     pins: Mutex<HashMap<Id, Instant>>,
@@ -193,6 +210,9 @@ impl BlobStore {
         key: PathBuf,
         dialer: Option<PeerDialer>,
     ) -> std::io::Result<Self> {
+        for missing in okno_scans::missing_on_host() {
+            tracing::warn!(missing, "the host lacks something that scans need");
+        }
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .max_blocking_threads(THREADS_MAX)
@@ -207,6 +227,7 @@ impl BlobStore {
                 at_once: 2 * RECOGNISING_MAX,
                 ..okno_scans::Limits::default()
             }),
+            cold: cold::ColdTier::new(&settings)?,
             settings,
             data_dir,
             key,
@@ -283,6 +304,10 @@ impl BlobStore {
         Ok(())
     }
 
+    pub(crate) fn data_dir(&self) -> &std::path::Path {
+        &self.data_dir
+    }
+
     fn pin_duration(&self) -> Duration {
         PIN_DURATION.min(self.settings.orphans_kept)
     }
@@ -298,7 +323,7 @@ impl BlobStore {
 
     pub fn metrics(&self) -> Vec<(&'static str, f64)> {
         let (of, counted) = (|counter: &AtomicU64| counter.load(Relaxed) as f64, self.missing.counts());
-        vec![
+        let mut metrics = vec![
             ("uploaded_total", of(&self.metrics.uploaded)),
             ("uploaded_bytes_total", of(&self.metrics.uploaded_bytes)),
             ("fetched_total", of(&self.metrics.fetched)),
@@ -310,12 +335,14 @@ impl BlobStore {
             ("known", counted.files as f64),
             ("known_bytes", counted.bytes as f64),
             ("lacking", counted.lacking as f64),
-            ("lost", counted.lost as f64),
-        ]
+            ("lost", (counted.lost + self.cold.broken().0) as f64),
+        ];
+        metrics.extend(self.cold.metrics());
+        metrics
     }
 
     pub fn status(&self, served_by: u64) -> okno_proto::v1::GetFilesStatusResponse {
-        let counted = self.missing.counts();
+        let (counted, (broken, broken_ids)) = (self.missing.counts(), self.cold.broken());
         okno_proto::v1::GetFilesStatusResponse {
             served_by,
             closed: if self.store.get().is_some() {
@@ -326,20 +353,28 @@ impl BlobStore {
             files: counted.files,
             bytes: counted.bytes,
             lacking: counted.lacking,
-            lost: counted.lost,
-            lost_ids: counted.lost_ids.iter().map(hex::encode).collect(),
+            lost: counted.lost + broken,
+            lost_ids: counted
+                .lost_ids
+                .iter()
+                .chain(&broken_ids)
+                .take(repair::LOST_IDS_MAX)
+                .map(hex::encode)
+                .collect(),
             compared: counted.compared,
             fetched: self.metrics.fetched.load(Relaxed),
             damaged: self.metrics.damaged.load(Relaxed),
             file_bytes_max: self.settings.file_bytes_max.as_u64(),
             case_bytes_max: self.settings.case_bytes_max.as_u64(),
             office_day_bytes_max: self.settings.office_day_bytes_max.as_u64(),
+            missing_on_host: okno_scans::missing_on_host(),
+            ..self.cold.status()
         }
     }
 }
 
 /// Runs the store's background tasks until the node stops. It must not run on a quarantined node.
-pub async fn run(backend: Arc<NodeBackend>) {
+pub async fn run(backend: Arc<NodeBackend>, backups: Backups) {
     let (blobs, stop) = (backend.files.clone(), backend.stop.clone());
     let node = backend.clone();
     let own = async move {
@@ -357,7 +392,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
             tokio::time::sleep(Duration::from_secs(2)).await;
         }
         backend.files.alarms.clear(kinds::FILES_CLOSED);
-        tokio::join!(repair::run(&backend), sweep::run(&backend));
+        tokio::join!(repair::run(&backend), sweep::run(&backend), cold::run(&backend, backups));
     };
     let work = async move { tokio::join!(own, members::poll_learners(&node), node.files.watch_scanner()) };
     if blobs.threads.handle.spawn(stop.run_until_cancelled_owned(work)).await.is_err() {

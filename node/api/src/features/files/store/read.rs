@@ -1,5 +1,5 @@
-//! Reading files. If this node's replica is missing or damaged, the node first fetches one from a peer, and
-//! the caller only sees a delay.
+//! Reading files. If this node's replica is missing or damaged, the node first fetches one from a peer or the
+//! bucket, and the caller only sees a delay.
 
 use super::{BlobStore, disk_failure, known::FileInfo, peers};
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
@@ -43,6 +43,7 @@ impl RangeReader {
             return Err(Failure::field("offset", "дальше конца файла", &format!("expected at most {size}")));
         }
         backend.files.store()?;
+        backend.files.cold.touch(&info.file.id.0);
         let permit = backend.files.reads.clone().try_acquire_owned();
         let _permit =
             permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being read"))?;
@@ -96,10 +97,18 @@ impl Backend {
         let backend = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
         let (id, size, holders) = (info.file.id.0, info.file.size, info.holders.clone());
         let guard = self.files.locks.acquire(&id).await;
+        let cold = info.cold.clone();
         let work = async move {
-            if !backend.files.is_intact(id).await? {
-                peers::fetch(&backend, &guard, id, size, &holders).await?;
+            if backend.files.is_intact(id).await? {
+                return Ok(());
             }
+            let Some(cold) = cold else {
+                return Ok(peers::fetch(&backend, &guard, id, size, &holders).await?);
+            };
+            let Err(failure) = backend.files.fetch_cold(cold.clone()).await else { return Ok(()) };
+            // Another member may still have the file in its cache.
+            peers::fetch(&backend, &guard, id, size, &holders).await.map_err(|_| failure)?;
+            backend.files.cold.cached(&cold);
             Ok(())
         };
         self.files.detached(work).await
@@ -114,6 +123,7 @@ impl Backend {
         id: FileId,
     ) -> Result<(FileRef, PlainReader), Failure> {
         let info = self.file_readable(context, id).await?;
+        self.files.cold.touch(&id.0);
         let opened = self.files.with_store(move |files| Ok(files.read(&id.0))).await?;
         let reader = match opened {
             Ok(reader) if !self.files.missing.needs_repair(&id.0) => reader,

@@ -1,4 +1,4 @@
-//! Replica repair, which ensures that every member eventually has every file. A node follows the commits of
+//! Replica repair, which ensures that every member eventually has every file that is not in the bucket. A node follows the commits of
 //! files and fetches those it lacks. It also compares its disk with the whole state at startup, after
 //! installing a snapshot or missing commits, and once a day.
 
@@ -32,7 +32,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// An alarm is raised when a file has been missing for this long.
 const MISSING_ALARM_AFTER: Duration = Duration::from_secs(600);
-const LOST_IDS_MAX: usize = 20;
+pub(super) const LOST_IDS_MAX: usize = 20;
 
 /// A file that must be checked, and fetched if necessary.
 struct RepairItem {
@@ -160,6 +160,7 @@ impl BlobStore {
     /// Removes a file from the repair queue, because an intact replica has been restored from a backup.
     pub fn mark_restored(&self, id: &Id) {
         self.missing.state.lock().wanted.remove(id);
+        self.replica_restored(id);
     }
 
     /// Reads the whole replica and returns whether it is intact. An intact replica is durable on disk when
@@ -224,7 +225,11 @@ async fn ensure_local(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Resu
     }
     let known =
         blobs.blocking(move || reading.file_info(&id).map_err(|error| reading.storage_failure(error)));
-    let Some(FileInfo { file, holders, .. }) = known.await?? else { return Ok(()) };
+    let Some(FileInfo { file, holders, cold, .. }) = known.await?? else { return Ok(()) };
+    // A node without a bucket can serve a moved file only from a replica, so it treats the file like any other.
+    if let Some(cold) = cold.filter(|_| blobs.cold.is_set()) {
+        return if damaged { Ok(blobs.fetch_cold(cold).await?) } else { Ok(()) };
+    }
     // The last free disk space is reserved for the Raft log.
     blobs.check_space(true)?;
     peers::fetch(backend, &guard, id, file.size, &holders).await
@@ -301,12 +306,16 @@ async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u6
     loop {
         let (reading, files) = (backend.clone(), backend.files.store()?.clone());
         let page = backend.files.blocking(move || {
-            let (page, last) = reading
-                .query
-                .snapshot()
-                .and_then(|view| view.files_by_id(after.as_ref(), PAGE))
-                .map_err(|error| reading.storage_failure(error))?;
-            let absent: Vec<Id> = page.iter().map(|(id, _)| id.0).filter(|id| !files.has(id)).collect();
+            let state = reading.query.snapshot().map_err(|error| reading.storage_failure(error))?;
+            let (page, last) =
+                state.files_by_id(after.as_ref(), PAGE).map_err(|error| reading.storage_failure(error))?;
+            let is_moved =
+                |id| reading.files.cold.is_set() && state.cold_file(id).is_ok_and(|cold| cold.is_some());
+            let absent: Vec<Id> = page
+                .iter()
+                .filter(|(id, _)| !files.has(&id.0) && !is_moved(*id))
+                .map(|(id, _)| id.0)
+                .collect();
             Ok::<_, Failure>((page, absent, last))
         });
         let (page, absent, last) = page.await??;

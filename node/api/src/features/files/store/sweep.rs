@@ -2,6 +2,7 @@
 //! removes abandoned uploads, and replicas of files that the state does not know.
 
 use crate::{failure::Failure, node_backend::NodeBackend};
+use okno_domain::file::FileId;
 use okno_runtime::files::FileStatus;
 use okno_storage::files::{FOLDER, FileError, Id};
 use std::{
@@ -20,6 +21,8 @@ const STEP_BYTES: u64 = 1024 * 1024;
 const CHECKPOINT_FILE: &str = "scrubbed";
 const CHECKPOINT_EVERY: Duration = Duration::from_secs(60);
 const RETRY_AFTER: Duration = Duration::from_secs(60);
+/// The difference between this node's clock and replicated time that is allowed for.
+const CLOCK_SLACK: Duration = Duration::from_secs(1);
 
 pub async fn run(backend: &Arc<NodeBackend>) {
     let settings = &backend.files.settings;
@@ -44,7 +47,7 @@ pub async fn run(backend: &Arc<NodeBackend>) {
     tokio::join!(sweeps, scrubs);
 }
 
-async fn sweep(backend: &Arc<NodeBackend>) -> Result<(), Failure> {
+pub(crate) async fn sweep(backend: &Arc<NodeBackend>) -> Result<(), Failure> {
     let blobs = &backend.files;
     blobs.pins.lock().retain(|_, at| at.elapsed() < blobs.pin_duration());
     blobs.uploads.lock().forget_older(blobs.settings.unfinished_kept);
@@ -77,8 +80,22 @@ fn is_removable(backend: &NodeBackend, id: &Id) -> bool {
     backend.file_status(id).is_ok_and(|status| {
         let old = status == FileStatus::Unknown
             && blobs.store().is_ok_and(|files| files.written_at(id).is_ok_and(old));
-        okno_runtime::files::may_delete(status, blobs.is_pinned(id), old)
+        okno_runtime::files::may_delete(status, is_needed(backend, id), old)
     })
+}
+
+/// Returns true if an upload may still rely on a replica. An erased file is not kept for the upload that stored it,
+/// only for a later one.
+fn is_needed(backend: &NodeBackend, id: &Id) -> bool {
+    let pinned_at = backend.files.pins.lock().get(id).copied().unwrap_or(backend.files.started);
+    let is_older = |stored_ms: i64| {
+        let stored = SystemTime::UNIX_EPOCH + Duration::from_millis(stored_ms.unsigned_abs());
+        ago(pinned_at.elapsed()) < stored + CLOCK_SLACK
+    };
+    let stored_ms = || backend.query.snapshot().and_then(|state| state.erased_file_stored_ms(FileId(*id)));
+    backend.files.is_pinned(id)
+        && !(backend.file_status(id).is_ok_and(|status| status == FileStatus::Removed)
+            && stored_ms().is_ok_and(|stored_ms| stored_ms.is_some_and(is_older)))
 }
 
 /// Removes a replica if it is still removable after a ReadIndex. This is safe against an upload of the same
@@ -87,7 +104,7 @@ fn is_removable(backend: &NodeBackend, id: &Id) -> bool {
 /// ReadIndex, or never will.
 async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
     let _turn = backend.files.locks.acquire(&id).await;
-    if backend.files.is_pinned(&id) {
+    if is_needed(backend, &id) {
         return Ok(());
     }
     let caught_up = backend.cluster.read_index(Instant::now() + Duration::from_secs(5)).await;

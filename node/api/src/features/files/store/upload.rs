@@ -17,7 +17,7 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::CallResult;
-use okno_scans::{Kind, Others};
+use okno_scans::{Error::Refused, Kind, Others, Recognised, Refusal as Why};
 use okno_storage::files::{CompleteFile, FileError, Partial};
 use sha2::{Digest, Sha256};
 use std::{
@@ -506,20 +506,41 @@ impl Backend {
             (blobs.worker.clone(), whole.read().map_err(disk_failure)?, name.clone());
         // Wait here, so that waiting does not occupy a thread.
         let _place = blobs.recognising.acquire().await.map_err(|_| super::task_aborted())?;
-        let found = blobs
-            .blocking(move || worker.recognise(&file_name, others, plain))
-            .await?
-            .map_err(scan_failure)?;
+        let found = blobs.blocking(move || worker.recognise(&file_name, others, plain)).await?;
+        // Office servers and connectors pass on files that were already accepted, and nobody can act on their refusal.
+        let is_relayed = from_office || context.caller().kind == okno_infra::identity::Kind::Connector;
+        let found = match found {
+            Err(Refused(why @ Why::MissingProgram { .. })) if is_relayed => {
+                return Err(unavailable(why.to_string()));
+            }
+            Err(Refused(Why::Portfolio | Why::Xfa | Why::Unsupported { .. }))
+                if is_relayed && others == Others::Taken =>
+            {
+                Recognised { kind: Kind::Other, pages: 0 }
+            }
+            found => found.map_err(scan_failure)?,
+        };
         let media = match found.kind {
             Kind::Pdf => Media::Pdf,
             Kind::Jpeg => Media::Jpeg,
             Kind::Png => Media::Png,
             Kind::Tiff => Media::Tiff,
+            Kind::Heif => Media::Heif,
+            Kind::Avif => Media::Avif,
+            Kind::Webp => Media::Webp,
+            Kind::Bmp => Media::Bmp,
+            Kind::Gif => Media::Gif,
             Kind::Signature => Media::Signature,
             Kind::Xml => Media::Xml,
             Kind::Other => Media::Other,
         };
-        Ok(FileRef { id, size: whole.size(), media, pages: found.pages, name: plain_name(&name) })
+        let (media, pages) = match self.require_level(context, media.level()).await {
+            Ok(()) => (media, found.pages),
+            // Nodes of the previous release cannot read the newer picture types.
+            Err(Failure::Refused(_)) if others == Others::Taken => (Media::Other, 0),
+            Err(failure) => return Err(failure),
+        };
+        Ok(FileRef { id, size: whole.size(), media, pages, name: plain_name(&name) })
     }
 
     /// Replicates a file from this node's disk to a quorum. An office server notes it for later upload

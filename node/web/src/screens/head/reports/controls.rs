@@ -181,8 +181,8 @@ impl Page {
                 a href=(other.address("")) aria-current=[(name == params.period).then_some("true")] { (l.t(ru, en)) }
             } }
             form method="get" action=(format!("/head/reports/{}", params.report)) {
-                (field(Field { name: "from", label: l.t("С", "From"), value: &from, digits: true, ..Field::default() }))
-                (field(Field { name: "to", label: l.t("По", "To"), value: &to, digits: true, ..Field::default() }))
+                div.day { (field(Field { name: "from", label: l.t("С", "From"), value: &from, digits: true, ..Field::default() })) }
+                div.day { (field(Field { name: "to", label: l.t("По", "To"), value: &to, digits: true, ..Field::default() })) }
                 (choice("by", l.t("Разбивка", "By"), &now, groupings.iter().map(|(codes, text)| (*codes, text.as_str()))))
                 @if by_office { (choice("office", l.t("Офис", "Office"), params.filter("office"), [("", l.t("Все офисы", "All offices"))].into_iter().chain(offices))) }
                 @if by_service { (choice("f.service", l.t("Услуга", "Service"), params.filter("service"), [("", l.t("Все услуги", "All services"))].into_iter().chain(services))) }

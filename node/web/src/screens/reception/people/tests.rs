@@ -81,6 +81,44 @@ fn a_pasted_name_is_taken_apart() {
 }
 
 #[test]
+fn a_foreigner_is_taken_as_the_passport_has_it() {
+    let passport = [("kind", "foreign_person"), ("document", "C0000000L"), ("first_name", "Али")];
+    for (name, text, kept) in [
+        ("phone", "+84 912 000 000", "+84 912 000 000"),
+        ("phone", "8 701 000 00 00 доб. 2", "+7 701 000-00-00 доб. 2"),
+        ("document", "C0000000L", "C0000000L"),
+        ("citizenship", "Беларусь", "Беларусь"),
+        ("citizenship", "Кыргызстан", "Киргизия"),
+        ("citizenship", "Эквадор", "Эквадор"),
+        ("middle_name", "пример угли", "Пример угли"),
+        ("middle_name", "нет", ""),
+        ("last_name", "", ""),
+        ("birth_date", "1950", "00.00.1950"),
+    ] {
+        let typed = fields(&[&passport[..], &[(name, text)]].concat());
+        let written = write(&read(Language::Russian, &typed, TODAY).expect(text));
+        assert_eq!((written.get(name), doubts(Language::Russian, &written)), (kept, Vec::new()));
+    }
+    for slip in ["Ghj,jd", "Пр0бов"] {
+        let typed = fields(&[&passport[..], &[("last_name", slip)]].concat());
+        let written = write(&read(Language::Russian, &typed, TODAY).expect(slip));
+        assert_eq!((written.get("last_name"), doubts(Language::Russian, &written).len()), (slip, 1));
+    }
+}
+
+#[test]
+fn a_passport_older_than_its_holder_is_reported_at_once() {
+    let typed = [
+        ("document", "0000 777777"),
+        ("last_name", "Пробов"),
+        ("birth_date", "01.02.1982"),
+        ("issued_on", "01.01.1975"),
+    ];
+    let errors = read(Language::Russian, &fields(&typed), TODAY).expect_err("it was issued too early");
+    assert!(errors["issued_on"].contains("раньше даты рождения"), "{errors:?}");
+}
+
+#[test]
 fn cluster_error_paths_map_to_form_fields() {
     for (path, represented, field) in [
         ("applicants[0].snils", false, "snils"),

@@ -1,0 +1,112 @@
+//! The natural persons in a case, each with only their own fields.
+
+use crate::{people::Applicant, typed::name_key};
+
+/// One person in a case: an applicant, or whoever acts for one.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Party {
+    /// The applicant's position in the case, from 1.
+    pub position: u8,
+    pub representative: bool,
+    /// The person's non-empty fields, by their paths in [`Applicant::fields`].
+    pub fields: Vec<(String, String)>,
+}
+
+impl Party {
+    /// Returns the people among a case's applicants. An organisation is not a person, but its head is.
+    pub fn all<'a>(applicants: impl IntoIterator<Item = &'a Applicant>) -> Vec<Self> {
+        (1..).zip(applicants).flat_map(|(position, applicant)| Self::of(position, applicant)).collect()
+    }
+
+    /// Returns the people in one applicant.
+    pub fn of(position: u8, applicant: &Applicant) -> Vec<Self> {
+        let party = |representative, own: &dyn Fn(&str) -> Option<String>| {
+            let fields =
+                applicant.fields().into_iter().filter(|(path, text)| !text.is_empty() && path != "role");
+            let fields = fields.filter_map(|(path, text)| Some((own(&path)?, text))).collect();
+            Self { position, representative, fields }
+        };
+        // The document of a representative's authority names other people, such as a child or a notary.
+        let acting = |path: &str| {
+            let own = ["name.", "snils", "identity.", "contact."].iter().any(|start| path.starts_with(start));
+            own.then(|| path.to_owned())
+        };
+        let mut parties = match applicant {
+            Applicant::Person(_) | Applicant::ForeignPerson(_) | Applicant::SoleTrader(_) => {
+                vec![party(false, &|path| Some(path.to_owned()))]
+            }
+            Applicant::LegalEntity(_) => {
+                vec![party(true, &|path| Some(format!("name.{}", path.strip_prefix("head.")?)))]
+            }
+            Applicant::ForeignEntityRepresentative(_) => vec![party(true, &acting)],
+            Applicant::AuthorisedRepresentative(representative) => {
+                let mut parties = Self::of(position, &representative.principal);
+                // A request tells the people of one applicant apart only by `representative`.
+                parties.retain(|party| !party.representative);
+                parties.push(party(true, &acting));
+                parties
+            }
+        };
+        parties.retain(|party| !party.fields.is_empty());
+        parties
+    }
+
+    /// Returns a person of whom only the name is known, such as a complainant.
+    pub fn named(name: &str) -> Self {
+        let paths = ["name.last_name", "name.first_name", "name.middle_name"].map(str::to_owned);
+        Self {
+            fields: paths.into_iter().zip(name.split_whitespace().map(str::to_owned)).collect(),
+            ..Self::default()
+        }
+    }
+
+    /// Returns a field's value, or an empty string.
+    pub fn field(&self, path: &str) -> &str {
+        self.fields.iter().find(|(own, _)| own == path).map_or("", |(_, text)| text)
+    }
+
+    /// Returns the last, first and middle name that the person has.
+    pub fn name_parts(&self) -> impl Iterator<Item = &str> {
+        let parts = ["name.last_name", "name.first_name", "name.middle_name"].map(|path| self.field(path));
+        parts.into_iter().filter(|part| !part.is_empty())
+    }
+
+    pub fn name(&self) -> String {
+        self.name_parts().collect::<Vec<_>>().join(" ")
+    }
+
+    /// Returns the numbers that identify the person, as they were entered.
+    pub fn identifiers(&self) -> Vec<String> {
+        let document = format!("{}{}", self.field("identity.series"), self.field("identity.number"));
+        let numbers = ["snils", "inn", "ogrnip"].map(|path| self.field(path).to_owned());
+        numbers.into_iter().chain([document]).filter(|number| !name_key(number).is_empty()).collect()
+    }
+
+    /// Returns true if one of the person's numbers is `number`.
+    pub fn has_identifier(&self, number: &str) -> bool {
+        self.identifiers().iter().any(|own| name_key(own) == name_key(number))
+    }
+
+    /// Returns true if the two have different dates of birth or different СНИЛС, so that they cannot be one person.
+    pub fn differs_from(&self, other: &Self) -> bool {
+        ["birth_date", "snils"].into_iter().any(|path| {
+            let (one, other) = (name_key(self.field(path)), name_key(other.field(path)));
+            !one.is_empty() && !other.is_empty() && one != other
+        })
+    }
+
+    /// Returns true if the text has the person's last name, and their first name or its initial, in any order.
+    pub fn is_named_in(&self, text: &str) -> bool {
+        let words: Vec<_> =
+            text.split(|letter: char| letter.is_whitespace() || letter == '.').map(name_key).collect();
+        let mut parts =
+            self.name_parts().map(|part| name_key(part.split_whitespace().next().unwrap_or_default()));
+        let (last, first) = (parts.next().filter(|last| !last.is_empty()), parts.next());
+        last.is_some_and(|last| words.contains(&last))
+            && first.is_none_or(|first| {
+                words
+                    .iter()
+                    .any(|word| *word == first || (word.chars().count() == 1 && first.starts_with(word)))
+            })
+    }
+}

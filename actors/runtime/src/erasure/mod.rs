@@ -1,0 +1,163 @@
+//! Queries about erased records (ADR 0024). `redaction` builds the commits that redact the journal.
+
+mod redaction;
+
+pub use redaction::Progress;
+pub(crate) use redaction::redacted_reply;
+
+use crate::{
+    codec::{self, RecordKind},
+    load::load_partial,
+    query::{Snapshot, after_prefix, events},
+    work::{entity_key, entity_ref},
+};
+use okno_domain::{
+    case::Case,
+    complaint::Complaint,
+    draft::Draft,
+    entity::{EntityRef, Kind},
+    entry::Entry,
+    erasure::{self, Tombstone},
+    file::{self, FileId},
+    message::Message,
+    registry::{AnyEvent, Registered},
+    rows::{self, Table},
+    typed::name_key,
+};
+use okno_storage::{commit::EntityKey, error::StorageError, keys};
+
+const _: () = assert!(Table::Erased.number() == keys::TABLE_BY_INDEX, "storage orders this table by the log");
+
+const PAGE: usize = 256;
+
+/// An erased record. It holds no personal data.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ErasedRecord {
+    /// The log index of the erasure, which is the cursor for the records after it.
+    pub index: u64,
+    pub entity: EntityRef,
+    pub tombstone: Tombstone,
+}
+
+impl Snapshot {
+    /// Returns the tombstone of a case, complaint or register entry, or `None` if it is not erased.
+    pub fn tombstone(&self, entity: &EntityRef) -> Result<Option<Tombstone>, StorageError> {
+        match entity.kind {
+            Kind::Case => self.tombstone_of::<Case>(entity),
+            Kind::Complaint => self.tombstone_of::<Complaint>(entity),
+            Kind::Entry => self.tombstone_of::<Entry>(entity),
+            _ => Ok(None),
+        }
+    }
+
+    fn tombstone_of<E: Registered>(&self, entity: &EntityRef) -> Result<Option<Tombstone>, StorageError> {
+        let part = |_: &E::Root| vec![(erasure::PART.to_owned(), format!("{}\0", erasure::PART))];
+        Ok(load_partial::<E>(&self.view, entity, part)?.and_then(|(record, _)| record.tombstone().cloned()))
+    }
+
+    pub(crate) fn is_erased(&self, key: &EntityKey) -> Result<bool, StorageError> {
+        Ok(self.view.part(key, erasure::PART.as_bytes())?.is_some())
+    }
+
+    /// Lists up to `limit` records that were erased after the log index `after`, in the order of their erasure. A
+    /// later erasure always has a higher index.
+    pub fn erased_records(&self, after: u64, limit: usize) -> Result<Vec<ErasedRecord>, StorageError> {
+        let mut found = Vec::new();
+        for (index, key) in self.erasures(after, limit)? {
+            let missing =
+                || StorageError::Corrupt { what: "erased record", detail: format!("{key} has no tombstone") };
+            let entity = entity_ref(&key).ok_or_else(missing)?;
+            let tombstone = self.tombstone(&entity)?.ok_or_else(missing)?;
+            found.push(ErasedRecord { index, entity, tombstone });
+        }
+        Ok(found)
+    }
+
+    fn erasures(&self, after: u64, limit: usize) -> Result<Vec<(u64, EntityKey)>, StorageError> {
+        let from = keys::journal(after.saturating_add(1));
+        let rows = self.view.rows(Table::Erased.number(), &from, &[], None, limit)?;
+        rows.into_iter().map(|(key, entity)| Ok((keys::journal_index(&key)?, entity))).collect()
+    }
+
+    /// Returns the log index of the latest erasure, or `None` if nothing was ever erased.
+    pub fn last_erasure(&self) -> Result<Option<u64>, StorageError> {
+        self.view.last_row(Table::Erased.number())?.map(|key| keys::journal_index(&key)).transpose()
+    }
+
+    /// Finds an erased record by its number as printed. `register` is empty for a case.
+    pub fn erased_by_number(&self, register: &str, number: &str) -> Result<Option<EntityRef>, StorageError> {
+        if register.contains('\0') || number.contains('\0') {
+            return Ok(None);
+        }
+        let from = rows::erased_by_number(register, number).key;
+        let found = self.view.rows(Table::ErasedByNumber.number(), &from, &after_prefix(&from), None, 1)?;
+        Ok(found.first().and_then(|(_, key)| entity_ref(key)))
+    }
+
+    /// Returns the drafts of a case's office that hold its id or the full name of one of its applicants. Erase them
+    /// before the case, which alone says whom they are about.
+    pub fn drafts_about(&self, case: &Case) -> Result<Vec<EntityRef>, StorageError> {
+        let names: Vec<_> = case.applicants().flat_map(|applicant| applicant.name_keys()).collect();
+        self.drafts_where(&case.head().office, |text| {
+            // Only the pages know a draft's format, so each of its quoted strings is compared.
+            let strings: Vec<_> = text.split('"').map(name_key).collect();
+            let holds = |part: &String| part.is_empty() || strings.contains(part);
+            text.contains(case.id()) || names.iter().any(|name| name.iter().all(holds))
+        })
+    }
+
+    /// Returns the drafts of an office whose text is `wanted`.
+    pub fn drafts_where(
+        &self,
+        office: &str,
+        wanted: impl Fn(&str) -> bool,
+    ) -> Result<Vec<EntityRef>, StorageError> {
+        let prefix = format!("{}/{office}:", Kind::Draft.name());
+        let (mut after, mut found) = (EntityKey::parse(&prefix).ok(), Vec::new());
+        while let Some(key) = self.view.entities(Kind::Draft.name(), after.as_ref(), 1)?.pop() {
+            if !key.as_str().starts_with(&prefix) {
+                break;
+            }
+            let text = self.entity::<Draft>(key.id())?.and_then(|draft| draft.value.head().text.clone());
+            let text = text.map(|text| self.body(&text)).transpose()?.flatten();
+            if text.is_some_and(|text| wanted(&String::from_utf8_lossy(&text))) {
+                found.extend(entity_ref(&key));
+            }
+            after = Some(key);
+        }
+        Ok(found)
+    }
+
+    /// Returns true if an erased case has yet to release something, or another entity has yet to act on its notice.
+    pub fn is_erasing(&self) -> Result<bool, StorageError> {
+        let timers = self.view.timers(None, self.time_ms, 16 * PAGE)?;
+        if timers.iter().any(|timer| timer.name == erasure::TIMER) {
+            return Ok(true);
+        }
+        for sent in self.view.outbox(None, 16 * PAGE)? {
+            let message = codec::decode(RecordKind::Message, &sent.record);
+            if matches!(message, Ok(Message::Erased(_) | Message::FileErased | Message::ForgetBodies { .. }))
+                || self.is_erased(&sent.key.target)?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns when a file was last stored, if an erasure has removed it since.
+    pub fn erased_file_stored_ms(&self, id: FileId) -> Result<Option<i64>, StorageError> {
+        let Ok(key) = entity_key(&id.entity()) else { return Ok(None) };
+        let mut erased = false;
+        for row in self.view.recent(&key, u64::MAX, PAGE)? {
+            for event in events(Kind::File, &key, &row)? {
+                match event {
+                    AnyEvent::File(file::Event::Erased) => erased = true,
+                    AnyEvent::File(file::Event::Stored { .. }) => return Ok(erased.then_some(row.time_ms)),
+                    _ => {}
+                }
+            }
+        }
+        Ok(None)
+    }
+}

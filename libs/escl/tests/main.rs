@@ -1,0 +1,4 @@
+//! Tests the client against the stand-in scanner, and the stand-in scanner against another client.
+
+mod client;
+mod sane;

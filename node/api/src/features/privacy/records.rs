@@ -1,0 +1,331 @@
+//! Finds and describes the records that privacy calls name, and handles their legal holds.
+
+use super::{Also, PAGE};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::{Failure, Language},
+    features::cases::{
+        case_ref, case_unknown,
+        history::{EventText, event_text},
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    wire::{actor, required, timestamp},
+};
+use okno_domain::{
+    case::{self, Case},
+    catalogue::Catalogue,
+    complaint::{self, Complaint},
+    entity::{EntityRef, Kind},
+    entry::{self, Entry},
+    erasure::Tombstone,
+    number::{CaseNumber, InvalidNumber},
+    privacy::{self, HoldChange, Restriction, Restrictions},
+    refusal::{COMPLAINT_UNKNOWN, RECORD_ERASED, REGISTER_ENTRY_UNKNOWN, refuse},
+    registry::AnyCommand,
+    typed,
+};
+use okno_proto::v1;
+use okno_runtime::{CaseFilter, Snapshot};
+use okno_storage::error::StorageError;
+use std::sync::Arc;
+
+/// A case, complaint or register entry, or what stays of one.
+#[derive(Debug, Clone)]
+pub(super) struct Record {
+    pub entity: EntityRef,
+    pub content: Content,
+}
+
+#[derive(Debug, Clone)]
+pub(super) enum Content {
+    Case(Box<Case>),
+    Complaint(Complaint),
+    Entry(Box<Entry>),
+    Erased(Box<Tombstone>),
+}
+
+impl Record {
+    pub fn load(snapshot: &Snapshot, entity: EntityRef) -> Result<Option<Self>, StorageError> {
+        let id = &entity.id;
+        let kept = match entity.kind {
+            Kind::Case => snapshot.entity::<Case>(id)?.map(|read| Content::Case(Box::new(read.value))),
+            Kind::Complaint => snapshot.entity::<Complaint>(id)?.map(|read| Content::Complaint(read.value)),
+            _ => snapshot.entity::<Entry>(id)?.map(|read| Content::Entry(Box::new(read.value))),
+        };
+        let content = match kept {
+            None => snapshot.tombstone(&entity)?.map(|tombstone| Content::Erased(Box::new(tombstone))),
+            kept => kept,
+        };
+        Ok(content.map(|content| Self { entity, content }))
+    }
+
+    /// Loads those of the entities that exist, in their order.
+    pub fn load_all(
+        snapshot: &Snapshot,
+        all: impl IntoIterator<Item = EntityRef>,
+    ) -> Result<Vec<Self>, StorageError> {
+        all.into_iter().filter_map(|entity| Self::load(snapshot, entity).transpose()).collect()
+    }
+
+    pub fn tombstone(&self) -> Option<&Tombstone> {
+        if let Content::Erased(tombstone) = &self.content { Some(tombstone) } else { None }
+    }
+
+    pub fn restrictions(&self) -> Option<&Restrictions> {
+        match &self.content {
+            Content::Case(case) => Some(case.restrictions()),
+            Content::Complaint(complaint) => Some(&complaint.head().restrictions),
+            Content::Entry(entry) => Some(&entry.head().restrictions),
+            Content::Erased(_) => None,
+        }
+    }
+
+    pub fn is_open(&self) -> bool {
+        match &self.content {
+            Content::Case(case) => case.is_open(),
+            Content::Complaint(complaint) => complaint.head().ended.is_none(),
+            Content::Entry(_) | Content::Erased(_) => false,
+        }
+    }
+
+    /// Returns the record's number, its office, and the code of its service or register. Each may be empty.
+    pub fn summary(&self) -> (String, &str, &str) {
+        match &self.content {
+            Content::Case(case) => {
+                let head = case.head();
+                (
+                    head.public_number().map(|number| number.to_string()).unwrap_or_default(),
+                    &head.office,
+                    &head.service,
+                )
+            }
+            Content::Complaint(one) => (
+                one.number(),
+                one.head().recorded.as_ref().map_or("", |recorded| &recorded.lodged.office),
+                "",
+            ),
+            Content::Entry(entry) => {
+                let number = Some(entry.head().number).filter(|number| *number != 0);
+                (
+                    number.map(|number| number.to_string()).unwrap_or_default(),
+                    &entry.head().content.office,
+                    entry.register(),
+                )
+            }
+            Content::Erased(erased) => {
+                (erased.record.number.clone(), &erased.record.office, &erased.record.service)
+            }
+        }
+    }
+
+    /// Returns the text by which requests name the record.
+    pub fn name(&self) -> String {
+        match (self.entity.kind, self.summary()) {
+            (Kind::Case, _) => self.entity.id.clone(),
+            (Kind::Entry, (number, _, register)) if !number.is_empty() => {
+                format!("entry/{register}/{number}")
+            }
+            _ => self.entity.to_string(),
+        }
+    }
+
+    /// Returns the record's kind and number in Russian, for documents.
+    pub fn title(&self) -> String {
+        let (number, office, register) = self.summary();
+        let number = if number.is_empty() { self.entity.id.clone() } else { format!("№ {number}") };
+        match self.entity.kind {
+            Kind::Case => format!("Дело {number}"),
+            Kind::Complaint => format!("Жалоба {number} (офис {office})"),
+            _ => format!("Запись {number} (реестр {register})"),
+        }
+    }
+
+    pub fn to_proto(&self, catalogue: &Catalogue) -> v1::PrivacyRecord {
+        let ((number, office, code), restrictions) = (self.summary(), self.restrictions());
+        let hold = restrictions.and_then(|own| own.hold.as_ref()).map(|hold| v1::LegalHold {
+            reason: hold.reason.clone(),
+            placed_at: timestamp(hold.at_ms),
+            placed_by: actor(&hold.by, "", ""),
+        });
+        v1::PrivacyRecord {
+            record: self.name(),
+            kind: self.entity.kind.name().to_owned(),
+            case_id: if self.entity.kind == Kind::Case { self.entity.id.clone() } else { String::new() },
+            number,
+            office: office.to_owned(),
+            subject: scope_name(catalogue, self.entity.kind == Kind::Entry, code),
+            open: self.is_open(),
+            hold,
+            blocked: restrictions.is_some_and(Restrictions::is_blocked),
+            consent_withdrawn: restrictions.is_some_and(|own| own.consent_withdrawn_ms.is_some()),
+            erasure: self.tombstone().map(|tombstone| v1::Erasure {
+                erased_at: timestamp(tombstone.at_ms),
+                erased_by: actor(&tombstone.by, "", ""),
+                ground: tombstone.ground.name().to_owned(),
+                reason: tombstone.reason.clone(),
+            }),
+        }
+    }
+}
+
+/// Returns the name of a service or register, or its code if the catalogue no longer has it.
+pub(super) fn scope_name(catalogue: &Catalogue, is_register: bool, code: &str) -> String {
+    let name = match is_register {
+        true => catalogue.register(code).map(|register| register.name.as_str()),
+        false => catalogue.service(code).map(|service| service.name.ru.as_str()),
+    };
+    name.unwrap_or(code).to_owned()
+}
+
+impl Backend {
+    /// Loads the record that a person has typed or a response has named.
+    pub(super) fn record_named(&self, text: &str) -> Result<Record, Failure> {
+        let text = required("record", text)?.trim();
+        let invalid = |russian, english| Failure::field("record", russian, english);
+        let form = || {
+            invalid(
+                "ожидается номер дела из 11 цифр",
+                "expected a case's number or id, complaint/<id> or entry/<register>/<number>",
+            )
+        };
+        let snapshot = self.blocking_read(|| self.query.snapshot())?;
+        let (found, unknown) = match text.split_once('/').unwrap_or(("case", text)) {
+            ("case", case) => {
+                let found = match (case_ref(case), case.parse::<CaseNumber>()) {
+                    (Ok(entity), _) => Some(entity),
+                    (_, Ok(number)) => self.blocking_read(|| {
+                        match snapshot.list_cases(&CaseFilter::Number(number), None, 1)?.cases.pop() {
+                            Some(case) => {
+                                Ok(Some(EntityRef { kind: Kind::Case, id: case.value.id().to_owned() }))
+                            }
+                            None => snapshot.erased_by_number("", &number.to_string()),
+                        }
+                    })?,
+                    (_, Err(InvalidNumber::CheckDigit)) => {
+                        return Err(invalid(
+                            "в номере дела ошибка: сверьте цифры",
+                            "the check digit of the number is wrong",
+                        ));
+                    }
+                    (_, Err(InvalidNumber::Form)) => return Err(form()),
+                };
+                (found, case_unknown())
+            }
+            ("complaint", id) => {
+                let id = case_ref(id).map_err(|_| form())?.id;
+                (Some(EntityRef { kind: Kind::Complaint, id }), Failure::Refused(refuse(COMPLAINT_UNKNOWN)))
+            }
+            ("entry", entry) => {
+                let is_id = |letter: char| letter.is_ascii_alphanumeric() || "._-:/".contains(letter);
+                if entry.len() > 100 || !entry.chars().all(is_id) {
+                    return Err(form());
+                }
+                let found = match entry.split_once('/') {
+                    Some((register, number)) => {
+                        let number: u64 = number.parse().map_err(|_| form())?;
+                        self.blocking_read(|| match snapshot.register_entry(register, number)? {
+                            Some((id, _)) => Ok(Some(EntityRef { kind: Kind::Entry, id })),
+                            None if register.is_empty() => Ok(None),
+                            None => snapshot.erased_by_number(register, &number.to_string()),
+                        })?
+                    }
+                    // An entry that has no number yet is named by its id.
+                    None if entry.contains(':') => {
+                        Some(EntityRef { kind: Kind::Entry, id: entry.to_owned() })
+                    }
+                    None => return Err(form()),
+                };
+                (found, Failure::Refused(refuse(REGISTER_ENTRY_UNKNOWN)))
+            }
+            _ => return Err(form()),
+        };
+        let Some(entity) = found else { return Err(unknown) };
+        self.blocking_read(|| Record::load(&snapshot, entity))?.ok_or(unknown)
+    }
+
+    /// Returns the tombstone of an erased case, if the caller could have read that case.
+    pub(crate) fn erased_case(&self, context: &CallContext, id: &str) -> Result<Option<Tombstone>, Failure> {
+        let (scope, case) = (self.scope(context)?, EntityRef { kind: Kind::Case, id: id.to_owned() });
+        let tombstone = self.query.snapshot().and_then(|snapshot| snapshot.tombstone(&case));
+        Ok(tombstone
+            .map_err(|error| self.storage_failure(error))?
+            .filter(|one| scope.covers(&one.record.office)))
+    }
+
+    /// Returns the refusal for a case that the store lacks. It says if and when the case was erased.
+    pub(crate) fn missing_case(&self, context: &CallContext, id: &str) -> Failure {
+        let tombstone = match self.erased_case(context, id) {
+            Ok(Some(tombstone)) => tombstone,
+            Ok(None) => return case_unknown(),
+            Err(failure) => return failure,
+        };
+        let on = privacy::day_of(tombstone.at_ms, &self.query.world().directory);
+        let mut refusal =
+            refuse(RECORD_ERASED).with("erased_on", on.to_string()).with("ground", tombstone.ground.name());
+        refusal.text_ru = format!("Персональные данные этого дела уничтожены {}", on.strftime("%d.%m.%Y"));
+        refusal.text_en = format!("The case's personal data was erased on {on}");
+        Failure::Refused(refusal)
+    }
+}
+
+pub(super) async fn put_hold(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::PutHoldRequest,
+) -> Result<v1::PutHoldResponse, Failure> {
+    backend.enter_privacy(&context, None, Also::Nobody).await?;
+    let Record { entity, content } = backend.record_named(&message.record)?;
+    let change = HoldChange { reason: typed::line(&message.reason), release: message.release };
+    let command = match content {
+        Content::Case(_) => AnyCommand::Case(case::Command::Hold(change)),
+        Content::Complaint(_) => AnyCommand::Complaint(complaint::Command::Hold(change)),
+        Content::Entry(_) => AnyCommand::Entry(entry::Command::Hold(change)),
+        Content::Erased(_) => return Err(Failure::Refused(refuse(RECORD_ERASED))),
+    };
+    let (_, meta) = backend.command(&context, request, entity, command).await?;
+    Ok(v1::PutHoldResponse { meta })
+}
+
+pub(super) async fn list_holds(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListHoldsRequest,
+) -> Result<v1::ListHoldsResponse, Failure> {
+    backend.enter_privacy(&context, message.read.as_ref(), Also::Auditors).await?;
+    let page = backend.page(&context, message.page_size, PAGE, &[], &message.page_token)?;
+    let after =
+        page.after.as_deref().map(str::from_utf8).transpose().map_err(|_| Failure::page_token_stale())?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let found = backend.blocking_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        Record::load_all(&snapshot, snapshot.restricted_records(after, page.size + 1)?)
+    })?;
+    let last = found.get(page.size - 1).filter(|_| found.len() > page.size);
+    Ok(v1::ListHoldsResponse {
+        meta,
+        records: found.iter().take(page.size).map(|record| record.to_proto(&world.catalogue)).collect(),
+        next_page_token: last
+            .map(|last| backend.next_page(&context, &[], last.entity.to_string().as_bytes()))
+            .unwrap_or_default(),
+    })
+}
+
+/// Describes a change of restrictions for a case's history. Portals read the history too, so it gives no reason.
+pub(crate) fn describe_restriction(change: &Restriction, language: Language) -> EventText {
+    let (kind, russian, english) = match change {
+        Restriction::Held(_) => ("hold_placed", "Дело удержано от уничтожения", "legal hold placed"),
+        Restriction::Released { .. } => ("hold_released", "Удержание снято", "legal hold released"),
+        Restriction::Blocked { .. } => {
+            ("blocked", "Данные блокированы по обращению", "blocked on a person's request")
+        }
+        Restriction::Unblocked { .. } => {
+            ("unblocked", "Блокирование по обращению снято", "a request's block ended")
+        }
+        Restriction::ConsentWithdrawn { .. } => {
+            ("consent_withdrawn", "Согласие на обработку данных отозвано", "consent to processing withdrawn")
+        }
+    };
+    event_text(kind, language, russian.to_owned(), english.to_owned(), [])
+}

@@ -1,0 +1,315 @@
+//! The register of people's requests.
+
+use super::{
+    Also, PAGE,
+    find::{Match, complainant},
+    records::{Content, Record},
+    terms::request_kind,
+};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    features::cases::case_ref,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    paging::{cursor_bytes, cursor_from},
+    wire::{self, actor, date_opt, required},
+};
+use okno_domain::{
+    case::{self, Case},
+    entity::{EntityRef, Kind},
+    ids,
+    privacy::{
+        self, Party,
+        request::{Command, PrivacyRequest, RECORDS_MAX, RequestKind, Subject},
+    },
+    refusal::{PRIVACY_REQUEST_UNKNOWN, refuse},
+    registry::AnyEvent,
+    typed,
+};
+use okno_proto::v1;
+use okno_runtime::Snapshot;
+use okno_storage::error::StorageError;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+/// The number of a case's commits that are read at once.
+const HISTORY_PAGE: usize = 500;
+/// How long, and how often, a call looks whether a request's messages have reached its records.
+const DELIVERY_WAIT: (Duration, Duration) = (Duration::from_secs(3), Duration::from_millis(20));
+
+/// Passes each event of a case to `visit` with its time, oldest first.
+pub(super) fn visit_events(
+    snapshot: &Snapshot,
+    case: &EntityRef,
+    mut visit: impl FnMut(i64, &case::Event),
+) -> Result<(), StorageError> {
+    let mut after = 0;
+    loop {
+        let commits = snapshot.history(case, after, HISTORY_PAGE)?;
+        for commit in &commits {
+            for event in &commit.events {
+                if let AnyEvent::Case(event) = event {
+                    visit(commit.time_ms, event);
+                }
+            }
+        }
+        match commits.last() {
+            Some(last) if commits.len() == HISTORY_PAGE => after = last.index,
+            _ => return Ok(()),
+        }
+    }
+}
+
+/// Returns the person of `subject` in a case. A draft's applicants may have been reordered or removed since `since_ms`.
+fn party_in(
+    snapshot: &Snapshot,
+    case: &Case,
+    subject: &Subject,
+    since_ms: i64,
+) -> Result<Party, StorageError> {
+    let mut index = usize::from(subject.party).checked_sub(1);
+    visit_events(snapshot, &subject.record, |at_ms, event| {
+        if let (case::Event::ApplicantsReplaced(replaced), true) = (event, at_ms >= since_ms) {
+            let own = index.and_then(|index| replaced.before.get(index));
+            index = replaced.after.iter().position(|one| Some(one) == own);
+        }
+    })?;
+    let is_own = |party: &Party| {
+        index.is_some_and(|index| usize::from(party.position) == index + 1)
+            && party.representative == subject.representative
+    };
+    Ok(Party::all(case.applicants()).into_iter().find(is_own).unwrap_or_default())
+}
+
+/// Loads a request's records, each with the person in it.
+pub(super) fn matches_of(snapshot: &Snapshot, request: &PrivacyRequest) -> Result<Vec<Match>, StorageError> {
+    let since_ms = request.head().registered.as_ref().map_or(0, |registered| registered.at_ms);
+    let mut found = Vec::new();
+    for subject in request.subjects() {
+        let Some(record) = Record::load(snapshot, subject.record.clone())? else { continue };
+        let party = match &record.content {
+            Content::Case(case) => party_in(snapshot, case, subject, since_ms)?,
+            Content::Complaint(complaint) => Party::named(complainant(complaint)),
+            Content::Entry(_) | Content::Erased(_) => Party::default(),
+        };
+        found.push(Match { record, party, doubtful: false });
+    }
+    Ok(found)
+}
+
+impl Backend {
+    /// Loads the request with a typed number or id, and returns it with its id.
+    pub(super) fn request_named(&self, text: &str) -> Result<(String, PrivacyRequest), Failure> {
+        let text = required("request", text)?.trim().trim_start_matches(['№', '#']);
+        let number = text
+            .split_once('/')
+            .and_then(|(number, year)| Some((year.trim().parse().ok()?, number.trim().parse().ok()?)));
+        let found = match (case_ref(text), number) {
+            (Ok(EntityRef { id, .. }), _) => self
+                .blocking_read(|| self.query.snapshot()?.entity::<PrivacyRequest>(&id))?
+                .map(|read| (id, read.value)),
+            (_, Some((year, number))) => {
+                self.blocking_read(|| self.query.snapshot()?.privacy_request(year, number))?
+            }
+            (_, None) => {
+                return Err(Failure::field(
+                    "request",
+                    "ожидается номер вида 3/2026",
+                    "expected a number such as 3/2026",
+                ));
+            }
+        };
+        found.ok_or_else(|| Failure::Refused(refuse(PRIVACY_REQUEST_UNKNOWN)))
+    }
+
+    fn request_proto(&self, id: &str, request: &PrivacyRequest) -> v1::PrivacyRequest {
+        let (world, head) = (self.query.world(), request.head());
+        let Some(registered) = &head.registered else { return v1::PrivacyRequest::default() };
+        let closed = head.closed.as_ref();
+        let day =
+            closed.map_or_else(|| privacy::day_of(self.wall_ms(), &world.directory), |closed| closed.on);
+        v1::PrivacyRequest {
+            id: id.to_owned(),
+            number: request.number(),
+            kind: registered.kind.name().to_owned(),
+            reference: registered.reference.clone(),
+            received_on: registered.on.to_string(),
+            deadline: request.deadline(&world.catalogue, &world.directory).map(|deadline| {
+                let passed = deadline.date < day;
+                wire::deadline(deadline, passed)
+            }),
+            extension_reason: head.extension.clone().unwrap_or_default(),
+            outcome: closed
+                .map_or("", |closed| if closed.refused { "refused" } else { "satisfied" })
+                .to_owned(),
+            answer: closed.map(|closed| closed.answer.clone()).unwrap_or_default(),
+            closed_on: wire::date_text(closed.map(|closed| closed.on)),
+            registered_by: actor(&registered.by, "", ""),
+            records: u32::try_from(registered.subjects.len()).unwrap_or(u32::MAX),
+        }
+    }
+
+    /// Waits briefly until a request's records have taken its messages, so that the caller's next call finds them
+    /// blocked or free. The messages are delivered in any case.
+    async fn wait_for_records(
+        &self,
+        context: &CallContext,
+        id: &str,
+        request: &PrivacyRequest,
+        blocked: bool,
+    ) {
+        let Some(registered) = &request.head().registered else { return };
+        let is_pending = |record: &Record| {
+            record.restrictions().is_some_and(|own| match registered.kind {
+                RequestKind::Block => own.blocks.contains(id) != blocked,
+                RequestKind::ConsentWithdrawal => own.consent_withdrawn_ms.is_none(),
+                RequestKind::Access | RequestKind::Correction | RequestKind::Erasure => false,
+            })
+        };
+        let until = (Instant::now() + DELIVERY_WAIT.0).min(super::scan_deadline(context));
+        let mut pending: Vec<_> = registered.subjects.iter().map(|subject| subject.record.clone()).collect();
+        while let Ok(records) = self.blocking_read(|| Record::load_all(&self.query.snapshot()?, pending)) {
+            pending = records.into_iter().filter(is_pending).map(|record| record.entity).collect();
+            if pending.is_empty() || Instant::now() >= until {
+                return;
+            }
+            tokio::time::sleep(DELIVERY_WAIT.1).await;
+        }
+    }
+
+    fn subject_from(&self, given: &v1::PersonRecord) -> Result<Subject, Failure> {
+        let record = self.record_named(given.record.as_ref().map_or("", |record| &record.record))?;
+        let Content::Case(case) = &record.content else {
+            return Ok(Subject { record: record.entity, party: 0, representative: false });
+        };
+        let is_given = |party: &Party| {
+            u32::from(party.position) == given.party && party.representative == given.representative
+        };
+        let party = Party::all(case.applicants()).into_iter().find(is_given).ok_or_else(|| {
+            Failure::field(
+                "records",
+                "в деле нет такого участника: повторите поиск",
+                "the case has no such party",
+            )
+        })?;
+        Ok(Subject { record: record.entity, party: party.position, representative: party.representative })
+    }
+}
+
+fn request_ref(id: &str) -> EntityRef {
+    EntityRef { kind: Kind::PrivacyRequest, id: id.to_owned() }
+}
+
+pub(super) async fn register(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RegisterPrivacyRequestRequest,
+) -> Result<v1::RegisterPrivacyRequestResponse, Failure> {
+    backend.enter_privacy(&context, None, Also::Nobody).await?;
+    let (kind, on) = (request_kind("kind", &message.kind)?, date_opt("received_on", &message.received_on)?);
+    if message.records.len() > RECORDS_MAX {
+        return Err(Failure::field(
+            "records",
+            &format!("не более {RECORDS_MAX}"),
+            &format!("at most {RECORDS_MAX}"),
+        ));
+    }
+    let mut subjects = Vec::<Subject>::new();
+    for given in &message.records {
+        let subject = backend.subject_from(given)?;
+        if subjects.iter().all(|known| known.record != subject.record) {
+            if subject.record.kind == Kind::Case {
+                context.audit.note_cases(&subject.record.id);
+            }
+            subjects.push(subject);
+        }
+    }
+    // The id derives from the request, like a case id, so that a retry registers the same request.
+    let id = ids::case_id(&request.principal, ids::derived(request.request_id, 0));
+    let command = Command::Register { kind, reference: typed::line(&message.reference), subjects, on };
+    let ((), mut meta) =
+        backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
+    let numbered = backend
+        .wait_for_number::<PrivacyRequest>(&context, &id, &mut meta, |one| one.head().number != 0)
+        .await;
+    let Some(numbered) = numbered else {
+        return Ok(v1::RegisterPrivacyRequestResponse {
+            meta,
+            request: Some(v1::PrivacyRequest { id, ..Default::default() }),
+        });
+    };
+    backend.wait_for_records(&context, &id, &numbered, numbered.head().closed.is_none()).await;
+    Ok(v1::RegisterPrivacyRequestResponse { meta, request: Some(backend.request_proto(&id, &numbered)) })
+}
+
+pub(super) async fn extend(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::ExtendPrivacyRequestRequest,
+) -> Result<v1::ExtendPrivacyRequestResponse, Failure> {
+    backend.enter_privacy(&context, None, Also::Nobody).await?;
+    let (id, _) = backend.request_named(&message.request)?;
+    let command = Command::Extend { reason: typed::line(&message.reason) };
+    let ((), meta) =
+        backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
+    Ok(v1::ExtendPrivacyRequestResponse { meta })
+}
+
+pub(super) async fn close(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::ClosePrivacyRequestRequest,
+) -> Result<v1::ClosePrivacyRequestResponse, Failure> {
+    backend.enter_privacy(&context, None, Also::Nobody).await?;
+    let (id, found) = backend.request_named(&message.request)?;
+    let command = Command::Close { refused: message.refused, answer: typed::line(&message.answer) };
+    let ((), meta) =
+        backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
+    backend.wait_for_records(&context, &id, &found, false).await;
+    Ok(v1::ClosePrivacyRequestResponse { meta })
+}
+
+pub(super) async fn list(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListPrivacyRequestsRequest,
+) -> Result<v1::ListPrivacyRequestsResponse, Failure> {
+    backend.enter_privacy(&context, message.read.as_ref(), Also::Auditors).await?;
+    let filter = [u8::from(message.open_only)];
+    let page = backend.page(&context, message.page_size, PAGE, &filter, &message.page_token)?;
+    let (after, meta) = (page.after.as_deref().map(cursor_from).transpose()?, backend.read_meta());
+    let found = backend.blocking_read(|| {
+        backend.query.snapshot()?.privacy_requests(message.open_only, after.as_ref(), page.size)
+    })?;
+    Ok(v1::ListPrivacyRequestsResponse {
+        meta,
+        requests: found.items.iter().map(|(id, request)| backend.request_proto(id, request)).collect(),
+        next_page_token: found
+            .next
+            .map(|next| backend.next_page(&context, &filter, &cursor_bytes(&next)))
+            .unwrap_or_default(),
+    })
+}
+
+pub(super) async fn get(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetPrivacyRequestRequest,
+) -> Result<v1::GetPrivacyRequestResponse, Failure> {
+    backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let (id, request) = backend.request_named(&message.request)?;
+    backend.record_read(&context, &request_ref(&id).to_string())?;
+    let found = backend.blocking_read(|| matches_of(&backend.query.snapshot()?, &request))?;
+    Ok(v1::GetPrivacyRequestResponse {
+        meta,
+        request: Some(backend.request_proto(&id, &request)),
+        records: found.iter().map(|one| one.to_proto(&world.catalogue)).collect(),
+    })
+}

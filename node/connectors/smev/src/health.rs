@@ -1,0 +1,41 @@
+//! Checks periodically what the connector needs on its host: the schemas, the signer and its key. The node raises an
+//! alarm with the result.
+
+use crate::Connector;
+use std::{sync::Arc, time::Duration};
+use tokio_util::sync::CancellationToken;
+
+/// The interval between checks. A schema can be installed while the connector runs.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Checks until `stop` is cancelled, and logs each new problem.
+pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
+    let work = async {
+        loop {
+            let found = problems(&connector).await.join("; ");
+            let found = Some(found).filter(|text| !text.is_empty());
+            if connector.problem.send_replace(found.clone()) != found
+                && let Some(text) = found
+            {
+                tracing::warn!("{text}");
+            }
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+    };
+    stop.run_until_cancelled(work).await;
+}
+
+async fn problems(connector: &Arc<Connector>) -> Vec<String> {
+    let signer = async {
+        let status = connector.signer.status().await?;
+        connector.signer.certificate(&connector.key).await?;
+        Ok::<_, okno_signing::Error>(status.problems.into_iter().map(|problem| problem.text).collect())
+    };
+    let mut found: Vec<String> = signer.await.unwrap_or_else(|error| vec![error.to_string()]);
+    // The first check compiles every schema.
+    let shared = connector.clone();
+    if let Ok(Err(error)) = tokio::task::spawn_blocking(move || shared.kinds.check_schemas()).await {
+        found.push(error.to_string());
+    }
+    found
+}

@@ -1,0 +1,141 @@
+//! Tests that a PDF's page looks in a composed document as a viewer shows the original.
+
+use crate::{
+    likeness::{TOLERANCE, assert_shows, composed, difference, grey, input, source, text, tool, viewed},
+    refused, samples, taken,
+};
+use lopdf::{Dictionary, Document, Object, ObjectId, Stream, dictionary};
+use okno_scans::{Content, Kind, Refusal};
+
+fn numbers(values: [i64; 4]) -> Vec<Object> {
+    values.map(Object::Integer).into()
+}
+
+/// Returns a one-page PDF after `change` has returned more entries for its page and for its catalogue.
+fn changed(change: impl FnOnce(&mut Document) -> (Dictionary, Dictionary)) -> Vec<u8> {
+    let mut document = samples::document(1, samples::quarter());
+    let (page, catalog) = change(&mut document);
+    let id = document.get_pages()[&1];
+    document.get_dictionary_mut(id).expect("a page").extend(&page);
+    document.catalog_mut().expect("a catalog").extend(&catalog);
+    samples::saved(document)
+}
+
+/// Returns a black stamp at `left`, with more entries.
+fn stamp(document: &mut Document, left: i64, more: Dictionary) -> Object {
+    let looks = Stream::new(dictionary! { "BBox" => numbers([0, 0, 1, 1]) }, b"0 0 1 1 re f".to_vec());
+    let mut stamp = dictionary! {
+        "Subtype" => "Stamp",
+        "Rect" => numbers([left, 20, left + 60, 80]),
+        "AP" => dictionary! { "N" => document.add_object(looks) },
+    };
+    more.into_iter().for_each(|(key, value)| stamp.set(key, value));
+    document.add_object(stamp).into()
+}
+
+fn layer(document: &mut Document) -> ObjectId {
+    document.add_object(dictionary! { "Type" => "OCG", "Name" => Object::string_literal("layer") })
+}
+
+/// Returns a form whose only field leaves its value to the viewer to draw.
+fn form(value: &str) -> Vec<u8> {
+    changed(|document| {
+        let field = document.new_object_id();
+        let widget =
+            dictionary! { "Subtype" => "Widget", "Rect" => numbers([20, 20, 380, 120]), "Parent" => field };
+        let kids = vec![Object::from(document.add_object(widget))];
+        let (name, value) = (Object::string_literal("name"), Object::string_literal(value));
+        let own = dictionary! { "FT" => "Tx", "T" => name, "V" => value, "Kids" => kids.clone() };
+        document.objects.insert(field, own.into());
+        let font = document
+            .add_object(dictionary! { "Type" => "Font", "Subtype" => "Type1", "BaseFont" => "Courier" });
+        let form = dictionary! {
+            "Fields" => vec![field.into()],
+            "NeedAppearances" => true,
+            "DA" => Object::string_literal("/F 60 Tf 0 g"),
+            "DR" => dictionary! { "Font" => dictionary! { "F" => font } },
+        };
+        (dictionary! { "Annots" => kids }, dictionary! { "AcroForm" => form })
+    })
+}
+
+#[test]
+fn hidden_and_visible_content_stays_so_among_other_files() {
+    let layers = changed(|document| {
+        let [on, off] = [(); 2].map(|()| layer(document));
+        let inverse = dictionary! { "Type" => "OCMD", "OCGs" => vec![on.into()], "P" => "AllOff" };
+        let inverse = document.add_object(inverse);
+        let stamps = [(20, on), (120, off), (220, inverse)]
+            .map(|(left, id)| stamp(document, left, dictionary! { "OC" => id }));
+        let state = dictionary! { "BaseState" => "OFF", "ON" => vec![on.into()] };
+        let properties = dictionary! { "OCGs" => vec![on.into(), off.into()], "D" => state };
+        (dictionary! { "Annots" => stamps.to_vec() }, dictionary! { "OCProperties" => properties })
+    });
+    let flags = changed(|document| {
+        let stamps = [(20, 2), (120, 4), (220, 32)]
+            .map(|(left, flags)| stamp(document, left, dictionary! { "F" => flags }));
+        (dictionary! { "Annots" => stamps.to_vec() }, dictionary! {})
+    });
+    let cropped = changed(|_| {
+        (
+            dictionary! { "CropBox" => numbers([100, 100, 400, 500]), "Rotate" => -90, "UserUnit" => 2 },
+            dictionary! {},
+        )
+    });
+    let files = [layers, flags, cropped, form("FIRST"), form("other one"), input("a1-hidden-layer.pdf")];
+    let pdf = composed(&files.iter().map(|file| (&file[..], 1)).collect::<Vec<_>>());
+    let plain = viewed(&samples::pdf(1), 1);
+    for (number, file) in (1..).zip(&files) {
+        let original = viewed(file, 1);
+        assert!(difference(&original, &plain) > TOLERANCE, "page {number} shows something of its own");
+        assert_eq!(difference(&viewed(&pdf, number), &original), 0, "page {number}");
+    }
+    assert!(String::from_utf8_lossy(&pdf).contains("/UserUnit 2"));
+    assert!(text("qpdf --check IN", &pdf).contains("No syntax or stream encoding errors"));
+}
+
+#[test]
+fn irregular_and_restricted_files_are_shown() {
+    let (pdf, page) = (input("c2-xml-attached.pdf"), grey(&source()));
+    let replaced = |old: &[u8], new: &[u8]| {
+        let at = pdf.windows(old.len()).rposition(|part| part == old).expect("found");
+        [&pdf[..at], new, &pdf[at + old.len()..]].concat()
+    };
+    let warnings = b"<html><b>Notice</b><br>\n".repeat(200);
+    for (name, file) in [
+        ("wrong offsets", replaced(b"<< /Count 1", b"% an editor's note\n<< /Count 1")),
+        ("a wrong length", replaced(b"/Length 24689", b"/Length 24000")),
+        ("no length", replaced(b"/Length 24689", b"             ")),
+        ("no page type", replaced(b"/Type /Page ", b"            ")),
+        ("no end marker", replaced(b"%%EOF", b"")),
+        ("a web page around it", [&warnings, &pdf, &warnings, b"</html>".as_slice()].concat()),
+        (
+            "AES-256",
+            tool("qpdf --encrypt  owner 256 --modify=none -- --object-streams=generate IN OUT", &pdf),
+        ),
+    ] {
+        assert_shows(name, &file, &page);
+    }
+    assert_eq!(refused("a.pdf", &tool("qpdf --encrypt user owner 256 -- IN OUT", &pdf)), Refusal::Encrypted);
+}
+
+#[test]
+fn a_file_whose_pages_cannot_all_be_shown_is_refused() {
+    let signed = input("c1-signed.pdf");
+    let mut lacking = samples::document(3, samples::quarter());
+    let second = lacking.get_pages()[&2];
+    lacking.objects.remove(&second);
+    for (name, file) in [
+        ("a cut update", signed[..signed.len() - 600].to_vec()),
+        ("a missing page", samples::saved(lacking)),
+        ("no area", changed(|_| (dictionary! { "MediaBox" => numbers([0, 0, 595, 0]) }, dictionary! {}))),
+    ] {
+        assert_eq!(refused(name, &file), Refusal::Damaged { is: Content::Pdf }, "{name}");
+    }
+    let dynamic = changed(|_| (dictionary! {}, dictionary! { "NeedsRendering" => true }));
+    assert_eq!(refused("a.pdf", &dynamic), Refusal::Xfa);
+    let mut portfolio = Document::load_mem(&input("c2-xml-attached.pdf")).expect("a PDF");
+    portfolio.catalog_mut().expect("a catalog").set("Collection", dictionary! {});
+    assert_eq!(refused("a.pdf", &samples::saved(portfolio)), Refusal::Portfolio);
+    assert_eq!(taken("a.pdf", &signed), (Kind::Pdf, 1));
+}

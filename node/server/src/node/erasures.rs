@@ -1,0 +1,66 @@
+//! Starts the erasure ledger and the backups. A restored or recovered node holds its clients and backups back until it
+//! has repeated the ledger's erasures.
+
+use super::{Arc, CancellationToken, Node, NodeBackend, NodePhase};
+use crate::tasks::{
+    backups,
+    erasure_ledger::{self, repeat::Repeat},
+};
+use anyhow::{Context, Result};
+use okno_ops::{
+    backup::ledger::Pending,
+    standby::{local::Promoted, site::Cut},
+};
+use tokio::sync::watch;
+
+impl Node {
+    /// Starts the tasks, and returns the node's phase as clients must see it.
+    pub(super) fn start_backups(&self, backend: &Arc<NodeBackend>) -> Result<watch::Receiver<NodePhase>> {
+        // A quarantined node must not touch its data.
+        if self.home.is_none() {
+            return Ok(self.cluster.phases());
+        }
+        let places = self.settings.backup.places()?;
+        // The writers outlast the clients, so that they record an erasure from the node's last moments.
+        let watch = erasure_ledger::start(backend, &places, self.alarms.clone(), &self.stop_peers);
+        self.tasks.spawn(watch.context("starting the threads of the erasure ledger")?);
+        let Some(pending) = Pending::open(&self.settings.node.data_dir)? else {
+            if let Some(backups) = &self.backups {
+                backups::start(backups).context("starting the threads of backups")?;
+            }
+            return Ok(self.cluster.phases());
+        };
+        // The purge must truncate the log. No archive needs it, because a new cluster has no backup yet.
+        self.cluster.set_archived(u64::MAX);
+        let repeated = CancellationToken::new();
+        let promoted = Promoted::open(&self.settings.node.data_dir, self.cluster.status().cluster)?;
+        let lossless = promoted.is_some_and(|promoted| matches!(promoted.cut, Cut::Lossless(_)));
+        let repeat = Repeat::new(backend.clone(), pending, places, repeated.clone()).lossless(lossless);
+        self.tasks.spawn(repeat.run(self.alarms.clone()));
+
+        let (sender, phases) = watch::channel(NodePhase::Starting);
+        let (cluster, mut backups) = (self.cluster.clone(), self.backups.clone());
+        let archives = self.settings.backup.archive;
+        let follow = async move {
+            let mut own = cluster.phases();
+            loop {
+                let (phase, open) = (own.borrow_and_update().clone(), repeated.is_cancelled());
+                if let Some(backups) = backups.take_if(|_| open) {
+                    if archives {
+                        cluster.set_archived(cluster.state().applied().0);
+                    }
+                    if let Err(error) = backups::start(&backups) {
+                        tracing::error!(%error, "the threads of backups cannot be started");
+                    }
+                }
+                sender.send_replace(if phase.is_serving() && !open { NodePhase::Starting } else { phase });
+                tokio::select! {
+                    () = repeated.cancelled(), if !open => {}
+                    changed = own.changed() => if changed.is_err() { return },
+                }
+            }
+        };
+        self.tasks.spawn(self.stop_peers.clone().run_until_cancelled_owned(follow));
+        Ok(phases)
+    }
+}

@@ -1,0 +1,411 @@
+//! Repeats the ledger's erasures after a restore or recovery, by ordinary commits, and purges this node's disk. The node
+//! serves no client and takes no backup until that is done, and with it the steps of [`after_restore`].
+//!
+//! A promoted standby repeats only the few erasures that its data lacks, and leaves the purge to its usual time.
+//!
+//! Each node works through its own list, so none depends on another's. Erasing an erased record changes nothing, so the
+//! work can also start over after a crash.
+
+use crate::tasks::after_restore::{self, Withdrawal};
+use futures::{StreamExt, TryStreamExt, stream};
+use okno_api::{failure::Failure, node_backend::NodeBackend};
+use okno_cluster::api::Proposer;
+use okno_domain::{
+    case::Case,
+    entity::{EntityRef, Kind, Principal},
+    erasure::{Ground, Order, Tombstone},
+    level,
+};
+use okno_infra::{
+    alarms::{Alarms, kinds},
+    error_chain,
+};
+use okno_ops::backup::{
+    BackupError, format_time,
+    ledger::{Erased, Ledger, Pending},
+    target::{Place, Target},
+};
+use okno_ops::standby::local::Promoted;
+use okno_runtime::{CallResult, SystemResult, work::entity_ref};
+use okno_storage::{
+    commit::{EntityKey, SystemOp},
+    error::StorageError,
+};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::task::{JoinHandle, spawn_blocking};
+use tokio_util::sync::CancellationToken;
+
+/// The number of erasures in flight.
+const CONCURRENT: usize = 32;
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a target may take to respond before the node goes on without it.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the purge waits for other entities to act on the erasures.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
+const RETRY_AFTER: Duration = Duration::from_millis(500);
+/// The interval at which a promoted standby looks for new erasures of the old site.
+const OLD_SITE_INTERVAL: Duration = Duration::from_secs(10);
+/// The number of failed purges after which the node serves anyway. It then tries again every [`PURGE_RETRY_AFTER`].
+const PURGES_MAX: u32 = 2;
+const PURGE_RETRY_AFTER: Duration = Duration::from_secs(3_600);
+/// How long the work may take before an alarm says what the node waits for. A new cluster first elects a leader.
+const ALARM_AFTER: Duration = Duration::from_secs(20);
+
+/// A backup target of this node, whose ledger may be newer than the one that the restore read.
+struct Source {
+    place: Place,
+    /// An attempt to open the target that has not ended. A hung target thus occupies only one thread.
+    opening: Option<JoinHandle<Result<Target, BackupError>>>,
+}
+
+pub struct Repeat {
+    backend: Arc<NodeBackend>,
+    pending: Pending,
+    sources: Vec<Source>,
+    /// True once any ledger has been read.
+    has_ledger: bool,
+    failed_purges: u32,
+    /// True once access is withdrawn again, and (`asked`) once no channel has to ask again.
+    withdrawn: bool,
+    asked: bool,
+    /// Cancelled when the node may serve.
+    done: CancellationToken,
+}
+
+fn text(failure: &Failure) -> String {
+    format!("{failure:?}")
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
+) -> Result<T, String> {
+    spawn_blocking(work).await.map_err(|error| error.to_string())?.map_err(|error| error_chain(&error))
+}
+
+/// Builds the order that repeats an erasure. The ledger has no reason, so the order gives the first erasure's time.
+fn order(erased: Erased) -> Order {
+    Order::repeat(Tombstone {
+        record: serde_json::from_value(erased.summary).unwrap_or_default(),
+        act: erased.act,
+        ground: [Ground::Term, Ground::Request]
+            .into_iter()
+            .find(|ground| ground.name() == erased.ground)
+            .unwrap_or(Ground::Restore),
+        reason: format!("Повторно после восстановления; прежде уничтожено {}", format_time(erased.at_ms)),
+        at_ms: erased.at_ms,
+        by: Principal { kind: "node".to_owned(), id: String::new() },
+    })
+}
+
+impl Source {
+    /// Copies the ledger's new files to `pending`. The inner error says why the target is unavailable, and the outer
+    /// one why its ledger is unusable.
+    async fn read(&mut self, pending: &Pending, genesis: [u8; 32]) -> Result<Result<(), String>, String> {
+        let place = self.place.clone();
+        let opening = self.opening.get_or_insert_with(|| spawn_blocking(move || Target::open(place)));
+        let Ok(opened) = tokio::time::timeout(OPEN_TIMEOUT, opening).await else {
+            return Ok(Err(format!("{} does not respond", self.place.root().display())));
+        };
+        self.opening = None;
+        let target = match opened.map_err(|error| error.to_string())? {
+            Ok(target) => target,
+            Err(error) => return Ok(Err(error_chain(&error))),
+        };
+        let pending = pending.clone();
+        blocking(move || pending.add(&Ledger::on(&target, &genesis))).await.map(|_| Ok(()))
+    }
+}
+
+impl Repeat {
+    pub fn new(
+        backend: Arc<NodeBackend>,
+        pending: Pending,
+        places: Vec<Place>,
+        done: CancellationToken,
+    ) -> Self {
+        let sources: Vec<_> = places.into_iter().map(|place| Source { place, opening: None }).collect();
+        // A node without a target has no ledger to wait for.
+        let has_ledger = pending.origin.has_ledger || sources.is_empty();
+        Self { backend, pending, sources, has_ledger, failed_purges: 0, withdrawn: false, asked: false, done }
+    }
+
+    /// Spares the authorities repeated requests if the data lacks none of their answers, as after a switchover.
+    pub fn lossless(self, lossless: bool) -> Self {
+        Self { asked: lossless, ..self }
+    }
+
+    /// Works until the erasures are repeated or the node stops.
+    pub async fn run(mut self, alarms: Arc<Alarms>) {
+        let (stop, state) =
+            (self.backend.stop.clone(), parking_lot::Mutex::new("they are being repeated".to_owned()));
+        let work = async {
+            while let Err(reason) = self.attempt().await {
+                if std::mem::replace(&mut *state.lock(), reason.clone()) != reason {
+                    tracing::warn!(reason, "the erasures from before the restore are not repeated yet");
+                }
+                let pause = if self.failed_purges >= PURGES_MAX { PURGE_RETRY_AFTER } else { RETRY_AFTER };
+                tokio::time::sleep(pause).await;
+            }
+        };
+        let warn = async {
+            tokio::time::sleep(ALARM_AFTER).await;
+            loop {
+                let reason =
+                    format!("erasures or withdrawals from before the restore are pending: {}", state.lock());
+                alarms.set(kinds::ERASURES_PENDING, Some(reason));
+                tokio::time::sleep(RETRY_AFTER).await;
+            }
+        };
+        tokio::select! {
+            () = stop.cancelled() => {}
+            () = work => {}
+            () = warn => {}
+        }
+        alarms.clear(kinds::ERASURES_PENDING);
+        if !self.asked {
+            stop.run_until_cancelled(self.ask_later()).await;
+        }
+    }
+
+    /// Asks again once the operator has raised the feature level. The node serves meanwhile.
+    async fn ask_later(&mut self) {
+        tracing::warn!("authorities are asked again for lost answers only after `oknoctl level raise`");
+        while !self.asked || self.finish().await.is_err() {
+            tokio::time::sleep(RETRY_AFTER).await;
+            if let Err(reason) = self.ask_again().await {
+                tracing::debug!(reason, "lost answers are not asked for again yet");
+            }
+        }
+    }
+
+    async fn ask_again(&mut self) -> Result<(), String> {
+        let (backend, restored) = (&self.backend, self.pending.origin.index);
+        if self.asked {
+            return Ok(());
+        }
+        self.asked = if level::allows(backend.platform.level(), level::RECOVERY) {
+            after_restore::ask_again(backend, restored).await.map(|()| true)?
+        } else {
+            !after_restore::channels(backend, restored)?.iter().any(|(_, waits)| *waits)
+        };
+        Ok(())
+    }
+
+    async fn withdraw_again(&mut self) -> Result<(), String> {
+        if self.withdrawn {
+            return Ok(());
+        }
+        let pending = self.pending.clone();
+        let withdrawals = blocking(move || pending.withdrawals()).await?.into_iter().map(Withdrawal::parse);
+        let withdrawals = withdrawals.collect::<Result<Vec<_>, _>>()?;
+        if !withdrawals.iter().all(|one| level::allows(self.backend.platform.level(), one.level())) {
+            self.eraser().ensure_level().await?;
+        }
+        after_restore::withdraw(&self.backend, withdrawals, self.pending.origin.index).await?;
+        self.withdrawn = true;
+        Ok(())
+    }
+
+    async fn finish(&self) -> Result<(), String> {
+        let pending = self.pending.clone();
+        blocking(move || pending.finish()).await
+    }
+
+    async fn attempt(&mut self) -> Result<(), String> {
+        let mut unavailable = Vec::new();
+        for source in &mut self.sources {
+            match source.read(&self.pending, self.backend.cluster.origin().1).await? {
+                Ok(()) => self.has_ledger = true,
+                Err(reason) => unavailable.push(reason),
+            }
+        }
+        let unread = || format!("the ledger cannot be read: {}", unavailable.join("; "));
+        // A region that has never erased anything does not wait for its target. It looks for the ledger while it serves.
+        if !self.has_ledger && self.has_erased()? {
+            return Err(unread());
+        }
+        // First erasures go before earlier repetitions of them, because only they have the ground.
+        self.erase_all(false).await?;
+        self.erase_all(true).await?;
+        self.withdraw_again().await?;
+        self.ask_again().await?;
+        if self.pending.is_warm() {
+            self.done.cancel();
+            return if self.asked { self.finish().await } else { Ok(()) };
+        }
+        self.redact().await?;
+        // A backup also holds the bytes of records that were erased before it, until the purge after it.
+        if let Err(reason) = self.purge().await {
+            // A fault of the disk or of the files' key must not keep the node closed. No call can read those bytes.
+            self.failed_purges += 1;
+            if self.failed_purges >= PURGES_MAX {
+                self.done.cancel();
+            }
+            return Err(reason);
+        }
+        self.done.cancel();
+        if !self.has_ledger {
+            return Err(unread());
+        }
+        if !unavailable.is_empty() {
+            tracing::warn!(reason = unread(), "a backup target's erasures were not compared");
+        }
+        if self.asked { self.finish().await } else { Ok(()) }
+    }
+
+    fn read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, String> {
+        self.backend.blocking_read(read).map_err(|failure| text(&failure))
+    }
+
+    fn eraser(&self) -> Eraser<'_> {
+        Eraser { backend: &self.backend }
+    }
+
+    fn has_erased(&self) -> Result<bool, String> {
+        Ok(self.read(|| self.backend.query.snapshot()?.last_erasure())?.is_some())
+    }
+
+    /// Erases the pending records that an earlier restore has repeated, or else all the others.
+    async fn erase_all(&self, repeated: bool) -> Result<(), String> {
+        let pending = self.pending.clone();
+        for file in blocking(move || pending.files()).await? {
+            self.eraser().ensure_level().await?;
+            let pending = self.pending.clone();
+            let mut records = blocking(move || pending.records(&file)).await?;
+            records.retain(|erased| (erased.ground == Ground::Restore.name()) == repeated);
+            self.eraser().erase_each(records).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until the other entities have acted on the erasures, and redacts the journal.
+    async fn redact(&self) -> Result<(), String> {
+        if !self.has_erased()? {
+            return Ok(());
+        }
+        let began = Instant::now();
+        self.backend.platform.read_index(began + CALL_TIMEOUT).await.map_err(|error| error.to_string())?;
+        while began.elapsed() < SETTLE_TIMEOUT && self.read(|| self.backend.query.snapshot()?.is_erasing())? {
+            tokio::time::sleep(RETRY_AFTER / 10).await;
+        }
+        let last = self.read(|| self.backend.query.snapshot()?.last_erasure())?.unwrap_or_default();
+        loop {
+            let progress = self.read(|| self.backend.query.snapshot()?.redaction_progress())?;
+            let reached = progress.records >= last && progress.shared >= last;
+            if reached || !self.backend.redact_step(0).await.map_err(|failure| text(&failure))? {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn purge(&self) -> Result<(), String> {
+        if self.has_erased()? { self.backend.purge().await.map_err(|failure| text(&failure)) } else { Ok(()) }
+    }
+}
+
+/// Erases a ledger's records by ordinary commits.
+struct Eraser<'a> {
+    backend: &'a Arc<NodeBackend>,
+}
+
+impl Eraser<'_> {
+    fn read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, String> {
+        self.backend.blocking_read(read).map_err(|failure| text(&failure))
+    }
+
+    async fn erase_each(&self, records: Vec<Erased>) -> Result<(), String> {
+        let erasures = stream::iter(records).map(|erased| self.erase(erased));
+        erasures.buffer_unordered(CONCURRENT).try_collect::<()>().await
+    }
+
+    async fn erase(&self, erased: Erased) -> Result<(), String> {
+        let key = EntityKey::parse(&erased.entity).map_err(|error| error.to_string())?;
+        let entity = entity_ref(&key).ok_or_else(|| format!("{key} needs a newer program"))?;
+        let snapshot = || self.backend.query.snapshot();
+        if self.read(|| snapshot()?.tombstone(&entity))?.is_some() {
+            return Ok(());
+        }
+        let order = order(erased);
+        if entity.kind == Kind::Case {
+            let office = order.earlier.as_ref().map_or("", |earlier| &earlier.record.office);
+            let drafts = self.read(|| match snapshot()?.entity::<Case>(&entity.id)? {
+                Some(case) => snapshot()?.drafts_about(&case.value),
+                // The case was opened later, so any draft of its office may be the one that it began as.
+                None => snapshot()?.drafts_where(office, |_| !office.is_empty()),
+            })?;
+            for draft in drafts {
+                self.send(draft, order.clone()).await?;
+            }
+        }
+        self.send(entity, order).await
+    }
+
+    /// Sends an order, and waits until this node has applied it.
+    async fn send(&self, entity: EntityRef, order: Order) -> Result<(), String> {
+        let command = order.command(entity.kind).ok_or_else(|| format!("{entity} needs a newer program"))?;
+        let deadline = Instant::now() + CALL_TIMEOUT;
+        match self.backend.internal_command(entity.clone(), command, "", CALL_TIMEOUT).await {
+            CallResult::Done { index, .. } => {
+                self.backend.cluster.wait_applied(index, deadline).await.map(drop).map_err(|e| e.to_string())
+            }
+            CallResult::Refused(refusal) => {
+                // Nobody else could release the entity, because the node serves no administrator yet.
+                if let Ok(key) = okno_runtime::work::entity_key(&entity)
+                    && self.read(|| self.backend.cluster.state().view().quarantined(&key))?.is_some()
+                {
+                    self.backend.internal_system(SystemOp::Release { entity: key }, deadline).await;
+                }
+                Err(format!("{entity}: {}", refusal.text_en))
+            }
+            CallResult::NotApplied { reason, .. } | CallResult::Unknown { reason } => Err(reason),
+        }
+    }
+
+    /// Has the leader raise the feature level, if the backup is older than the level that erasure needs.
+    async fn ensure_level(&self) -> Result<(), String> {
+        let (backend, needed) = (self.backend, level::LIFE_CYCLE);
+        if level::allows(backend.platform.level(), needed) {
+            return Ok(());
+        }
+        let waiting =
+            format!("feature level {needed} is needed, for which all members must run and support it");
+        if backend.cluster.role().leading_term().is_none() || !backend.cluster.below_level(needed).is_empty()
+        {
+            return Err(waiting);
+        }
+        match backend.internal_system(SystemOp::Level { level: needed }, Instant::now() + CALL_TIMEOUT).await
+        {
+            SystemResult::Done { .. } => Ok(()),
+            _ => Err(waiting),
+        }
+    }
+}
+
+/// Repeats on a promoted standby the erasures that the old site records only later. It may have been cut off from the
+/// target, and it writes its ledger when it comes back.
+pub async fn follow_old_site(backend: Arc<NodeBackend>, place: Place, promoted: Promoted) {
+    let (eraser, genesis) = (Eraser { backend: &backend }, backend.cluster.origin().1);
+    let (old, mut after) = (promoted.seat.of, promoted.cut.index().unwrap_or(0));
+    loop {
+        let place = place.clone();
+        let next = async {
+            let records =
+                blocking(move || Ledger::on(&Target::open(place)?, &genesis).next_records(old, after))
+                    .await?;
+            let Some(through) = records.last().map(|last| last.index) else { return Ok(None) };
+            eraser.ensure_level().await?;
+            eraser.erase_each(records).await.map(|()| Some(through))
+        };
+        match next.await {
+            Ok(Some(through)) if through > after => after = through,
+            Ok(_) => tokio::time::sleep(OLD_SITE_INTERVAL).await,
+            Err(reason) => {
+                tracing::warn!(reason, "the old site's latest erasures are not repeated yet");
+                tokio::time::sleep(OLD_SITE_INTERVAL).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Completes erasures in the background (ADR 0024). The leader redacts the journal, and every node periodically
+//! purges its own disk.
+
+use okno_api::{
+    failure::{Failure, Language},
+    node_backend::NodeBackend,
+};
+use okno_cluster::api::Proposer;
+use okno_domain::time::DAY_MS;
+use okno_infra::alarms::{Alarms, kinds::PURGE_FAILS};
+use okno_settings::{at_least, section};
+use okno_storage::{error::StorageError, keys, state::StateReader};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const RETRY_AFTER: Duration = Duration::from_secs(600);
+/// How long after the latest erasure the purges go on. An offline office may report on an erased case for days, and
+/// what it sends passes through the log.
+const LATE_MS: i64 = 30 * DAY_MS;
+/// The file in the data directory that holds the replicated time at which the last periodic purge began.
+const FILE: &str = "purged";
+
+section! {
+    /// The removal of erased records' remains from this node's disk. Nothing runs until a record is erased.
+    pub struct PurgeSection {
+        /// The longest time from an erasure to the start of the next purge. A purge rewrites the whole database.
+        interval: Duration = Duration::from_secs(7 * 24 * 3_600), at_least(Duration::from_secs(1));
+    }
+}
+
+/// Runs both tasks until the node stops.
+pub async fn run(backend: Arc<NodeBackend>, alarms: Arc<Alarms>, settings: PurgeSection, data_dir: PathBuf) {
+    let file = data_dir.join(FILE);
+    tokio::select! {
+        () = backend.stop.cancelled() => {}
+        () = redact(&backend) => {}
+        () = purge(&backend, &alarms, settings.interval, &file) => {}
+    }
+}
+
+async fn redact(backend: &NodeBackend) {
+    loop {
+        let (began, mut pause) = (Instant::now(), POLL_INTERVAL);
+        if backend.cluster.role().leading_term().is_some() {
+            match backend.redact_step(0).await {
+                // Half of the time is left to other work.
+                Ok(true) => pause = began.elapsed(),
+                Ok(false) => {}
+                Err(failure) => tracing::warn!(?failure, "the journal is not redacted yet"),
+            }
+        }
+        tokio::time::sleep(pause).await;
+    }
+}
+
+async fn purge(backend: &Arc<NodeBackend>, alarms: &Alarms, interval: Duration, file: &Path) {
+    // Nodes come due at different times, so that their disks are not all busy at once.
+    let share = u32::try_from(backend.node_id % 4).unwrap_or(0);
+    let interval_ms = i64::try_from((interval - interval / 16 * share).as_millis()).unwrap_or(i64::MAX);
+    let mut last_ms = purged_at(file);
+    let mut failed_before = false;
+    loop {
+        tokio::time::sleep(interval.min(RETRY_AFTER)).await;
+        let now_ms = backend.query.applied().1;
+        let purged = async {
+            if !erasure_times(backend)?.is_some_and(|times| is_due(times, last_ms, interval_ms, now_ms)) {
+                return Ok(false);
+            }
+            backend.purge().await.map(|()| true)
+        };
+        let purged = purged.await;
+        // One failure may be an election, so only the second in a row raises the alarm.
+        let repeated = purged.as_ref().err().filter(|_| failed_before);
+        alarms
+            .set(PURGE_FAILS, repeated.map(|failure| failure.status(Language::English).message().to_owned()));
+        failed_before = purged.is_err();
+        match purged {
+            Ok(false) => {}
+            Ok(true) => {
+                last_ms = Some(now_ms);
+                // Losing the file only causes an early purge.
+                drop(std::fs::write(file, now_ms.to_string()));
+            }
+            Err(failure) => tracing::error!(?failure, "the remains of erased records are still on this disk"),
+        }
+    }
+}
+
+fn purged_at(file: &Path) -> Option<i64> {
+    std::fs::read_to_string(file).ok().and_then(|text| text.trim().parse().ok())
+}
+
+/// Purges a standby's database when a node would, and returns the pause before the next call. The primary has redacted
+/// the journal, and a standby has no log. Blocks.
+pub fn standby_turn(reader: Option<&StateReader>, settings: &PurgeSection, data_dir: &Path) -> Duration {
+    let (file, pause) = (data_dir.join(FILE), settings.interval.min(RETRY_AFTER));
+    let Some(reader) = reader else { return pause };
+    let times = || -> Result<Option<(i64, i64)>, StorageError> {
+        let view = reader.view();
+        let time = |key: Option<bytes::Bytes>| -> Result<Option<i64>, StorageError> {
+            let Some(key) = key else { return Ok(None) };
+            Ok(view.journal(keys::journal_index(&key)?.saturating_sub(1), 1)?.pop().map(|row| row.time_ms))
+        };
+        let first = view.rows(keys::TABLE_BY_INDEX, &[], &[], None, 1)?.pop().map(|(key, _)| key);
+        Ok(time(first)?.zip(time(view.last_row(keys::TABLE_BY_INDEX)?)?))
+    };
+    let (interval_ms, now_ms) =
+        (i64::try_from(settings.interval.as_millis()).unwrap_or(i64::MAX), reader.applied().1);
+    let due =
+        times().map(|times| times.is_some_and(|times| is_due(times, purged_at(&file), interval_ms, now_ms)));
+    match due.and_then(|due| if due { reader.purge().map(|()| true) } else { Ok(false) }) {
+        Ok(false) => {}
+        Ok(true) => drop(std::fs::write(file, now_ms.to_string())),
+        Err(error) => tracing::error!(%error, "the remains of erased records are still on this disk"),
+    }
+    pause
+}
+
+/// Returns the times of the first and the latest erasure, if there was any.
+fn erasure_times(backend: &NodeBackend) -> Result<Option<(i64, i64)>, Failure> {
+    backend.blocking_read(|| {
+        let state = backend.query.snapshot()?;
+        let Some(last) = state.last_erasure()? else { return Ok(None) };
+        let time = |after| {
+            state.erased_records(after, 1).map(|mut found| found.pop().map(|one| one.tombstone.at_ms))
+        };
+        Ok(time(0)?.zip(time(last - 1)?))
+    })
+}
+
+fn is_due((first_ms, latest_ms): (i64, i64), purged_ms: Option<i64>, interval_ms: i64, now_ms: i64) -> bool {
+    let since_ms = purged_ms.unwrap_or(first_ms);
+    since_ms < latest_ms + LATE_MS && now_ms.saturating_sub(since_ms) >= interval_ms
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn purges_follow_an_erasure_within_the_interval_and_end_after_late_reports() {
+        let day = |n: i64| n * DAY_MS;
+        let due = |latest, purged: Option<i64>, now| {
+            is_due((day(10), day(latest)), purged.map(day), day(7), day(now))
+        };
+        assert!(!due(10, None, 16) && due(10, None, 17));
+        assert!(!due(10, Some(17), 23) && due(10, Some(38), 45));
+        assert!(!due(10, Some(45), 400), "nothing was erased since");
+        assert!(due(400, Some(45), 400));
+    }
+}

@@ -1,0 +1,96 @@
+//! The list of erased records, the act of destruction and the log extract.
+
+use super::{PAGE, RESPONSIBLE, enter, frame, input, printable, records_table};
+use crate::{
+    error::{PageError, PageResult},
+    screens::{
+        registers::{FormPairs, attach_to_field, next_page_link},
+        url_with,
+    },
+    ui::{Language, parts::note},
+    visit::SignedIn,
+};
+use axum::extract::Query;
+use maud::{Markup, html};
+use okno_client::v1;
+
+const PATH: &str = "/privacy/erased";
+/// The maximum number of records in an act that a page prints.
+const ACT_RECORDS: u32 = 1_000;
+
+fn selection(query: &FormPairs) -> v1::ListErasuresRequest {
+    v1::ListErasuresRequest {
+        from: query.get("from"),
+        to: query.get("to"),
+        record: query.get("record"),
+        request: query.get("of"),
+        page_size: PAGE,
+        page_token: query.get("page"),
+        ..Default::default()
+    }
+}
+
+/// Renders the links to the two documents for the erased records that `selection` names.
+pub(super) fn links(l: Language, selection: &[(&str, &str)]) -> Markup {
+    html! { p {
+        a.button.second #act href=(url_with("/privacy/erased/act", selection)) { (l.t("Акт об уничтожении", "Act of destruction")) } " "
+        a.button.second #extract href=(url_with("/privacy/erased/extract", selection)) { (l.t("Выгрузка из журнала", "Log extract")) }
+    } }
+}
+
+pub(super) async fn list(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    let (l, offset) = (signed.l, enter(&signed).await?);
+    let (from, to) = (query.get("from"), query.get("to"));
+    let period = [("from", from.as_str()), ("to", to.as_str())];
+    let found = match signed.call(selection(&query)).await.map_err(attach_to_field) {
+        Ok(found) => html! {
+            (records_table(l, &found.records, offset))
+            (next_page_link(l, PATH, &period, &found.next_page_token))
+            @if !found.records.is_empty() { (links(l, &period)) }
+        },
+        Err(error) if !error.fields.is_empty() => {
+            html! { @for text in error.fields.values() { (note(l, false, text)) } }
+        }
+        Err(error) => return Err(error),
+    };
+    let content = html! {
+        form.days.unprinted method="get" action=(PATH) {
+            (input(&query, "from", l.t("С даты", "From"), l.t("ДД.ММ.ГГГГ", "DD.MM.YYYY")))
+            (input(&query, "to", l.t("По дату", "To"), l.t("включительно", "inclusive")))
+            button { (l.t("Показать", "Show")) }
+        }
+        (found)
+    };
+    Ok(frame(&signed, PATH, "", content))
+}
+
+async fn sheets(signed: &SignedIn, query: &FormPairs) -> PageResult<v1::ListErasuresResponse> {
+    signed.require_role(RESPONSIBLE)?;
+    let l = signed.l;
+    let found = signed
+        .call(v1::ListErasuresRequest { sheets: true, page_size: ACT_RECORDS, ..selection(query) })
+        .await?;
+    if found.records.is_empty() {
+        Err(PageError::new(l, l.t("Уничтоженных записей нет", "No record was erased")))
+    } else if found.next_page_token.is_empty() {
+        Ok(found)
+    } else {
+        Err(PageError::new(
+            l,
+            l.t(
+                "Записей больше тысячи. Сократите период или попросите инженера выгрузить акты командой oknoctl privacy act",
+                "There are more than a thousand records. Shorten the period, or ask the operator to run oknoctl privacy act",
+            ),
+        ))
+    }
+}
+
+pub(super) async fn act(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    let sheet = sheets(&signed, &query).await?.act;
+    Ok(printable(&signed, signed.l.t("Акт об уничтожении", "Act of destruction"), &sheet, PATH))
+}
+
+pub(super) async fn extract(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    let sheet = sheets(&signed, &query).await?.log_extract;
+    Ok(printable(&signed, signed.l.t("Выгрузка из журнала", "Log extract"), &sheet, PATH))
+}

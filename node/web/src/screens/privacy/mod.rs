@@ -1,0 +1,153 @@
+//! The security officer's pages about personal data: people's requests, holds, erasure, acts and retention terms.
+
+mod erased;
+mod record;
+mod requests;
+mod terms;
+
+use super::{prints, registers::FormPairs, url_with};
+use crate::{
+    error::PageResult,
+    server::App,
+    ui::{
+        Language, labels, page,
+        parts::{Field, empty_message, field},
+        time,
+    },
+    visit::SignedIn,
+};
+use axum::{
+    Router,
+    routing::{get, post},
+};
+use maud::{Markup, html};
+use okno_client::v1;
+use std::sync::Arc;
+
+/// The roles that are responsible for personal data.
+pub const RESPONSIBLE: &[&str] = &["security"];
+/// The number of rows on a page.
+const PAGE: u32 = 20;
+
+const TABS: [(&str, &str, &str); 6] = [
+    ("/privacy", "Обращения", "Requests"),
+    ("/privacy/record", "Уничтожить или удержать", "Erase or hold"),
+    ("/privacy/holds", "Удержания", "Holds"),
+    ("/privacy/erased", "Уничтоженное и акты", "Erased records and acts"),
+    ("/privacy/terms", "Сроки хранения", "Retention terms"),
+    ("/privacy/operator", "Оператор", "Operator"),
+];
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route("/privacy", get(requests::list))
+        .route("/privacy/new", get(requests::begin).post(requests::find))
+        .route("/privacy/requests", post(requests::register))
+        .route("/privacy/requests/{id}", get(requests::show))
+        .route("/privacy/requests/{id}/extend", post(requests::extend))
+        .route("/privacy/requests/{id}/close", post(requests::close))
+        .route("/privacy/requests/{id}/answer", get(requests::answer))
+        .route("/privacy/requests/{id}/answer.json", get(requests::answer_json))
+        .route("/privacy/record", get(record::show))
+        .route("/privacy/record/hold", post(record::hold))
+        .route("/privacy/record/erase", post(record::erase))
+        .route("/privacy/holds", get(record::holds))
+        .route("/privacy/erased", get(erased::list))
+        .route("/privacy/erased/act", get(erased::act))
+        .route("/privacy/erased/extract", get(erased::extract))
+        .route("/privacy/terms", get(terms::show).post(terms::save))
+        .route("/privacy/operator", get(terms::operator).post(terms::save_operator))
+}
+
+/// Checks the role, and returns the region's UTC offset in minutes.
+async fn enter(signed: &SignedIn) -> PageResult<i32> {
+    signed.require_role(RESPONSIBLE)?;
+    let offices = signed.call(v1::ListOfficesRequest { page_size: 1, ..Default::default() }).await?.offices;
+    Ok(offices.first().map_or(0, |office| office.utc_offset_minutes))
+}
+
+/// Renders a page under the tab at `path`. An empty `title` stands for the tab's.
+fn frame(signed: &SignedIn, path: &str, title: &str, content: Markup) -> Markup {
+    let l = signed.l;
+    let tab = TABS.iter().find(|tab| tab.0 == path && title.is_empty());
+    let title = tab.map_or(title, |(_, russian, english)| l.t(russian, english));
+    let content = html! {
+        h1 { (title) }
+        nav.tabs.unprinted aria-label=(l.t("Персональные данные", "Personal data")) {
+            @for (own, russian, english) in TABS { a href=(own) aria-current=[(own == path).then_some("page")] { (l.t(russian, english)) } }
+        }
+        (content)
+    };
+    page::full(signed, title, content)
+}
+
+/// Renders a page that shows a sheet for printing.
+fn printable(signed: &SignedIn, title: &str, sheet: &str, back: &str) -> Markup {
+    let l = signed.l;
+    let content = html! {
+        h1.unseen { (title) }
+        p.after.unprinted { (prints::button(l.t("Напечатать", "Print"))) " " a #back href=(back) { (l.t("Назад", "Back")) } }
+        (prints::sheet(l, sheet, false))
+    };
+    page::full(signed, title, content)
+}
+
+/// Renders the text field `name` with the value that `form` has for it.
+fn input(form: &FormPairs, name: &str, label: &str, hint: &str) -> Markup {
+    field(Field { name, label, hint, value: &form.get(name), ..Field::default() })
+}
+
+fn hidden(name: &str, value: &str) -> Markup {
+    html! { input type="hidden" name=(name) value=(value); }
+}
+
+/// Renders a box that must be ticked before its form can be sent.
+fn confirmation(name: &str, text: &str) -> Markup {
+    html! { label { input #(name) type="checkbox" name=(name) value="1" required; (text) } }
+}
+
+fn record_label(l: Language, record: &v1::PrivacyRecord) -> String {
+    let (kind, number) = match record.kind.as_str() {
+        "case" => (l.t("Дело", "Case"), labels::number(&record.number)),
+        "complaint" => (l.t("Жалоба", "Complaint"), record.number.clone()),
+        _ => (l.t("Запись реестра", "Register entry"), record.number.clone()),
+    };
+    format!(
+        "{kind} {}",
+        if record.number.is_empty() { l.t("без номера", "without a number") } else { &number }
+    )
+}
+
+/// Renders a link to a record's page. `reason` prefills the reason of its erasure.
+fn record_link(l: Language, record: &v1::PrivacyRecord, reason: &str) -> Markup {
+    let url = url_with("/privacy/record", &[("record", &record.record), ("reason", reason)]);
+    html! { a href=(url) { (record_label(l, record)) } }
+}
+
+fn record_state(l: Language, record: &v1::PrivacyRecord, offset: i32) -> Markup {
+    html! {
+        @if let Some(erasure) = &record.erasure {
+            span.tag { (l.t("уничтожено ", "erased ")) (time::date(erasure.erased_at.as_ref(), offset)) } " "
+            (if erasure.ground == "term" { l.t("истёк срок хранения", "the retention term was over") } else { &erasure.reason })
+        } @else {
+            (if record.open { l.t("в работе", "open") } else { l.t("хранится", "kept") })
+            @if record.blocked { " " span.tag.late { (l.t("блокировано", "blocked")) } }
+            @if record.consent_withdrawn { " " span.tag { (l.t("согласие отозвано", "consent withdrawn")) } }
+            @if let Some(hold) = &record.hold { " " span.tag.late { (l.t("удержание", "on hold")) } " " (super::names::clipped(&hold.reason, 80)) }
+        }
+    }
+}
+
+fn records_table(l: Language, records: &[v1::PrivacyRecord], offset: i32) -> Markup {
+    html! {
+        @if records.is_empty() { (empty_message(l.t("Таких записей нет.", "There are no such records."))) } @else {
+            table #records {
+                thead { tr { th { (l.t("Запись", "Record")) } th { (l.t("Услуга или реестр", "Service or register")) } th { (l.t("Состояние", "State")) } } }
+                tbody { @for one in records { tr {
+                    th scope="row" { (record_link(l, one, "")) }
+                    td { (super::names::clipped(&one.subject, 60)) } td { (record_state(l, one, offset)) }
+                } } }
+            }
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! The page of one record, where it is erased or put on hold, and the list of holds.
+
+use super::{PAGE, confirmation, enter, erased, frame, hidden, input, records_table};
+use crate::{
+    error::{PageError, PageResult},
+    forms,
+    screens::{
+        registers::{FormPairs, attach_to_field, next_page_link},
+        url_with,
+    },
+    ui::{
+        Language,
+        parts::{Field, field, note, request},
+    },
+    visit::SignedIn,
+};
+use axum::{Form, extract::Query, response::Redirect};
+use http::StatusCode;
+use maud::{Markup, html};
+use okno_client::v1;
+
+const PATH: &str = "/privacy/record";
+
+pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    let (l, offset, record) = (signed.l, enter(&signed).await?, query.get("record"));
+    let found = match record.trim() {
+        "" => html! {},
+        _ => {
+            match signed.call(v1::PreviewErasureRequest { read: None, record }).await.map_err(attach_to_field)
+            {
+                Ok(found) => {
+                    html! { (records_table(l, &found.records, offset)) (actions(l, &found.records, &query)) }
+                }
+                Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
+                    note(l, false, error.fields.values().next().unwrap_or(&error.text))
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    };
+    let hint = l.t(
+        "Жалобы и записи реестров человека найдёт его обращение",
+        "A person's request finds their complaints and register entries",
+    );
+    let content = html! {
+        form.days.unprinted #lookup method="get" action=(PATH) {
+            (input(&query, "record", l.t("Номер дела", "Case number"), hint)) button { (l.t("Показать", "Show")) }
+        }
+        (found)
+    };
+    Ok(frame(&signed, PATH, "", content))
+}
+
+/// Renders what can be done with the first of `records`. The others are erased with it.
+fn actions(l: Language, records: &[v1::PrivacyRecord], query: &FormPairs) -> Markup {
+    let Some(first) = records.first() else { return html! {} };
+    let left = || records.iter().filter(|one| one.erasure.is_none());
+    let reason = |id, value, hint| {
+        field(Field {
+            name: "reason",
+            id,
+            label: l.t("Основание", "Reason"),
+            value,
+            hint,
+            required: true,
+            ..Field::default()
+        })
+    };
+    let prefilled = query.get("reason");
+    html! {
+        @if first.erasure.is_some() { (erased::links(l, &[("record", &first.record)])) } @else {
+            form.panel #hold method="post" action="/privacy/record/hold" {
+                h2 { (l.t("Удержание", "Legal hold")) }
+                p { (l.t("Пока действует удержание, запись не уничтожается по сроку хранения.", "While a hold lasts, the retention term does not erase the record.")) }
+                (request()) (hidden("record", &first.record))
+                @if first.hold.is_some() { (hidden("release", "1")) }
+                (reason("hold-reason", "", l.t("Например, номер судебного дела", "For example, the number of a court case")))
+                button { (if first.hold.is_some() { l.t("Снять удержание", "Release the hold") } else { l.t("Удержать", "Place a hold") }) }
+            }
+        }
+        @if left().next().is_some() {
+            form.panel #erase method="post" action="/privacy/record/erase" {
+                h2 { (l.t("Уничтожение", "Erasure")) }
+                (request()) (hidden("record", &first.record))
+                (reason("erase-reason", &prefilled, l.t("Попадёт в акт и хранится: не пишите имя человека", "It is kept for the act: do not name the person")))
+                @if left().any(|one| one.open) { (confirmation("confirm-open", l.t("Работа по записи не закончена, и я прекращаю её без результата", "The record is still open, and I end the work on it without a result"))) }
+                @if left().any(|one| one.hold.is_some() || one.blocked) { (confirmation("confirm-hold", l.t("Запись на удержании или блокирована, и я всё равно уничтожаю её", "The record is on hold or blocked, and I erase it anyway"))) }
+                (confirmation("confirm", l.t("Все записи из таблицы исчезнут навсегда: резервная копия их не вернёт", "Every record in the table goes for good: no backup brings it back")))
+                button.danger { (l.t("Уничтожить", "Erase")) }
+            }
+        }
+    }
+}
+
+pub(super) async fn hold(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+    signed.require_role(super::RESPONSIBLE)?;
+    let request = v1::PutHoldRequest {
+        meta: forms::meta(&form.get("request"), 0),
+        record: form.get("record"),
+        reason: form.get("reason"),
+        release: form.has("release"),
+    };
+    signed.call(request).await.map_err(attach_to_field)?;
+    Ok(Redirect::to(&url_with(PATH, &[("record", &form.get("record"))])))
+}
+
+pub(super) async fn erase(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+    signed.require_role(super::RESPONSIBLE)?;
+    if !form.has("confirm") {
+        return Err(PageError::new(signed.l, signed.l.t("Подтвердите уничтожение", "Confirm the erasure")));
+    }
+    let request = v1::EraseRecordRequest {
+        meta: forms::meta(&form.get("request"), 0),
+        record: form.get("record"),
+        reason: form.get("reason"),
+        confirm_open: form.has("confirm-open"),
+        confirm_hold: form.has("confirm-hold"),
+    };
+    signed.call(request).await.map_err(attach_to_field)?;
+    Ok(Redirect::to(&url_with(PATH, &[("record", &form.get("record"))])))
+}
+
+pub(super) async fn holds(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    let (l, offset) = (signed.l, enter(&signed).await?);
+    let found = signed
+        .call(v1::ListHoldsRequest { read: None, page_size: PAGE, page_token: query.get("page") })
+        .await?;
+    let content = html! {
+        p { (l.t("Эти записи на удержании или блокированы и не уничтожаются по сроку хранения.", "These records are on hold or blocked, so their retention terms do not erase them.")) }
+        (records_table(l, &found.records, offset))
+        (next_page_link(l, "/privacy/holds", &[], &found.next_page_token))
+    };
+    Ok(frame(&signed, "/privacy/holds", "", content))
+}

@@ -1,0 +1,281 @@
+//! The register of people's requests. The search for a person is posted, so that no name appears in a URL.
+
+use super::{PAGE, RESPONSIBLE, enter, erased, frame, printable, record_label, record_link, record_state};
+use crate::{
+    error::PageResult,
+    forms,
+    screens::registers::{FormPairs, attach_to_field, next_page_link},
+    ui::{
+        Language,
+        parts::{Field, choice, empty_message, field, note, request},
+        time,
+    },
+    visit::SignedIn,
+};
+use axum::{
+    Form,
+    extract::{Path, Query},
+    response::{IntoResponse, Redirect, Response},
+};
+use http::header;
+use maud::{Markup, html};
+use okno_client::v1;
+
+const PATH: &str = "/privacy";
+
+pub(super) fn kinds(l: Language) -> [(&'static str, &'static str); 5] {
+    [
+        ("access", l.t("Запрос сведений", "Request for information")),
+        ("correction", l.t("Исправление", "Correction")),
+        ("erasure", l.t("Уничтожение", "Erasure")),
+        ("block", l.t("Блокирование на время спора", "Blocking during a dispute")),
+        ("consent-withdrawal", l.t("Отзыв согласия", "Withdrawal of consent")),
+    ]
+}
+
+fn kind(l: Language, request: &v1::PrivacyRequest) -> &'static str {
+    kinds(l).into_iter().find(|kind| kind.0 == request.kind).map_or("", |kind| kind.1)
+}
+
+/// Returns the path of a request's page. Its id comes from a URL, so anything but a UUID's characters is dropped.
+fn path(id: &str) -> String {
+    format!(
+        "/privacy/requests/{}",
+        id.replace(|letter: char| !letter.is_ascii_hexdigit() && letter != '-', "")
+    )
+}
+
+fn due(l: Language, request: &v1::PrivacyRequest) -> Markup {
+    html! {
+        @match &request.deadline {
+            Some(deadline) => { (time::day(&deadline.date)) @if deadline.passed { " " span.tag.late { (l.t("просрочено", "overdue")) } } }
+            None => (l.t("нет производственного календаря", "no production calendar")),
+        }
+    }
+}
+
+fn outcome(l: Language, request: &v1::PrivacyRequest) -> &'static str {
+    match request.outcome.as_str() {
+        "" => l.t("ждёт ответа", "open"),
+        "refused" => l.t("отказано", "refused"),
+        _ => l.t("исполнено", "satisfied"),
+    }
+}
+
+fn person(l: Language, one: &v1::PersonRecord) -> Markup {
+    html! {
+        (one.name) " " (time::day(&one.birth_date))
+        @if one.representative { " " span.tag { (l.t("представитель", "representative")) } }
+        @if one.shared { " " span.tag.late { (l.t("в деле есть другие люди", "shared with other people")) } }
+        @if one.doubtful { " " span.tag.late { (l.t("совпало только имя", "only the name matches")) } }
+    }
+}
+
+pub(super) async fn list(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(RESPONSIBLE)?;
+    let (l, open_only) = (signed.l, !query.has("all"));
+    let request = v1::ListPrivacyRequestsRequest {
+        read: None,
+        open_only,
+        page_size: PAGE,
+        page_token: query.get("page"),
+    };
+    let found = signed.call(request).await?;
+    let content = html! {
+        p {
+            a.button #new href="/privacy/new" { (l.t("Новое обращение", "New request")) } " "
+            @if open_only { a href="/privacy?all=1" { (l.t("Показать и закрытые", "Show closed ones too")) } }
+        }
+        @if found.requests.is_empty() { (empty_message(l.t("Обращений нет.", "There are no requests."))) } @else {
+            table #requests {
+                thead { tr { @for heading in l.t("Номер;О чём;Входящий номер;Ответить до;Состояние", "Number;Kind;Incoming number;Due;State").split(';') { th { (heading) } } } }
+                tbody { @for one in &found.requests { tr {
+                    th scope="row" { a href=(path(&one.id)) { (one.number) } }
+                    td { (kind(l, one)) } td { (one.reference) } td { (due(l, one)) } td { (outcome(l, one)) }
+                } } }
+            }
+        }
+        (next_page_link(l, PATH, &[("all", &query.get("all"))], &found.next_page_token))
+    };
+    Ok(frame(&signed, PATH, "", content))
+}
+
+fn search_page(signed: &SignedIn, value: &str, found: Markup) -> Markup {
+    let l = signed.l;
+    let (label, hint) = (
+        l.t("Кто обратился", "Who asks"),
+        l.t(
+            "СНИЛС, номер паспорта или фамилия с именем",
+            "СНИЛС, a passport number, or the last and first name",
+        ),
+    );
+    let content = html! {
+        form.days #find method="post" action="/privacy/new" {
+            (field(Field { name: "person", label, hint, value, required: true, ..Field::default() }))
+            button { (l.t("Найти", "Find")) }
+        }
+        (found)
+    };
+    frame(signed, PATH, l.t("Новое обращение", "New request"), content)
+}
+
+pub(super) async fn begin(signed: SignedIn) -> PageResult<Markup> {
+    signed.require_role(RESPONSIBLE)?;
+    Ok(search_page(&signed, "", html! {}))
+}
+
+pub(super) async fn find(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(RESPONSIBLE)?;
+    let (l, typed) = (signed.l, form.get("person"));
+    let search = v1::FindPersonRecordsRequest { read: None, person: typed.clone() };
+    let found = signed.call(search).await.map_err(attach_to_field)?;
+    let content = html! {
+        form.panel #register method="post" action="/privacy/requests" {
+            h2 { (l.t("Записи этого человека", "This person's records")) }
+            @if found.partial { (note(l, false, l.t("Список неполный: ищите по СНИЛС или номеру документа.", "The list is incomplete: search by СНИЛС or a document's number."))) }
+            @if found.records.is_empty() { (empty_message(l.t("Ничего не найдено. Сверьте номер и поищите по имени; обращение можно записать и без записей.", "Nothing was found. Check the number and search by name; a request may also have no records."))) }
+            @for one in &found.records { @if let Some(record) = &one.record {
+                label {
+                    input type="checkbox" name="records" value=(format!("{} {} {}", one.party, one.representative, record.record)) checked[!one.doubtful];
+                    (record_label(l, record)) ": " (person(l, one))
+                }
+            } }
+            (request())
+            (choice("kind", l.t("О чём обращение", "What the person asks for"), "access", kinds(l)))
+            (field(Field { name: "reference", label: l.t("Входящий номер", "Incoming number"), hint: l.t("Хранится и после уничтожения: не пишите имя человека", "It outlasts an erasure: do not name the person"), required: true, ..Field::default() }))
+            (field(Field { name: "received_on", label: l.t("Дата поступления", "Date of arrival"), hint: l.t("Пусто: сегодня", "Empty: today"), ..Field::default() }))
+            button { (l.t("Зарегистрировать", "Register")) }
+        }
+    };
+    Ok(search_page(&signed, &typed, content))
+}
+
+pub(super) async fn register(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+    signed.require_role(RESPONSIBLE)?;
+    let chosen = |value: &str| {
+        let mut words = value.splitn(3, ' ');
+        let (party, representative) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+        let record = Some(v1::PrivacyRecord { record: words.next()?.to_owned(), ..Default::default() });
+        Some(v1::PersonRecord { record, party, representative, ..Default::default() })
+    };
+    let request = v1::RegisterPrivacyRequestRequest {
+        meta: forms::meta(&form.get("request"), 0),
+        kind: form.get("kind"),
+        reference: form.get("reference"),
+        received_on: form.get("received_on"),
+        records: form.all("records").filter_map(chosen).collect(),
+    };
+    let registered = signed.call(request).await.map_err(attach_to_field)?.request.unwrap_or_default();
+    Ok(Redirect::to(&path(&registered.id)))
+}
+
+pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+    let (l, offset) = (signed.l, enter(&signed).await?);
+    let found = signed.call(v1::GetPrivacyRequestRequest { read: None, request: id }).await?;
+    let one = found.request.unwrap_or_default();
+    let (here, title) = (path(&one.id), format!("{} № {}", l.t("Обращение", "Request"), one.number));
+    // The act is in Russian.
+    let reason = format!("Обращение № {}", one.number);
+    let rows = || found.records.iter().filter_map(|row| Some((row, row.record.as_ref()?)));
+    let advice = match one.kind.as_str() {
+        "access" => l.t(
+            "Прочитайте ответ, напечатайте его и выдайте человеку.",
+            "Read the answer, print it and give it to the person.",
+        ),
+        "correction" => l.t(
+            "Сведения исправляет специалист офиса на странице дела.",
+            "An officer of the office corrects the data on the case's page.",
+        ),
+        "block" => l.t(
+            "Записи блокированы, пока обращение не закрыто.",
+            "The records are blocked until the request is closed.",
+        ),
+        _ => l.t(
+            "Откройте и уничтожьте каждую запись, которую закон не обязывает хранить.",
+            "Open and erase each record that no law requires to be kept.",
+        ),
+    };
+    let content = html! {
+        section.panel { dl {
+            dt { (l.t("О чём", "Kind")) } dd { (kind(l, &one)) }
+            dt { (l.t("Входящий номер", "Incoming number")) } dd { (one.reference) ", " (time::day(&one.received_on)) }
+            dt { (l.t("Ответить до", "Due")) } dd #due { (due(l, &one)) }
+            @if !one.extension_reason.is_empty() { dt { (l.t("Срок продлён", "Extended")) } dd { (one.extension_reason) } }
+            dt { (l.t("Состояние", "State")) } dd #outcome { (outcome(l, &one)) " " (time::day(&one.closed_on)) " " (one.answer) }
+        } }
+        @if found.records.is_empty() { (empty_message(l.t("Записей об этом человеке нет.", "There are no records of this person."))) } @else {
+            table #records {
+                thead { tr { th { (l.t("Запись", "Record")) } th { (l.t("Человек", "Person")) } th { (l.t("Состояние", "State")) } } }
+                tbody { @for (row, record) in rows() { tr {
+                    th scope="row" { (record_link(l, record, &reason)) } td { (person(l, row)) } td { (record_state(l, record, offset)) }
+                } } }
+            }
+        }
+        @if rows().any(|(_, record)| record.erasure.is_some()) { (erased::links(l, &[("of", &one.id)])) }
+        @if one.outcome.is_empty() {
+            p { (advice) }
+            p {
+                a.button.second #answer-sheet href=(format!("{here}/answer")) { (l.t("Сведения для человека", "The person's data")) } " "
+                a href=(format!("{here}/answer.json")) download { (l.t("Скачать в JSON", "Download as JSON")) }
+            }
+            form.panel #close method="post" action=(format!("{here}/close")) {
+                h2 { (l.t("Ответ отправлен", "The answer is sent")) }
+                (request())
+                (choice("result", l.t("Итог", "Outcome"), "satisfied", [("satisfied", l.t("Исполнено", "Satisfied")), ("refused", l.t("Отказано", "Refused"))]))
+                (field(Field { name: "answer", label: l.t("Исходящий номер и причина отказа", "Outgoing number, and the reason of a refusal"), hint: l.t("Не пишите имя человека", "Do not name the person"), required: true, ..Field::default() }))
+                button { (l.t("Закрыть обращение", "Close the request")) }
+            }
+            @if one.kind == "access" && one.extension_reason.is_empty() {
+                form.panel #extend method="post" action=(format!("{here}/extend")) {
+                    h2 { (l.t("Продление срока", "Extension")) }
+                    (request())
+                    (field(Field { name: "reason", label: l.t("Причина", "Reason"), hint: l.t("О ней нужно сообщить человеку", "The person must be told"), required: true, ..Field::default() }))
+                    button.second { (l.t("Продлить на 5 рабочих дней", "Extend by 5 working days")) }
+                }
+            }
+        }
+    };
+    Ok(frame(&signed, PATH, &title, content))
+}
+
+pub(super) async fn extend(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    signed.require_role(RESPONSIBLE)?;
+    let (meta, here) = (forms::meta(&form.get("request"), 0), path(&id));
+    let request = v1::ExtendPrivacyRequestRequest { meta, request: id, reason: form.get("reason") };
+    signed.call(request).await.map_err(attach_to_field)?;
+    Ok(Redirect::to(&here))
+}
+
+pub(super) async fn close(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    signed.require_role(RESPONSIBLE)?;
+    let (meta, here, refused) =
+        (forms::meta(&form.get("request"), 0), path(&id), form.get("result") == "refused");
+    let request = v1::ClosePrivacyRequestRequest { meta, request: id, refused, answer: form.get("answer") };
+    signed.call(request).await.map_err(attach_to_field)?;
+    Ok(Redirect::to(&here))
+}
+
+pub(super) async fn answer(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+    signed.require_role(RESPONSIBLE)?;
+    let back = path(&id);
+    let sheet = signed.call(v1::GetPersonExportRequest { read: None, request: id }).await?.sheet;
+    Ok(printable(&signed, signed.l.t("Сведения для человека", "The person's data"), &sheet, &back))
+}
+
+pub(super) async fn answer_json(signed: SignedIn, Path(id): Path<String>) -> PageResult<Response> {
+    signed.require_role(RESPONSIBLE)?;
+    let json = signed.call(v1::GetPersonExportRequest { read: None, request: id }).await?.json;
+    let headers = [
+        (header::CONTENT_TYPE, "application/json"),
+        (header::CONTENT_DISPOSITION, "attachment; filename=\"okno-personal-data.json\""),
+    ];
+    Ok((headers, json).into_response())
+}

@@ -1,0 +1,25 @@
+# Refuses to go on unless all other nodes are ready, so that the cluster keeps its majority without this one.
+---
+- name: Check the other nodes
+  when: groups['okno_nodes'] | length > 1
+  vars:
+    others: "{{ groups['okno_nodes'] | reject('eq', inventory_hostname) | map('extract', hostvars, 'okno_endpoint') | list }}"
+  block:
+    - name: Ask the other nodes
+      delegate_to: localhost
+      ansible.builtin.command:
+        argv: "{{ okno_ctl + ['--endpoints', others | join(','), '--deadline', '5s', 'health'] }}"
+      register: others_health
+      until: others_health.rc == 0
+      retries: 5
+      delay: 3
+      changed_when: false
+      failed_when: false
+      ignore_errors: true
+    - name: Require them to be ready
+      ansible.builtin.assert:
+        quiet: true
+        that: others_health.rc == 0
+        fail_msg:
+          - Node {{ okno_id }} was not restarted, because another node is not ready. Repair or replace that one first.
+          - "{{ others_health.stdout ~ others_health.stderr }}"

@@ -1,0 +1,205 @@
+//! Finds the access that was withdrawn after a restored moment, and builds the commands that withdraw it again.
+//!
+//! Invariant: no command grants anything. The restored cluster gets only the rights that existed both at that moment and
+//! at the end, because a later grant may be the reason for the restore.
+
+use okno_domain::{
+    account::{self, Account},
+    catalogue::Catalogue,
+    channel::{self, Settings},
+    directory::{self, Directory, Office, Person, Role, Window},
+    grant::{Grant, Grantee, Quotas},
+    office_sync::{self, OfficeSync, Stage},
+    registry::AnyCommand,
+    signatory::{self, Signatory},
+};
+use std::collections::BTreeSet;
+
+/// The connector id that a channel lists when it has lost all its connectors, because its list cannot be empty.
+const NO_CONNECTOR: &str = "withdrawn";
+
+/// One withdrawal, with what the operator is told about it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Withdrawal {
+    pub command: AnyCommand,
+    /// The account, person or device that loses access.
+    pub holder: String,
+    pub effect: &'static str,
+}
+
+pub fn of_account(id: &str, then: &Account, later: &Account, moment_ms: i64) -> Vec<Withdrawal> {
+    let withdrawal =
+        |command, effect| Withdrawal { command: AnyCommand::Account(command), holder: id.to_owned(), effect };
+    let (old, new) = (then.head(), later.head());
+    if !then.is_open() {
+        return Vec::new();
+    }
+    if !later.is_open() {
+        return vec![withdrawal(account::Command::Close, "the account is closed")];
+    }
+    if old.record.is_some() && (new.record != old.record || new.recovery_used != old.recovery_used) {
+        let effect =
+            "the account is closed, because its password or code was replaced or used up: open it again";
+        return vec![withdrawal(account::Command::Close, effect)];
+    }
+    let ended = then
+        .sessions()
+        .filter(|own| own.is_open(moment_ms) && later.sessions().all(|other| other.id != own.id));
+    let ended = ended
+        .map(|own| withdrawal(account::Command::SignOut { session: own.id.clone() }, "a session is ended"));
+    let unlinked = (old.esia != 0 && new.esia != old.esia)
+        .then(|| withdrawal(account::Command::SetEsiaLink { oid: 0 }, "the link to ESIA is removed"));
+    ended.chain(unlinked).collect()
+}
+
+pub fn of_directory(then: &Directory, later: &Directory, catalogue: &Catalogue) -> Vec<Withdrawal> {
+    use directory::Command;
+    let mut all = Vec::new();
+    let mut push = |command, holder: String, effect| {
+        all.push(Withdrawal { command: AnyCommand::Directory(command), holder, effect });
+    };
+    for person in then.people() {
+        let holder = format!("operator:{}", person.id);
+        match later.person(&person.id).and_then(|new| common_person(person, new)) {
+            None => push(Command::RemovePerson { id: person.id.clone() }, holder, "the person is removed"),
+            Some(common) if common != *person => {
+                push(Command::PutPerson(common), holder, "the role or the offices are narrowed")
+            }
+            Some(_) => {}
+        }
+    }
+    for office in then.offices() {
+        let new = later.office(&office.code).cloned().unwrap_or_default();
+        let kept = Office {
+            kiosks: both(&office.kiosks, &new.kiosks),
+            boards: both(&office.boards, &new.boards),
+            ..office.clone()
+        };
+        if kept != *office {
+            push(Command::PutOffice(kept), format!("office:{}", office.code), "kiosks or boards are removed");
+        }
+        for window in then.windows(&office.code).filter(|window| !window.workstation.is_empty()) {
+            if later
+                .window_of(&window.workstation)
+                .is_none_or(|new| (&new.office, &new.number) != (&window.office, &window.number))
+            {
+                let free = Window { workstation: String::new(), ..window.clone() };
+                push(
+                    Command::PutWindow(free),
+                    format!("workstation:{}", window.workstation),
+                    "it is taken off its window",
+                );
+            }
+        }
+    }
+    for grant in later.grants() {
+        if let Some(common) = common_grant(then, grant, catalogue) {
+            push(
+                Command::PutGrant(Box::new(common)),
+                format!("{}:{}", grant.kind.name(), grant.id),
+                "the grant is narrowed",
+            );
+        }
+    }
+    if later.is_strict() && !then.is_strict() {
+        push(Command::SetMode { strict: true }, "all".to_owned(), "the strict mode is set");
+    }
+    all
+}
+
+fn both(old: &[String], new: &[String]) -> Vec<String> {
+    old.iter().filter(|item| new.contains(item)).cloned().collect()
+}
+
+/// Returns the person with the rights of both entries, or `None` if their roles share none.
+fn common_person(old: &Person, new: &Person) -> Option<Person> {
+    let role = match (old.role, new.role) {
+        (old, new) if old == new => old,
+        (Role::Head, Role::Officer) | (Role::Officer, Role::Head) => Role::Officer,
+        (Role::Administrator, Role::Editor) | (Role::Editor, Role::Administrator) => Role::Editor,
+        _ => return None,
+    };
+    Some(Person { role, offices: both(&old.offices, &new.offices), ..old.clone() })
+}
+
+/// Returns the grant with the rights that a certificate had both then and later, or `None` if it has lost none.
+fn common_grant(then: &Directory, new: &Grant, catalogue: &Catalogue) -> Option<Grant> {
+    let stored = then.grant(new.kind, &new.id);
+    // Outside the strict mode, a portal or connector without a grant has no limits.
+    let unlimited = stored.is_none() && !then.is_strict() && new.kind != Grantee::Admin;
+    let old = match stored {
+        Some(stored) => stored.clone(),
+        None if unlimited => {
+            Grant { all_cases: true, quotas: new.quotas, ..Grant::standard(new.kind, &new.id) }
+        }
+        None => Grant::standard(new.kind, &new.id),
+    };
+    let offices = common_codes(&old.offices, &new.offices, |code| then.office(code).is_some());
+    let services = common_codes(&old.services, &new.services, |code| catalogue.service(code).is_some());
+    let lower = |limit: fn(&Quotas) -> u32| {
+        if limit(&new.quotas) < limit(&old.quotas) { new.quotas } else { old.quotas }
+    };
+    let common = match offices.zip(services) {
+        Some((offices, services)) => Grant {
+            actions: &old.actions & &new.actions,
+            all_cases: old.all_cases && new.all_cases,
+            quotas: Quotas {
+                bookings_percent: lower(Quotas::bookings_percent).bookings_percent,
+                bookings_per_reference: lower(Quotas::bookings_per_reference).bookings_per_reference,
+                documents_per_case: lower(Quotas::documents_per_case).documents_per_case,
+            },
+            offices,
+            services,
+            ..old.clone()
+        },
+        None => Grant { note: old.note.clone(), ..Grant::empty(new.kind, &new.id) },
+    };
+    (unlimited || common != old).then_some(common)
+}
+
+/// Intersects two limits, of which an empty one allows all codes. Returns `None` if they share no code that `exists`.
+fn common_codes(
+    old: &BTreeSet<String>,
+    new: &BTreeSet<String>,
+    exists: impl Fn(&str) -> bool,
+) -> Option<BTreeSet<String>> {
+    if new.is_empty() {
+        return Some(old.clone());
+    }
+    let shared = new.iter().filter(|code| if old.is_empty() { exists(code) } else { old.contains(*code) });
+    Some(shared.cloned().collect::<BTreeSet<_>>()).filter(|shared| !shared.is_empty())
+}
+
+pub fn of_channel(code: &str, then: &Settings, later: &Settings) -> Option<Withdrawal> {
+    let mut connectors = both(&then.connectors, &later.connectors);
+    if connectors == then.connectors {
+        return None;
+    }
+    if connectors.is_empty() {
+        connectors.push(NO_CONNECTOR.to_owned());
+    }
+    let settings = Box::new(Settings { connectors, ..then.clone() });
+    Some(Withdrawal {
+        command: AnyCommand::Channel(channel::Command::Configure { settings }),
+        holder: format!("channel:{code}"),
+        effect: "connectors are removed: install the channel's current file again",
+    })
+}
+
+pub fn of_signatory(person: &str, then: &Signatory, later: &Signatory) -> Option<Withdrawal> {
+    (!then.snils().is_empty() && then.snils() != later.snils()).then(|| Withdrawal {
+        command: AnyCommand::Signatory(signatory::Command::Put { snils: String::new() }),
+        holder: format!("operator:{person}"),
+        effect: "the link to signing certificates is removed",
+    })
+}
+
+pub fn of_office_server(then: &OfficeSync, later: &OfficeSync) -> Option<Withdrawal> {
+    let server = then.servers().find(|server| matches!(server.stage, Stage::Invited | Stage::InCharge))?;
+    // An invitation that was claimed later must not work a second time.
+    (later.server(server.generation)?.stage != server.stage).then(|| Withdrawal {
+        command: AnyCommand::Outpost(office_sync::Command::GiveUp),
+        holder: format!("office:{}", then.office()),
+        effect: "the office's server is given up: invite one again",
+    })
+}

@@ -1,0 +1,56 @@
+//! Reads the one sheet of a spreadsheet file that a command needs.
+
+use super::Failure;
+use okno_tables::{BYTES_MAX, Sheet, values::fold};
+use std::{fs::File, io::Read as _, path::Path};
+
+pub(super) fn file_error(path: &Path, cause: impl std::fmt::Display) -> Failure {
+    Failure::Usage(format!("{}: {cause}", path.display()))
+}
+
+/// Returns the sheet called `name`. Without a name, returns the only sheet, or the only one that `fits`.
+pub(super) fn read(path: &Path, name: Option<&str>, fits: impl Fn(&Sheet) -> bool) -> Result<Sheet, Failure> {
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|error| file_error(path, error))?;
+    let sheets = okno_tables::read(&bytes).map_err(|error| file_error(path, error))?;
+    choose(sheets, name, fits).map_err(|cause| file_error(path, cause))
+}
+
+fn choose(
+    mut sheets: Vec<Sheet>,
+    name: Option<&str>,
+    fits: impl Fn(&Sheet) -> bool,
+) -> Result<Sheet, String> {
+    let names = sheets.iter().map(|sheet| format!("{:?}", sheet.name)).collect::<Vec<_>>().join(", ");
+    match name {
+        Some(name) => sheets.retain(|sheet| fold(&sheet.name) == fold(name)),
+        None if sheets.len() > 1 => sheets.retain(fits),
+        None => {}
+    }
+    let only = <[Sheet; 1]>::try_from(sheets).map(|[sheet]| sheet);
+    only.map_err(|_| format!("choose one of the sheets {names} with --sheet"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sheet_is_never_guessed_among_several() {
+        let sheets = || {
+            ["Справка", "План 2026", "План 2027"]
+                .map(|name| Sheet { name: name.into(), rows: vec![] })
+                .to_vec()
+        };
+        let name = |sheet: Result<Sheet, String>| sheet.map(|sheet| sheet.name);
+        assert_eq!(name(choose(sheets(), Some("план 2027"), |_| false)), Ok("План 2027".into()));
+        assert_eq!(name(choose(sheets(), None, |sheet| sheet.name.ends_with("26"))), Ok("План 2026".into()));
+        assert!(
+            choose(sheets(), None, |sheet| sheet.name.starts_with("План"))
+                .unwrap_err()
+                .contains("\"План 2027\"")
+        );
+    }
+}

@@ -1,0 +1,300 @@
+//! The two kinds of place that hold a backup target, a directory and a bucket, behind one set of blocking operations.
+//!
+//! Both name their files by paths. In a bucket, a path is the bucket's URL followed by the object's key, so it reads
+//! well in messages. Code that touches a target must use a [`Medium`] and never `std::fs`.
+
+use super::{
+    BackupError,
+    objects::SyncingFile,
+    target::{self, make_folder, sync_folder},
+};
+use okno_bucket::{Bucket, BucketError, Condition, Upload};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{self, Read, Write},
+    path::{Path, PathBuf},
+    time::UNIX_EPOCH,
+};
+use uuid::Uuid;
+
+#[derive(Debug, Clone)]
+pub enum Medium {
+    Directory,
+    Bucket(Bucket),
+}
+
+/// The size of a stored file, and the time of its last write in milliseconds since the Unix epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stat {
+    pub size: u64,
+    pub modified_ms: i64,
+}
+
+impl Stat {
+    fn of(file: &fs::Metadata) -> Self {
+        let since = file.modified().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+        Self { size: file.len(), modified_ms: since.map_or(0, |since| since.as_millis() as i64) }
+    }
+}
+
+/// The size of a stored file, and a reader of its bytes.
+pub type Opened = (u64, Box<dyn Read>);
+
+/// Returns true if the medium failed. Any other read error comes from decrypting what the medium returned.
+pub fn is_failure(error: &io::Error) -> bool {
+    error.raw_os_error().is_some() || BucketError::within(error).is_some()
+}
+
+/// Returns the key of the object that `path` names.
+pub(super) fn key(bucket: &Bucket, path: &Path) -> String {
+    path.strip_prefix(bucket.url()).unwrap_or(path).to_string_lossy().into_owned()
+}
+
+/// Returns the prefix of the keys in the folder `path`.
+fn prefix(bucket: &Bucket, path: &Path) -> String {
+    Some(key(bucket, path)).filter(|key| !key.is_empty()).map(|key| key + "/").unwrap_or_default()
+}
+
+fn parent(path: &Path) -> &Path {
+    path.parent().unwrap_or(Path::new("."))
+}
+
+/// Creates a directory and its missing ancestors durably.
+fn make_folders(path: &Path) -> Result<(), BackupError> {
+    let missing: Vec<&Path> =
+        path.ancestors().take_while(|up| !up.as_os_str().is_empty() && !up.is_dir()).collect();
+    missing.into_iter().rev().try_for_each(make_folder)
+}
+
+impl Medium {
+    pub fn is_bucket(&self) -> bool {
+        matches!(self, Self::Bucket(_))
+    }
+
+    /// Opens a file, and returns its size and a reader. Returns `None` if it is missing.
+    pub fn open(&self, path: &Path) -> Result<Option<Opened>, BackupError> {
+        let opened: io::Result<Opened> = match self {
+            Self::Directory => {
+                File::open(path).and_then(|file| Ok((file.metadata()?.len(), Box::new(file) as _)))
+            }
+            Self::Bucket(bucket) => match bucket.download(&key(bucket, path)) {
+                Ok(download) => Ok((download.size(), Box::new(download))),
+                Err(error) => Err(error.into()),
+            },
+        };
+        match opened {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            other => other.map(Some).map_err(BackupError::io(path)),
+        }
+    }
+
+    /// Reads a whole file. Returns `None` if it is missing. A file of more than `bytes_max` counts as damaged.
+    pub fn read(&self, path: &Path, bytes_max: u64) -> Result<Option<Vec<u8>>, BackupError> {
+        let Some((size, reader)) = self.open(path)? else { return Ok(None) };
+        if size > bytes_max {
+            return Err(BackupError::damaged(
+                path.display().to_string(),
+                format!("is too large: {size} bytes"),
+            ));
+        }
+        let mut bytes = Vec::new();
+        reader.take(bytes_max).read_to_end(&mut bytes).map_err(BackupError::io(path))?;
+        Ok(Some(bytes))
+    }
+
+    /// Returns `None` if the file is missing. In a directory, a file that cannot be examined counts as missing.
+    pub fn stat(&self, path: &Path) -> Result<Option<Stat>, BackupError> {
+        match self {
+            Self::Directory => Ok(path.metadata().ok().filter(fs::Metadata::is_file).as_ref().map(Stat::of)),
+            Self::Bucket(bucket) => {
+                let found = bucket.stat(&key(bucket, path)).map_err(BackupError::bucket(path))?;
+                Ok(found.map(|object| Stat { size: object.size, modified_ms: object.modified_ms }))
+            }
+        }
+    }
+
+    /// Returns the sorted names of the files and folders in a folder. A missing folder counts as empty.
+    pub fn names(&self, folder: &Path) -> Result<Vec<String>, BackupError> {
+        self.names_after(folder, "")
+    }
+
+    /// Like [`Medium::names`], but returns only the names that sort after `after`.
+    pub fn names_after(&self, folder: &Path, after: &str) -> Result<Vec<String>, BackupError> {
+        let mut names = match self {
+            Self::Directory => target::names(folder)?,
+            Self::Bucket(bucket) => {
+                let prefix = prefix(bucket, folder);
+                let after = (!after.is_empty()).then(|| format!("{prefix}{after}"));
+                let found =
+                    bucket.list(&prefix, after.as_deref(), true).map_err(BackupError::bucket(folder))?;
+                let keys = found.objects.into_iter().map(|object| object.key).chain(found.folders);
+                keys.filter_map(|key| key.strip_prefix(&prefix).map(str::to_owned)).collect()
+            }
+        };
+        names.retain(|name| name.as_str() > after);
+        names.sort();
+        Ok(names)
+    }
+
+    /// Returns the sizes of all files in a folder and its subfolders, by path.
+    pub fn sizes(&self, folder: &Path) -> Result<BTreeMap<PathBuf, u64>, BackupError> {
+        Ok(self.stats(folder)?.into_iter().map(|(path, found)| (path, found.size)).collect())
+    }
+
+    /// Returns the sizes and times of all files in a folder and its subfolders, by path.
+    pub fn stats(&self, folder: &Path) -> Result<BTreeMap<PathBuf, Stat>, BackupError> {
+        let mut stats = BTreeMap::new();
+        match self {
+            Self::Directory => {
+                for path in target::names(folder)?.into_iter().map(|name| folder.join(name)) {
+                    match path.metadata() {
+                        Ok(found) if found.is_dir() => stats.extend(self.stats(&path)?),
+                        Ok(found) => drop(stats.insert(path, Stat::of(&found))),
+                        // The file was removed after it was listed.
+                        Err(_) => {}
+                    }
+                }
+            }
+            Self::Bucket(bucket) => {
+                let found =
+                    bucket.list(&prefix(bucket, folder), None, false).map_err(BackupError::bucket(folder))?;
+                let root = PathBuf::from(bucket.url());
+                stats.extend(found.objects.into_iter().map(|object| {
+                    (root.join(object.key), Stat { size: object.size, modified_ms: object.modified_ms })
+                }));
+            }
+        }
+        Ok(stats)
+    }
+
+    /// Creates a folder if it is missing. A bucket needs no folders.
+    pub fn make_folder(&self, path: &Path) -> Result<(), BackupError> {
+        if self.is_bucket() { Ok(()) } else { make_folders(path) }
+    }
+
+    /// Writes or replaces a small file atomically and durably. Its folder must exist.
+    pub fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+
+        let mut staged = self.stage(&path.with_file_name(format!(".{name}.new")), path)?;
+        staged.write_all(bytes).map_err(BackupError::io(path))?;
+        staged.sync()?;
+        staged.commit()
+    }
+
+    /// Creates a small file, and its folder, atomically and durably. Returns false, and changes nothing, if the file
+    /// already exists.
+    pub fn create(&self, path: &Path, bytes: &[u8]) -> Result<bool, BackupError> {
+        if let Self::Bucket(bucket) = self {
+            return match bucket.put(&key(bucket, path), bytes.to_vec(), Condition::Absent) {
+                Err(BucketError::Conflict) => Ok(false),
+                other => other.map(|_| true).map_err(BackupError::bucket(path)),
+            };
+        }
+        make_folders(parent(path))?;
+        let temporary = path.with_file_name(format!(".{}", Uuid::new_v4()));
+        let mut file = File::create(&temporary).map_err(BackupError::io(&temporary))?;
+        let written = file.write_all(bytes).and_then(|()| file.sync_all());
+        let linked = written.and_then(|()| match fs::hard_link(&temporary, path) {
+            // Some network file systems do not support hard links.
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => File::create_new(path)
+                .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
+            linked => linked,
+        });
+        fs::remove_file(&temporary).map_err(BackupError::io(&temporary))?;
+        match linked {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+            Err(source) => Err(BackupError::Io { path: path.to_owned(), source }),
+            Ok(()) => sync_folder(parent(path)).map(|()| true),
+        }
+    }
+
+    /// Begins to write the file `path`. A directory collects the bytes in the file `temporary`.
+    pub fn stage(&self, temporary: &Path, path: &Path) -> Result<Staged, BackupError> {
+        let sink = match self {
+            Self::Directory => {
+                let file = File::create(temporary).map_err(BackupError::io(temporary))?;
+                Sink::File(SyncingFile::new(file), temporary.to_owned())
+            }
+            Self::Bucket(bucket) => Sink::Upload(bucket.upload(&key(bucket, path))),
+        };
+        Ok(Staged { sink, path: path.to_owned() })
+    }
+
+    /// Removes files. A missing one is not an error.
+    pub fn remove<P: AsRef<Path>>(&self, paths: &[P]) -> Result<(), BackupError> {
+        match self {
+            Self::Directory => paths.iter().try_for_each(|path| target::remove(path.as_ref())),
+            Self::Bucket(bucket) => {
+                let keys: Vec<String> = paths.iter().map(|path| key(bucket, path.as_ref())).collect();
+                bucket.delete(&keys).map_err(BackupError::bucket(Path::new(&bucket.url())))
+            }
+        }
+    }
+}
+
+/// A file that is being written. It is not visible under its name until it is committed.
+pub struct Staged {
+    sink: Sink,
+    path: PathBuf,
+}
+
+enum Sink {
+    File(SyncingFile, PathBuf),
+    Upload(Upload),
+}
+
+impl Staged {
+    /// Makes the written bytes durable in a directory. Call it before [`Staged::commit`].
+    pub fn sync(&self) -> Result<(), BackupError> {
+        match &self.sink {
+            Sink::File(file, temporary) => file.sync().map_err(BackupError::io(temporary)),
+            Sink::Upload(_) => Ok(()),
+        }
+    }
+
+    /// Gives the file its name atomically and durably, replacing any previous one.
+    pub fn commit(self) -> Result<(), BackupError> {
+        Self::commit_all(vec![self])
+    }
+
+    /// Commits files of one folder, which is synced only once.
+    pub fn commit_all(files: Vec<Self>) -> Result<(), BackupError> {
+        let mut folder = None;
+        for Self { sink, path } in files {
+            match sink {
+                Sink::File(file, temporary) => {
+                    drop(file);
+                    // If the medium has gone, so has the temporary file, and no folder may be created.
+                    temporary.metadata().map_err(BackupError::io(&temporary))?;
+                    make_folders(parent(&path))?;
+                    fs::rename(&temporary, &path).map_err(BackupError::io(&path))?;
+                    folder = Some(parent(&path).to_owned());
+                }
+                Sink::Upload(upload) => upload.finish().map_err(BackupError::bucket(&path))?,
+            }
+        }
+        folder.map_or(Ok(()), |folder| sync_folder(&folder))
+    }
+
+    pub fn discard(self) -> Result<(), BackupError> {
+        match self.sink {
+            Sink::File(_, temporary) => target::remove(&temporary),
+            Sink::Upload(_) => Ok(()),
+        }
+    }
+}
+
+impl Write for Staged {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match &mut self.sink {
+            Sink::File(file, _) => file.write(bytes),
+            Sink::Upload(upload) => upload.write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,284 @@
+//! Tests of targets in a bucket. Those that use `empty_place` also run against a real server in `make test-extended`.
+
+use super::*;
+use crate::backup::{
+    BackupSection,
+    files::{copy::FileSource, follow::FileArchiver},
+    scrub::scrub,
+    take::Source,
+    tasks::{self, BackupAlarm, MemberView, Targets},
+};
+use okno_bucket::{
+    Bucket, BucketSection,
+    stand_in::{Fault, StandIn, empty_place},
+};
+use okno_storage::state::StateView;
+use std::{collections::BTreeMap, sync::Mutex};
+
+pub(super) fn in_bucket(encrypted: bool, section: &BucketSection) -> Fixture {
+    let target = Target::init(Bucket::new(section).expect("valid settings")).expect("prepared");
+    Fixture { target, ..Fixture::new(encrypted) }
+}
+
+#[test]
+fn every_operation_works_in_a_bucket() {
+    let (section, _server) = empty_place();
+    let mut fixture = in_bucket(true, &section);
+    let folder = fixture.folder();
+    fixture.node.grow(100);
+    let (early, lasting) = (fixture.node.upload("early"), fixture.node.upload("lasting"));
+    let first = fixture.take();
+    let mut archiver = fixture.archiver();
+    assert!(matches!(folder.lock_exclusive(Work::Archive, "other"), Err(BackupError::Busy { .. })));
+    fixture.node.remove(&early);
+    archiver.turn(&fixture.node, &NoObserver).expect("archived");
+    let second = fixture.take();
+    let late = fixture.node.upload("late");
+    let (middle, digest) = (fixture.node.index(), fixture.node.digest());
+    fixture.node.grow(10);
+    archiver.turn(&fixture.node, &NoObserver).expect("archived");
+    assert_eq!(fixture.follow(&mut FileArchiver::default(), 1), fixture.node.index());
+
+    assert_eq!(fixture.target.clusters().expect("listed"), [CLUSTER]);
+    assert_eq!(folder.backup_ids().expect("listed"), [first.id.clone(), second.id.clone()]);
+    let verified = fixture.verify(&first.id).expect("whole");
+    assert_eq!((verified.archived_to, verified.blobs.files), (fixture.node.index(), 3));
+    let scrubbed = scrub(&folder, 0, &NoObserver).expect("read");
+    assert_eq!((scrubbed.damaged, crate::backup::scrub::last(&folder)), (0, Some(scrubbed.clone())));
+    assert_eq!(fixture.keep_last(1, false), 1);
+    assert_eq!(folder.backup_ids().expect("listed"), [second.id]);
+    assert_eq!(
+        [early, lasting, late].map(|id| fixture.text(&id)),
+        [None, Some("lasting".into()), Some("late".into())]
+    );
+    let restored = fixture.restore(Until::Index(middle), "one").expect("restored");
+    assert_eq!((restored.digest, restored.generation, restored.unrecorded), (digest, 10, false));
+    check_member(&fixture.root.join("one/1"), 1, &restored);
+    assert_eq!(fixture.restore(Until::End, "other").expect("restored").generation, 20);
+}
+
+#[test]
+fn a_bucket_gets_each_entry_at_most_twice_and_keeps_one_segment() {
+    let server = StandIn::start();
+    let mut fixture = in_bucket(false, &server.section("p"));
+    let (folder, prefix) = (fixture.folder(), format!("p/{CLUSTER}/archive/"));
+    fixture.node.grow(1);
+    let manifest = fixture.take();
+    let mut archiver = fixture.archiver();
+    for turns in [20, 2] {
+        for _ in 0..turns {
+            fixture.node.grow(20);
+            archiver.turn(&fixture.node, &NoObserver).expect("archived");
+        }
+        let last = archive::last_segment(&folder, 1, u64::MAX).expect("listed");
+        assert_eq!(last.map(|name| name.to), Some(fixture.node.index()));
+        archiver.close(&NoObserver).expect("closed");
+    }
+    assert_eq!(archive::segments(&folder, 1).expect("listed").len(), 2);
+    assert_eq!(server.objects(&prefix).len(), 2 + 2, "the short segments of the last one stay for now");
+    drop(archiver);
+    fixture.archiver().turn(&fixture.node, &NoObserver).expect("resumed");
+    let kept: u64 = server.objects(&prefix).values().map(|bytes| bytes.len() as u64).sum();
+    assert!(server.objects(&prefix).len() == 2 && server.traffic("PUT", &prefix).1 < kept * 21 / 10);
+    assert_eq!(fixture.verify(&manifest.id).expect("whole").archived_to, fixture.node.index());
+}
+
+#[test]
+fn a_reader_follows_a_segment_that_is_replaced_meanwhile() {
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(1);
+    let manifest = fixture.take();
+    fixture.node.grow(1);
+    fixture.archiver().turn(&fixture.node, &NoObserver).expect("archived");
+    let (mut archiver, folder) = (fixture.archiver(), fixture.folder());
+    let mut grow = |node: &mut Node| {
+        node.grow(1);
+        archiver.turn(node, &NoObserver).map(|_| true)
+    };
+    grow(&mut fixture.node).expect("archived");
+    let (after, keys) = ((manifest.index, manifest.chain.as_str()), Identities::default());
+    let reached = archive::read(&folder, 1, after, &keys, &NoObserver, |_, _| grow(&mut fixture.node));
+    assert_eq!(reached.expect("read"), manifest.index + 3);
+}
+
+/// An observer that switches a fault on at the first step with this name.
+struct FaultAt<'a>(&'a StandIn, Fault, &'static str);
+
+impl Observer for FaultAt<'_> {
+    fn step(&self, step: &'static str) -> Result<(), BackupError> {
+        if step == self.2 {
+            self.0.set_fault(self.1);
+        }
+        Ok(())
+    }
+}
+
+#[test]
+fn a_failing_bucket_spoils_no_backup_and_allows_a_restore_while_it_can_be_read() {
+    let server = StandIn::start();
+    let mut fixture = in_bucket(true, &server.section("p"));
+    let folder = fixture.folder();
+    fixture.node.grow(20);
+    let first = fixture.take();
+    // The leases that a failed writer could not release would expire by themselves.
+    let recover = || {
+        server.set_fault(Fault::None);
+        server.lose(&format!("p/{CLUSTER}/backup.lock"));
+    };
+    for (fault, step, cause) in [
+        (Fault::Down, "object written", "unreachable"),
+        (Fault::Full, "manifest written", "is full"),
+        (Fault::LosesAnswers, "manifest", "unreachable"),
+    ] {
+        fixture.node.grow(1);
+        let error =
+            fixture.try_take(&FaultAt(&server, fault, step)).expect_err("a faulty bucket").to_string();
+        assert!(error.contains(cause), "{error}");
+        recover();
+        assert_eq!(folder.backup_ids().expect("listed"), std::slice::from_ref(&first.id));
+    }
+    // Wrong bytes are refused, and never lead to a deletion.
+    let lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
+    let stored = server.objects("").len();
+    server.set_fault(Fault::WrongBytes);
+    let pruned = prune(&folder, &lock, &Policy::default(), false, &NoObserver).expect("looked at");
+    assert_eq!((pruned.held_by, server.objects("").len()), (Some(first.id.clone()), stored));
+    drop(lock);
+    assert!(fixture.restore(Until::End, "wrong").is_err());
+    recover();
+    for fault in [Fault::Full, Fault::ReadOnly] {
+        server.set_fault(fault);
+        let restored = fixture.restore(Until::End, &format!("{fault:?}")).expect("restored");
+        assert!(restored.unrecorded && restored.index == first.index);
+    }
+    recover();
+    let last = fixture.take();
+    fixture.verify(&last.id).expect("whole");
+}
+
+#[test]
+fn init_refuses_a_bucket_that_is_unsafe_or_in_other_use() {
+    let server = StandIn::start();
+    let refusal = |prefix| Target::init(server.bucket(prefix)).expect_err("refused").to_string();
+    for fault in [Fault::IgnoresConditions, Fault::RacyConditions] {
+        server.set_fault(fault);
+        assert!(refusal("p").contains("ignores conditional writes"), "{fault:?}");
+    }
+    server.set_fault(Fault::None);
+    assert!(server.objects("").is_empty());
+    assert!(Target::open(server.bucket("p")).expect_err("not prepared").to_string().contains("backup init"));
+    for _ in 0..2 {
+        Target::init(server.bucket("p")).expect("prepared, or opened");
+    }
+    assert!(refusal("").contains("holds \"p\""));
+}
+
+type Alarms = Arc<Mutex<BTreeMap<BackupAlarm, String>>>;
+
+/// A single node for the backup tasks, which records its alarms and the log that it is asked to retain.
+struct Lone {
+    node: Arc<Mutex<Node>>,
+    info: BackupInfo,
+    alarms: Alarms,
+    retained: Arc<AtomicUsize>,
+}
+
+impl Lone {
+    fn node(&self) -> std::sync::MutexGuard<'_, Node> {
+        self.node.lock().expect("no panic")
+    }
+}
+
+impl LogSource for Lone {
+    fn applied(&self) -> u64 {
+        self.node().applied()
+    }
+    fn entries(&self, from: u64, to: u64, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
+        self.node().entries(from, to, bytes_max)
+    }
+    fn positions(&self, after: u64, limit: usize) -> Result<Vec<Position>, StorageError> {
+        self.node().positions(after, limit)
+    }
+}
+
+impl Source for Lone {
+    fn checkpoint(&self, into: &Path) -> Result<(), StorageError> {
+        self.node().engine.checkpoint(into)
+    }
+}
+
+impl tasks::Node for Lone {
+    fn cluster(&self) -> Uuid {
+        CLUSTER
+    }
+    fn generation(&self) -> u64 {
+        1
+    }
+    fn member_view(&self) -> MemberView {
+        MemberView { own: 1, leader: Some(1), connected: vec![1] }
+    }
+    fn info(&self) -> BackupInfo {
+        self.info.clone()
+    }
+    fn data(&self) -> PathBuf {
+        self.node().work.clone()
+    }
+    fn store(&self) -> Option<&dyn FileSource> {
+        None
+    }
+    fn view(&self) -> StateView {
+        self.node().state.reader().view()
+    }
+    fn retain_log(&self, behind: u64) {
+        self.retained.store(behind as usize, Ordering::Relaxed);
+    }
+    fn alarm(&self, trouble: BackupAlarm, reason: Option<String>) {
+        let mut alarms = self.alarms.lock().expect("no panic");
+        alarms.remove(&trouble);
+        alarms.extend(reason.map(|reason| (trouble, reason)));
+    }
+}
+
+#[test]
+fn a_directory_goes_on_while_the_bucket_beside_it_fails() {
+    let (server, fixture) = (StandIn::start(), Fixture::new(false));
+    Target::init(server.bucket("p")).expect("prepared");
+    let (target, bucket) = (fixture.target.root().to_owned(), server.section("p"));
+    let settings = BackupSection { target, bucket, same_medium: true, ..BackupSection::default() };
+    let (info, alarms, retained) = (fixture.info(), Alarms::default(), Arc::<AtomicUsize>::default());
+    let node = Arc::new(Mutex::new(fixture.node));
+    let lone = Lone { node: node.clone(), info, alarms: alarms.clone(), retained: retained.clone() };
+    let targets = Targets::new(lone, &settings).expect("valid settings");
+    assert_eq!(targets.oldest(), None, "a backup may be under way");
+    let first = targets.create(&NoObserver).expect("taken on both");
+    assert_eq!(targets.oldest(), Some((first.time_ms, false)));
+    let mut writers = [None, None];
+    // Returns the index after which the node must retain the log, and the text of the alarm about the targets.
+    let mut turn = || {
+        node.lock().expect("no panic").grow(5);
+        for (tasks, writer) in targets.each().iter().zip(&mut writers) {
+            tasks.archive_turn(writer, &mut true);
+            tasks.check();
+        }
+        let alarm = alarms.lock().expect("no panic").get(&BackupAlarm::Target).cloned().unwrap_or_default();
+        (retained.load(Ordering::Relaxed) as u64 - first.index, alarm)
+    };
+    assert_eq!(turn().0, 5);
+    for (fault, cause) in
+        [(Fault::Down, "unreachable"), (Fault::WrongBytes, "wrong bytes"), (Fault::Full, "is full")]
+    {
+        server.set_fault(fault);
+        let (retained, alarm) = turn();
+        assert!(
+            retained == 5 && alarm.contains(cause) && alarm.contains(&settings.bucket.url),
+            "{retained} {alarm}"
+        );
+    }
+    let error = targets.create(&NoObserver).expect_err("the bucket is full").to_string();
+    assert!(error.contains("is full") && targets.each()[0].list().expect("listed").len() == 2, "{error}");
+    server.set_fault(Fault::None);
+    // The lease that could not be released would expire by itself.
+    server.lose(&format!("p/{CLUSTER}/archive.lock"));
+    let (retained, alarm) = turn();
+    assert!(retained == 25 && !alarm.contains("bucket"), "{retained} {alarm}");
+}

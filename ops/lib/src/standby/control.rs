@@ -1,0 +1,162 @@
+//! The operator's side of a standby: choosing it on a target, the checks before a promotion, and forgetting it. These
+//! functions only set the fence. The standby's members do the rest, so an interrupted command loses nothing.
+
+use super::{
+    refuse,
+    site::{Cut, Fence, Report, Site, Sites, Stage},
+};
+use crate::backup::{BackupError, target::Target};
+use uuid::Uuid;
+
+/// What the operator allows a promotion to do.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Consent {
+    /// Close a primary that is running.
+    pub switchover: bool,
+    /// Continue before a gap or damage in the archive.
+    pub accept_loss: bool,
+    /// Go on although the primary may not close by itself.
+    pub force: bool,
+}
+
+/// Returns the site folder of the cluster `of`. Without it, returns that of the only cluster whose standby has not taken
+/// over, or else that of the latest promotion.
+pub fn choose(target: &Target, of: Option<Uuid>) -> Result<Site, BackupError> {
+    if of.is_some() {
+        return target.choose(of).map(Site);
+    }
+    let (mut open, mut done) = (Vec::new(), Vec::new());
+    for cluster in target.clusters()? {
+        let sites = Site(target.folder(cluster)).read()?;
+        match sites.fence().filter(|_| sites.cut().is_some()) {
+            Some(fence) => done.push((fence.at_ms, cluster)),
+            None if !sites.reports.is_empty() => open.push(cluster),
+            None => {}
+        }
+    }
+    match (open.as_slice(), done.into_iter().max()) {
+        ([cluster], _) => Ok(Site(target.folder(*cluster))),
+        ([], Some((_, cluster))) => Ok(Site(target.folder(cluster))),
+        ([], None) => refuse(format!("no standby reports to {}", target.root().display())),
+        _ => refuse(format!("several clusters have a standby, name one with --of: {}", list(&open))),
+    }
+}
+
+fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the standby named by `to`, or else the one that is being promoted, or else the only one.
+pub fn choose_standby(sites: &Sites, to: Option<Uuid>) -> Result<Uuid, BackupError> {
+    let standbys = Vec::from_iter(sites.standbys());
+    match (to.or(sites.fence().map(|fence| fence.standby)), standbys.as_slice()) {
+        (_, []) => refuse("the cluster has no standby"),
+        (Some(to), _) if standbys.contains(&to) => Ok(to),
+        (Some(to), _) => refuse(format!("the cluster has no standby {to}; it has: {}", list(&standbys))),
+        (None, [only]) => Ok(*only),
+        (None, _) => {
+            refuse(format!("the cluster has several standbys, name one with --to: {}", list(&standbys)))
+        }
+    }
+}
+
+/// Two readings of a site folder, some seconds apart. Whoever has written in between is running.
+pub struct Observed {
+    pub before: Sites,
+    pub after: Sites,
+}
+
+impl Observed {
+    pub fn running_primary(&self) -> Vec<u64> {
+        let changed = self.after.heartbeats.iter().filter(|beat| !self.before.heartbeats.contains(beat));
+        changed.map(|beat| beat.node).collect()
+    }
+
+    pub fn running_members(&self, standby: Uuid) -> Vec<&Report> {
+        self.after.reports_of(standby).filter(|report| !self.before.reports.contains(report)).collect()
+    }
+
+    /// Fails with the reason why `standby` must not be promoted now.
+    pub fn check(&self, standby: Uuid, consent: Consent) -> Result<(), BackupError> {
+        let (members, running) = (self.after.members_of(standby), self.running_members(standby));
+        if let Some(pair) = running.windows(2).find(|pair| pair[0].members != pair[1].members) {
+            return refuse(format!(
+                "members {} and {} differ in standby.members",
+                pair[0].node, pair[1].node
+            ));
+        }
+        let problem = |id: &u64| match running.iter().find(|report| report.node == *id) {
+            None => Some(format!("member {id} is not running")),
+            Some(report) => match (&report.problem, report.stage) {
+                (Some(_), Stage::Following) if consent.accept_loss => None,
+                (Some(problem), _) => {
+                    Some(format!("member {id} has the data up to entry {}: {problem}", report.index))
+                }
+                (None, Stage::Seeding) => Some(format!("member {id} is still reading a backup")),
+                (None, _) => None,
+            },
+        };
+        let problems: Vec<String> = members.iter().filter_map(problem).collect();
+        if 2 * problems.len() >= members.len() {
+            let has_gap =
+                running.iter().any(|report| report.problem.is_some() && report.stage == Stage::Following);
+            let advice =
+                if has_gap { "\n--accept-loss promotes the standby with the data that it has" } else { "" };
+            return refuse(format!(
+                "most members of the standby are not ready:\n{}{advice}",
+                problems.join("\n")
+            ));
+        }
+        let primary = self.running_primary();
+        if !primary.is_empty() && !consent.switchover {
+            return refuse(format!(
+                "the old site is alive (its nodes {} are running): --switchover closes it first, and loses nothing",
+                list(&primary)
+            ));
+        }
+        let all_answer =
+            !primary.is_empty() && self.after.primary().iter().all(|(id, _)| primary.contains(id));
+        let unguarded = self.after.unguarded(standby).filter(|_| !all_answer);
+        let elsewhere = self.after.primary().iter().any(|(_, beat)| beat.is_some_and(|beat| beat.elsewhere));
+        match (unguarded, elsewhere) {
+            _ if consent.force => Ok(()),
+            (Some(why), _) => refuse(format!(
+                "the old site may go on serving, because {why}: make sure that it is switched off, and add --force"
+            )),
+            (None, true) => refuse(
+                "the cluster has another standby on another target: make sure that nobody promotes that one, and add --force",
+            ),
+            (None, false) => Ok(()),
+        }
+    }
+}
+
+/// Begins the promotion of `standby`. Returns its fence, and false if another command had begun it. Fails if another
+/// standby is being promoted.
+pub fn begin(
+    site: &Site,
+    seen: &Sites,
+    standby: Uuid,
+    consent: Consent,
+) -> Result<(Fence, bool), BackupError> {
+    let (fence, is_own) = site.fence(seen, standby)?;
+    if fence.standby != standby {
+        return refuse(format!("standby {} is promoted already, so standby {standby} is not", fence.standby));
+    }
+    if consent.accept_loss {
+        site.accept_loss(standby)?;
+    }
+    if consent.force {
+        site.force(standby)?;
+    }
+    Ok((fence, is_own))
+}
+
+/// Makes sure that `standby` is never promoted, which also cancels its unfinished promotion. The primary then needs no
+/// lease for it.
+pub fn forget(site: &Site, standby: Uuid) -> Result<(), BackupError> {
+    match site.cut(standby, Cut::Never)? {
+        Cut::Never => Ok(()),
+        _ => refuse(format!("standby {standby} has taken over already; only a failback returns the work")),
+    }
+}

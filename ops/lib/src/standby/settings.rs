@@ -1,0 +1,41 @@
+//! The section `[standby]` of a node's settings.
+
+use crate::members;
+use okno_settings::{InvalidSetting, at_least, between, section};
+use std::{path::PathBuf, time::Duration};
+use uuid::Uuid;
+
+/// The default lag or silence above which a standby counts as unhealthy.
+pub const LAG_MAX: Duration = Duration::from_secs(60);
+
+section! {
+    /// A warm standby at a second site. Its hosts set `of` and `members`, and the same backup target as the primary. The
+    /// primary needs no setting, because it finds its standby on that target.
+    pub struct StandbySection {
+        /// The id of the cluster that this host follows until it is promoted. `cluster.id` is then the id that the
+        /// standby has after its promotion. The host follows `backup.bucket` if that is set, and otherwise `backup.target`.
+        of: Option<Uuid> = None;
+        /// All members of the standby, the same on each of them: `11=host:7401,12=host:7401,13=host:7401`. Use node ids
+        /// that the primary does not have.
+        members: String = String::new();
+        /// The file with the secret key of the backups (as age-keygen writes it), if they are encrypted.
+        identity: Option<PathBuf> = None;
+        /// A node whose cluster has a standby serves only while it has read the backup target within this time. A
+        /// promotion waits this long for an old site that does not answer.
+        lease: Duration = Duration::from_secs(45),
+            between(Duration::from_secs(3), Duration::from_secs(3_600)).or(Duration::ZERO, "the node never closes");
+        /// The lag or silence of a standby's member above which the primary raises an alarm.
+        lag_max: Duration = LAG_MAX, at_least(Duration::from_secs(3));
+    }
+    check = validate;
+}
+
+fn validate(standby: &StandbySection) -> Result<(), InvalidSetting> {
+    match standby.of {
+        Some(_) => {
+            members::parse(&standby.members).map(drop).map_err(|why| InvalidSetting::new("members", why))
+        }
+        None if standby.members.is_empty() && standby.identity.is_none() => Ok(()),
+        None => Err(InvalidSetting::new("of", "required on a standby: the primary's cluster.id")),
+    }
+}

@@ -1,0 +1,157 @@
+//! Tests of what an erasure needs from storage: redacted journal rows, rows in log order, and the purge of files.
+
+use crate::common::{
+    EVENT, PART, REPLY, apply_all, entity, entry, genesis, inline, record, request, system, with_event,
+    with_request,
+};
+use bytes::Bytes;
+use okno_storage::{
+    commit::{CommitId, Message, MessageKey, Outcome, PartChange, Redaction, RowChange, SystemOp},
+    engine::{Batch, Cf, Engine, Read, Sync},
+    keys,
+    log::LogEntry,
+    memory::MemoryEngine,
+    rocks::{RocksEngine, RocksOptions},
+    scrub::Pass,
+    state::StateStore,
+};
+use std::{path::Path, sync::Arc};
+
+/// No four bytes of it repeat anywhere, so LZ4 can only store it as it is, at least once in each block.
+const SECRET: &str = "Qz7#Wk2%Xj9&Vb4!";
+
+/// Builds a log in which a case's event, part, row key, reply and dead letter hold the secret, and which then erases
+/// them. The case's first commit is at index 2.
+fn log(level: u32) -> Vec<LogEntry> {
+    let (first, asked) = (CommitId { term: 1, counter: 2 }, request(0, 1, "operator/a", 1));
+    let part = |value| vec![PartChange { part: Bytes::from_static(b"applicant"), value }];
+    let row =
+        |table, key: &'static str, value| RowChange { table, key: Bytes::from_static(key.as_bytes()), value };
+    let message = MessageKey { target: entity("queue/1"), source: entity("case/1"), commit: first, place: 0 };
+    let mut opened = with_request(with_event("case/1", 1, 2, CommitId::NONE, SECRET), asked.clone(), SECRET);
+    (opened.parts, opened.rows) = (part(Some(inline(PART, SECRET))), vec![row(6, SECRET, Some(None))]);
+    opened.sent =
+        vec![Message { key: message.clone(), hops: 0, answers: None, record: record(EVENT, SECRET) }];
+    let mut erased = with_event("case/1", 1, 5, first, "erased");
+    (erased.parts, erased.rows) =
+        (part(None), vec![row(6, SECRET, None), row(keys::TABLE_BY_INDEX, "", Some(None))]);
+    let redaction = |index| Redaction {
+        index,
+        events: vec![record(EVENT, "opened")],
+        reply: Some(record(REPLY, "done")),
+    };
+    // Row 1 has no events and row 99 does not exist, so both are skipped.
+    let rows = vec![redaction(1), redaction(2), redaction(99)];
+    let redact = SystemOp::Redact { rows, dead_letters: vec![message.clone()], note: record(EVENT, "note") };
+    let commits = [
+        system("level", 1, 1, SystemOp::Level { level }),
+        opened,
+        system("bury", 1, 3, SystemOp::BuryMessage { message, reason: "undeliverable".into() }),
+        with_event("case/2", 1, 4, CommitId::NONE, "a neighbour that stays"),
+        erased,
+        system("level", 1, 6, SystemOp::Level { level: 9 }),
+        system("redaction", 1, 7, redact),
+        with_request(with_event("case/1", 1, 8, first, "a retry"), asked, "another reply"),
+    ];
+    (1..).zip(&commits).map(|(index, commit)| entry(index, 1, commit)).collect()
+}
+
+fn open(engine: Arc<dyn Engine>) -> StateStore {
+    StateStore::open(engine, genesis()).expect("opens")
+}
+
+#[test]
+fn a_redacted_row_keeps_its_hash_author_and_time_and_the_chain_verifies() {
+    for level in [3, 8] {
+        let (engine, log) = (Arc::new(MemoryEngine::new()), log(level));
+        let mut state = open(engine.clone());
+        apply_all(&mut state, &log[..6]);
+        let before = state.reader().view().journal(0, 6).expect("reads");
+        let retry = apply_all(&mut state, &log[6..]).pop().expect("applied");
+
+        let view = state.reader().view();
+        let mut expected = before.clone();
+        (expected[1].events, expected[1].redacted) = (vec![record(EVENT, "opened")], true);
+        assert_eq!(view.journal(0, 6).expect("reads"), expected, "level {level}");
+        assert!(!before[1].redacted);
+        // A row of level 3 does not name its request.
+        let reply = if level == 3 { SECRET } else { "done" };
+        assert_eq!(retry.outcome, Outcome::Duplicate(record(REPLY, reply)));
+        assert_eq!(view.dead_letters(None, 9).expect("reads"), []);
+        let mut pass = Pass::default();
+        assert!(pass.step(&*engine, usize::MAX).expect("the chain verifies"));
+        assert_eq!(pass.stats().orphans, 0);
+
+        let listed = view.rows(keys::TABLE_BY_INDEX, &keys::journal(5), &[], None, 9).expect("reads");
+        assert_eq!(listed, [(keys::owned(&keys::journal(5)), entity("case/1"))]);
+        assert_eq!(view.last_row(keys::TABLE_BY_INDEX).expect("reads"), Some(listed[0].0.clone()));
+        assert_eq!(view.rows(keys::TABLE_BY_INDEX, &keys::journal(6), &[], None, 9).expect("reads"), []);
+    }
+}
+
+#[test]
+fn a_redaction_gives_the_same_state_in_every_split_into_batches() {
+    let log = log(8);
+    let result = |cuts: u32| {
+        let (mut state, mut outcomes) = (open(Arc::new(MemoryEngine::new())), Vec::new());
+        for batch in log.split_inclusive(|entry| cuts >> (entry.index - 1) & 1 == 1) {
+            outcomes.extend(apply_all(&mut state, batch).into_iter().map(|applied| applied.outcome));
+        }
+        (state.reader().view().digest().expect("reads"), outcomes)
+    };
+    let whole = result(0);
+    for cuts in 1..1 << 7 {
+        assert_eq!(result(cuts), whole, "cuts {cuts:07b}");
+    }
+}
+
+/// Returns the names of the files that hold the text, also in hexadecimal as RocksDB logs keys.
+fn files_with(folder: &Path, text: &str) -> Vec<String> {
+    let forms = [text.to_owned(), hex::encode_upper(text)];
+    let holds = |bytes: Vec<u8>| {
+        forms.iter().any(|form| bytes.windows(form.len()).any(|part| part == form.as_bytes()))
+    };
+    let files = std::fs::read_dir(folder).expect("lists").map(|entry| entry.expect("an entry"));
+    // A background job may delete a file meanwhile.
+    let files = files.filter(|file| std::fs::read(file.path()).is_ok_and(holds));
+    files.map(|file| file.file_name().to_string_lossy().into_owned()).collect()
+}
+
+#[test]
+fn a_purge_leaves_no_erased_byte_in_the_database_directory() {
+    let (folder, log) = (tempfile::tempdir().expect("a folder"), log(8));
+    let engine = RocksEngine::open(folder.path(), &RocksOptions::default()).expect("opens");
+    let mut state = open(Arc::new(engine.clone()));
+    let mut raft_log = Batch::default();
+    raft_log.put(Cf::Log, keys::log(2).to_vec(), log[1].data.to_vec());
+    engine.write(raft_log, Sync::Yes).expect("writes");
+    apply_all(&mut state, &log[..4]);
+    // The first purge erases nothing, but moves the secret into compressed tables of the last level.
+    engine.purge().expect("purges");
+    let reader = state.reader().view();
+    apply_all(&mut state, &log[4..]);
+    let mut cut = Batch::default();
+    cut.delete_range(Cf::Log, Vec::new(), keys::log(9).to_vec());
+    engine.write(cut, Sync::No).expect("writes");
+    engine.flush().expect("flushes");
+    let found = files_with(folder.path(), SECRET);
+    let tables = found.iter().filter(|name| name.ends_with(".sst")).count();
+    assert!(
+        tables >= 6 && found.iter().any(|name| name.starts_with("MANIFEST")),
+        "the search finds it: {found:?}"
+    );
+    let digest = state.reader().view().digest().expect("reads");
+
+    std::thread::scope(|scope| {
+        let purge = scope.spawn(|| engine.purge());
+        assert!(reader.part(&entity("case/1"), b"applicant").expect("an earlier view still reads").is_some());
+        drop(reader);
+        purge.join().expect("does not panic").expect("purges");
+    });
+    assert_eq!(files_with(folder.path(), SECRET), [] as [String; 0]);
+
+    drop((state, engine));
+    let engine = RocksEngine::open(folder.path(), &RocksOptions::default()).expect("opens again");
+    assert_eq!(engine.get(Cf::Log, &keys::log(2)).expect("reads"), None);
+    assert_eq!(open(Arc::new(engine)).reader().view().digest().expect("reads"), digest);
+}

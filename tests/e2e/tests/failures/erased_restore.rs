@@ -1,0 +1,141 @@
+//! Neither a restore to an earlier moment nor the recovery of a lagging node brings an erased person back, and the
+//! history of another case stays provable (R-R7, R-S7, R-I21).
+
+use okno_client::v1 as proto;
+use okno_e2e::{cluster::Cluster, erased, eventually, members::oknoctl, queue};
+use serde_json::Value;
+use std::{collections::BTreeSet, fs, path::Path, time::Duration};
+use uuid::Uuid;
+
+const WITHIN: Duration = Duration::from_secs(90);
+
+fn text(path: &Path) -> &str {
+    path.to_str().expect("temporary folders have plain names")
+}
+
+/// Waits until some node's alarm of this kind has a reason that contains `part`.
+async fn wait_alarm(cluster: &Cluster, kind: &str, part: &str) {
+    let admin = cluster.admin();
+    eventually(kind, WITHIN, async || {
+        let listed = admin.call(proto::ListAlarmsRequest {}).await.map_err(|error| error.to_string())?;
+        let raised = listed.alarms.iter().any(|alarm| alarm.kind == kind && alarm.reason.contains(part));
+        raised.then_some(()).ok_or(format!("{listed:?}"))
+    })
+    .await;
+}
+
+/// Adds a document to a case, and returns the verified export of its history.
+async fn extend_and_prove(cluster: &Cluster, case: &str, reference: &str) -> Value {
+    cluster.officer().add(case, reference).await.expect("added");
+    let export = ["case", "proof", case];
+    let history = eventually("an export", WITHIN, async || oknoctl(cluster, &export).await.result()).await;
+    let file = cluster.scratch().join("history.json");
+    fs::write(&file, history.to_string()).expect("written");
+    oknoctl(cluster, &["proof", "verify", text(&file)]).await.done()
+}
+
+/// Checks a new cluster from its start: the cases are erased again, on every node and in every byte.
+async fn assert_erased_again(cluster: &Cluster, cases: &[&str]) {
+    for node in cluster.ids() {
+        for case in cases {
+            erased::check_absent(cluster, node, case).await.unwrap();
+        }
+    }
+    let listed = cluster.admin().call(proto::ListErasuresRequest::default()).await.expect("listed");
+    let found: BTreeSet<_> = listed
+        .records
+        .iter()
+        .map(|record| (record.case_id.as_str(), record.erasure.as_ref().map(|one| one.ground.as_str())))
+        .collect();
+    assert_eq!(found, cases.iter().map(|case| (*case, Some("restore"))).collect());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
+    let mut cluster = Cluster::prepare(3);
+    let target = cluster.scratch().join("target");
+    cluster.set("backup", "target", text(&target));
+    cluster.set("backup", "same_medium", true);
+    cluster.set("backup", "rate", "0B");
+    cluster.set("encryption", "alarm", true);
+    oknoctl(&cluster, &["backup", "init", "--target", text(&target)]).await.done();
+    cluster.start_all();
+    cluster.wait_ready().await;
+    queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    wait_alarm(&cluster, "DATA_UNENCRYPTED", "backup.recipients").await;
+
+    let officer = cluster.officer();
+    let (kept, early) = (officer.open(1).await.expect("opened"), erased::open(&officer).await);
+    extend_and_prove(&cluster, &kept, "before the backup").await;
+    officer.add(&kept, "after the first checkpoint").await.expect("added");
+    let survivor = cluster.follower().await;
+    let moment = cluster.status(cluster.leader().await).await.expect("a status").applied_index;
+    cluster.wait_applied(survivor, moment).await;
+    let backup = ["--node", &survivor.to_string(), "backup", "now"];
+    let made = eventually("a backup", WITHIN, async || oknoctl(&cluster, &backup).await.result()).await;
+    let backup = made["backup"]["id"].as_str().expect("an id");
+
+    // The survivor and the backup know neither the second case nor any erasure.
+    cluster.kill(survivor);
+    let late = erased::open(&officer).await;
+    erased::erase(&cluster, &early).await;
+    erased::wait_recorded(&target, &early).await;
+    let unmounted = cluster.scratch().join("unmounted");
+    fs::rename(&target, &unmounted).expect("moved");
+    erased::erase(&cluster, &late).await;
+    wait_alarm(&cluster, "ERASURE_LEDGER_BEHIND", "not a backup target").await;
+    // A writer that had the target open may have made its directories again.
+    drop(fs::remove_dir_all(&target));
+    fs::rename(&unmounted, &target).expect("moved");
+    erased::wait_recorded(&target, &late).await;
+    assert_eq!(erased::traces(&target.join("erasures")), Vec::<std::path::PathBuf>::new());
+    extend_and_prove(&cluster, &kept, "after the erasures").await;
+
+    cluster.kill_all();
+    let (survivors_data, aside) = (cluster.entry(survivor).data.clone(), cluster.scratch().join("aside"));
+    fs::rename(&survivors_data, &aside).expect("moved");
+    let (old_id, new_id) = (cluster.file.cluster_id.to_string(), Uuid::new_v4().to_string());
+    let mut restore = ["restore", "--from", text(&target), "--backup", backup, "--until", "backup"]
+        .map(String::from)
+        .to_vec();
+    restore.extend(["--members", cluster.founders(), "--new-cluster", &new_id].map(String::from));
+    for node in cluster.ids() {
+        if node != survivor {
+            cluster.wipe(node);
+        }
+        restore.extend(["--to".to_owned(), format!("{node}={}", text(&cluster.entry(node).data))]);
+    }
+    let restored = oknoctl(&cluster, &restore.iter().map(String::as_str).collect::<Vec<_>>()).await.done();
+    assert_eq!(restored["erasures_pending"], true);
+    assert!(!erased::traces(&survivors_data).is_empty(), "the search finds the person in the backup's data");
+    // The new cluster has no target, so the restore itself must have brought the ledger.
+    cluster.set("cluster", "id", new_id.as_str());
+    cluster.set("backup", "target", "");
+    cluster.start_all();
+    assert_erased_again(&cluster, &[&early, &late]).await;
+    let proved = extend_and_prove(&cluster, &kept, "after the restore").await;
+    let checkpoints = proved["checkpoints"].as_array().expect("checkpoints");
+    assert!(checkpoints.iter().any(|one| one["restored_after"][0] == restored["index"]), "{proved}");
+    cluster.assert_alike().await;
+
+    cluster.kill_all();
+    cluster.wipe(survivor);
+    fs::rename(&aside, &survivors_data).expect("moved");
+    let recover = ["recover", "--data-dir", text(&survivors_data), "--confirm", &old_id];
+    let recovered = oknoctl(&cluster, &recover).await.done();
+    assert!(
+        !erased::traces(&survivors_data).is_empty(),
+        "the search finds the person in the survivor's data"
+    );
+    cluster.refound(survivor, recovered["cluster"].as_str().expect("an id").parse().expect("a UUID"));
+    cluster.set("backup", "target", text(&target));
+    cluster.start_node(survivor);
+    erased::check_hidden(&cluster, survivor, &early).await.unwrap();
+    // The database that the recovery set aside stays for a day, unless an operator purges the node.
+    let kept_aside = survivors_data.join(format!("before-recovery-{}", recovered["last_index"]));
+    assert!(kept_aside.is_dir(), "{recovered}");
+    oknoctl(&cluster, &["--node", &survivor.to_string(), "privacy", "purge"]).await.done();
+    assert_erased_again(&cluster, &[&early, &late]).await;
+    extend_and_prove(&cluster, &kept, "after the recovery").await;
+}

@@ -1,0 +1,141 @@
+//! A standby follows a primary, takes over while the primary is alive but cut off, and hands the work back.
+
+use okno_client::v1 as proto;
+use okno_e2e::{
+    cluster::Cluster,
+    erased, eventually, http,
+    office::{OfficeServer, Setup},
+    people, queue,
+    sites::{Site, WITHIN},
+};
+use std::{fs, net::SocketAddr, os::unix::fs::symlink, path::Path};
+
+/// Points the primary's way to the target at a directory, in one step.
+fn mount(way: &Path, directory: &Path) {
+    let temporary = way.with_extension("new");
+    symlink(directory, &temporary).unwrap();
+    fs::rename(&temporary, way).unwrap();
+}
+
+async fn wait_connector(cluster: &Cluster, node: u64, running: f64) {
+    eventually(&format!("the connector of node {node}"), WITHIN, async || {
+        let found = cluster.metric(node, "okno_connector_running").await;
+        if found == Ok(running) { Ok(()) } else { Err(found) }
+    })
+    .await;
+}
+
+/// Waits until a load balancer would, or would not, send browsers to a node for this reason.
+async fn wait_readiness(cluster: &Cluster, node: u64, ready: bool, reason: &str) {
+    eventually(&format!("the readiness of node {node}"), WITHIN, async || {
+        let (is_ready, text) = cluster.readiness(node).await?;
+        if is_ready == ready && text.contains(reason) { Ok(()) } else { Err(text) }
+    })
+    .await;
+}
+
+/// Promotes the standby by two commands at once, and returns the result.
+async fn promote_twice(cluster: &Cluster, standby: &Site) -> serde_json::Value {
+    let (one, other) = tokio::join!(cluster.standby(&["promote"]), cluster.standby(&["promote"]));
+    let (one, other) = (one.done(), other.done());
+    assert_eq!((&one["cluster"], &one["index"]), (&standby.id.to_string().into(), &other["index"]));
+    one
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_back() {
+    let mut cluster = Cluster::prepare(1);
+    let first = cluster.prepare_primary().await;
+    let (way, nothing) = (cluster.scratch().join("mounted"), cluster.scratch().join("nothing"));
+    fs::create_dir(&nothing).unwrap();
+    mount(&way, &cluster.shared_target());
+    cluster.set("backup", "target", way.to_str().unwrap());
+    cluster.set("standby", "lease", "10s");
+    cluster.set("standby", "lag_max", "5s");
+    let public = SocketAddr::from(([127, 0, 0, 2], cluster.entry(1).health.port()));
+    cluster.set("web", "public_listen", public.to_string());
+    cluster.add_connector(1, "idle", vec!["/bin/sleep".into(), "3600".into()]);
+    cluster.start_all();
+    cluster.wait_ready().await;
+    queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    let second = cluster.prepare_standby(&[11, 12, 13], &first);
+    second.nodes.iter().for_each(|node| cluster.set_of(*node, "web", "public_listen", "127.0.0.2:0"));
+    cluster.start_site(&second);
+
+    // This client and the office server list both sites, and are never told which one works.
+    let (officer, office) = (cluster.officer(), OfficeServer::start(&cluster, Setup::default()).await);
+    let (kept, person) = (officer.open(1).await.unwrap(), erased::open(&officer).await);
+    let scan = cluster.test_file(1, 100_000).await;
+    cluster.wait_standby().await;
+    eventually("the scan", WITHIN, async || cluster.has_replica(11, &scan).then_some(()).ok_or(())).await;
+    wait_readiness(&cluster, 11, false, "standby, following").await;
+    eventually("the public pages", WITHIN, async || match http::get_response(public, "/alive").await {
+        Ok(response) if response.status() == 204 => Ok(()),
+        other => Err(other),
+    })
+    .await;
+    wait_connector(&cluster, 1, 1.0).await;
+
+    let spare = cluster.scratch().join("spare");
+    let rehearsal = ["rehearse", "--into", spare.to_str().unwrap()];
+    let (rehearsed, refused) = tokio::join!(cluster.standby(&rehearsal), cluster.standby(&["promote"]));
+    assert_eq!(rehearsed.done()["from_cluster"], first.id.to_string());
+    assert!(refused.code == 1 && refused.error.contains("the old site is alive"), "{refused:?}");
+    assert!(cluster.standby(&["status"]).await.answer["fenced_for"].is_null());
+    cluster.kill(13);
+
+    // The primary loses the target. It still erases a person, which neither the archive nor the ledger learns.
+    let request =
+        proto::WatchQueueRequest { office: people::QUIET_OFFICE.into(), follow: true, ..Default::default() };
+    let mut stream = officer.client.watch_queue(Some(0), request).await.unwrap();
+    mount(&way, &nothing);
+    erased::erase(&cluster, &person).await;
+    let ended = loop {
+        if let Err(status) = stream.message().await.map(|message| message.expect("the stream has no end")) {
+            break okno_client::read_error(&status);
+        }
+    };
+    assert_eq!(ended.reason(), "NODE_CLOSED");
+    assert_eq!(promote_twice(&cluster, &second).await["lossless"], false);
+    let old_site = cluster.desk_at(1, "operator", people::OFFICER);
+    let closed = old_site.once(okno_e2e::desk::document(&kept, "too late")).await.unwrap_err();
+    assert_eq!(closed.reason(), "NODE_CLOSED");
+    let alarms = cluster.desk_at(1, "admin", "dev").call(proto::ListAlarmsRequest {}).await.unwrap().alarms;
+    for kind in ["SITE_UNCONFIRMED", "STANDBY_SILENT"] {
+        assert!(alarms.iter().any(|alarm| alarm.kind == kind), "{kind}: {alarms:?}");
+    }
+    wait_readiness(&cluster, 1, false, "may have been promoted").await;
+    assert_eq!(http::get_response(public, "/alive").await.unwrap().status(), 503);
+    wait_connector(&cluster, 1, 0.0).await;
+
+    cluster.start_node(13);
+    officer.add(&kept, "at the second site").await.unwrap();
+    for node in &second.nodes {
+        wait_readiness(&cluster, *node, true, "ok").await;
+        wait_connector(&cluster, *node, 1.0).await;
+    }
+    cluster.check_download(11, &scan).await.unwrap();
+    office.until("the office works with the new site", |status| status.state == "linked").await;
+    cluster.alike(&second.nodes).await.unwrap();
+
+    // The old site reaches the target again. It stays closed, and the new site learns of its last erasure.
+    mount(&way, &cluster.shared_target());
+    cluster.check_fenced(1, &kept).await.unwrap();
+    eventually("the person is erased again", WITHIN, async || match officer.case(&person).await {
+        Err(error) if error.class() == okno_client::Class::Refused => Ok(()),
+        other => Err(other.map(drop)),
+    })
+    .await;
+
+    cluster.kill(1);
+    let third = cluster.prepare_standby(&[1], &second);
+    cluster.start_site(&third);
+    cluster.wait_standby().await;
+    officer.add(&kept, "just before the failback").await.unwrap();
+    assert_eq!(cluster.standby(&["promote", "--switchover"]).await.done()["lossless"], true);
+    cluster.check_fenced(11, &kept).await.unwrap();
+    assert_eq!(officer.case(&kept).await.unwrap().documents.len(), 2);
+    assert_eq!(officer.case(&person).await.unwrap_err().class(), okno_client::Class::Refused);
+    cluster.check_download(1, &scan).await.unwrap();
+}

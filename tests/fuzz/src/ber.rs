@@ -1,0 +1,21 @@
+//! Properties of the BER and CMS reader.
+
+use okno_ber::{Item, armor, cms};
+
+pub fn check(input: &[u8]) {
+    if let Some(item) = Item::read(input) {
+        assert!(input.starts_with(item.whole));
+        assert_eq!(Item::read(item.whole), Some(item), "what follows a value does not matter");
+        assert_eq!(Item::read(&item.whole[..item.whole.len() - 1]), None, "a truncated value is refused");
+        if let Some(parts) = item.parts(item.tag) {
+            assert_eq!(parts.iter().map(|part| part.whole).collect::<Vec<_>>().concat(), item.body);
+        }
+    }
+    if cms::SignedData::read(input).is_some_and(|signed| signed.conforms) {
+        assert!(cms::begins_signed_data(input), "a valid signature is recognised by its beginning");
+    }
+    for ber in [armor::decode(input), armor::decode_standalone(input)].into_iter().flatten() {
+        assert!(ber.len() <= input.len());
+        assert_eq!(armor::decode(&ber).as_deref(), Some(&*ber), "binary input is not decoded again");
+    }
+}
