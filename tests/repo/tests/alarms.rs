@@ -80,6 +80,15 @@ fn every_alarm_fires_an_alert_with_its_runbook() {
 }
 
 #[test]
+fn the_alarms_that_forbid_a_live_drill_exist() {
+    let (source, alarms) = (read("chaos/drills/src/live/cluster.rs"), alarms());
+    let list = source.split("const BLOCKING_ALARMS").nth(1).and_then(|rest| rest.split("];").next());
+    let names: Vec<&str> = list.expect("the list").split('"').skip(1).step_by(2).collect();
+    let unknown: Vec<_> = names.iter().filter(|name| alarms.iter().all(|(kind, _)| kind != **name)).collect();
+    assert!(!names.is_empty() && unknown.is_empty(), "{unknown:?}");
+}
+
+#[test]
 fn every_alarm_is_named_in_its_runbook() {
     let is_named = |(kind, runbook): &(String, String)| {
         read(&format!("docs/runbooks/{runbook}.md")).contains(&format!("`{kind}`"))

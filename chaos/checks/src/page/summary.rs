@@ -240,8 +240,8 @@ fn terms(page: &mut String, l: Language) {
         (
             downtime,
             l.t(
-                "Самое долгое ожидание ответа во время сбоя. Репетиции идут на копии данных и простоя не вызывают.",
-                "The longest wait for a response during the fault. Rehearsals use a copy of the data and cause no downtime.",
+                "Самое долгое ожидание ответа у клиента, который работал с отказавшим сервером. Репетиции идут на копии данных и простоя не вызывают.",
+                "The longest wait of a client that was using the failed server. Rehearsals use a copy of the data and cause no downtime.",
             ),
         ),
         (

@@ -28,8 +28,14 @@ const BLOCKING_ALARMS: &[&str] = &[
     "HASH_DIFFERS",
     "HASH_TIE",
     "CLOCK_STEP",
+    "SECURITY_LOG",
+    "SITE_CONFLICT",
     "TLS_CLIENTS_FILES",
+    "TLS_CLIENTS_CERTIFICATE",
+    "TLS_CLIENTS_REVOCATION_LISTS",
     "TLS_PEERS_FILES",
+    // Connections outlive an expired certificate, but a node that has lost them cannot return.
+    "TLS_PEERS_CERTIFICATE",
     "TLS_PEERS_REVOCATION_LISTS",
 ];
 

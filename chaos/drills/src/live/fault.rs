@@ -123,8 +123,8 @@ impl Plan {
                 script(&commands.check).run(None).await.map_err(|failed| {
                     failed.kill();
                     LiveError::Unsafe(format!(
-                        "the host of node {node} must accept ssh and sudo without a password, run okno.service, and have \
-                         systemd-run and, for an isolation, iptables: {failed}"
+                        "the host of node {node} must accept ssh and sudo without a password, run okno.service with \
+                         valid settings, and have systemd-run and, for an isolation, iptables: {failed}"
                     ))
                 })?;
                 (script(&commands.fault), script(&commands.undo), Some(seconds))
@@ -161,7 +161,7 @@ impl Plan {
 
     pub async fn run(&self, mut run: Run<'_>, options: &Options) -> Result<DrillReport, LiveError> {
         let (cluster, console) = (run.cluster, run.console);
-        let probes = Probes::start(&cluster.client, &self.state).await?;
+        let probes = Probes::start(&cluster.client, &self.state, self.node).await?;
         if console.during("observing", 1, tokio::time::sleep(CALM)).await.is_none() {
             run.interrupted();
             return Ok(conclude(run, probes, &self.state, None, options).await);
@@ -330,17 +330,21 @@ impl Plan {
     }
 }
 
-/// Transfers leadership to a follower and back. A signal does not stop it, because it takes seconds.
+/// Transfers leadership to a follower and back. Once leadership has moved, a signal does not stop its return.
 pub(super) async fn transfer(
     mut run: Run<'_>,
     state: &ClusterState,
     options: &Options,
 ) -> Result<DrillReport, LiveError> {
     let (cluster, follower) = (run.cluster, state.choose(Role::Follower, options.follower)?);
-    let probes = Probes::start(&cluster.client, state).await?;
+    let probes = Probes::start(&cluster.client, state, state.leader).await?;
     let (began, mut transfers) = (Instant::now(), 0);
     for to in [follower, state.leader] {
         tokio::time::sleep(CALM).await;
+        if transfers == 0 && run.console.interrupted() {
+            run.interrupted();
+            break;
+        }
         let step =
             run.step(format!("Ведущим становится сервер {to}"), format!("Leadership goes to node {to}"));
         let asked = Instant::now();

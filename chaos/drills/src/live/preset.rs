@@ -12,6 +12,9 @@ use std::path::Path;
 
 const INVENTORY_BYTES_MAX: u64 = 1 << 20;
 const UNIT: &str = "okno.service";
+/// Fails if the node could not start again, for example because somebody has edited its settings since its last start.
+const CAN_START: &str =
+    "runuser -u okno -- /usr/bin/okno check-config --config /etc/okno/okno.toml >/dev/null";
 /// The name of the transient timer and service that undo a fault.
 const TIMER: &str = "okno-drill-undo";
 /// The firewall chain that holds the rules of an isolation.
@@ -95,7 +98,8 @@ impl Preset {
         }
         let signal = |name: &str| format!("systemctl kill --kill-who=main --signal={name} {UNIT}");
         let start = format!("systemctl start {UNIT}");
-        let mut check = format!("systemctl is-active {UNIT} && systemd-run --version >/dev/null");
+        let mut check =
+            format!("systemctl is-active {UNIT} && {CAN_START} && systemd-run --version >/dev/null");
         let (cause, undo) = match fault {
             Fault::Stop => (format!("systemctl stop {UNIT}"), start),
             Fault::Kill => (signal("SIGKILL"), start),
@@ -190,6 +194,7 @@ mod tests {
             ("sudo", "shift; exec \"$@\""),
             ("systemctl", log),
             ("systemd-run", log),
+            ("runuser", log),
         ] {
             let path = folder.path().join(name);
             std::fs::write(&path, format!("#!/bin/sh\n{body}\n")).unwrap();
@@ -203,7 +208,9 @@ mod tests {
 
     #[tokio::test]
     async fn the_timer_is_set_before_the_fault_and_stopped_after_the_undo() {
-        let Commands { fault, undo, .. } = commands(Fault::Pause, 1, "n1.example:7400").unwrap();
+        let Commands { check, fault, undo } = commands(Fault::Pause, 1, "n1.example:7400").unwrap();
+        let check = calls(check).await;
+        assert!(check[2].starts_with("runuser -u okno -- /usr/bin/okno check-config"), "{check:?}");
         let resume = "systemctl kill --kill-who=main --signal=SIGCONT okno.service";
         let fault = calls(fault).await;
         assert!(fault[0].ends_with("-p 2222 -l o'k -- n1.example"), "{fault:?}");

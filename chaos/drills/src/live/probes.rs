@@ -1,10 +1,13 @@
 //! Acts as a client during a live drill: writes numbered canary records one after another, and notes every wait.
 //!
+//! The client begins at the node that the fault will hit, because that node's clients wait longest. It has its own connections,
+//! so that it learns nothing from the drill's other calls.
+//!
 //! A cluster below the feature level of canary records is only read, and its loss is then not measured.
 
 use super::LiveError;
 use super::cluster::{self, ClusterState, Seen};
-use okno_client::{CallError, CallOptions, Client, v1 as proto};
+use okno_client::{CallError, CallOptions, Client, Route, Settings, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -48,11 +51,14 @@ pub(super) struct Probes {
 }
 
 impl Probes {
-    /// Makes the first call, which also excludes other drills, and continues in the background.
-    pub async fn start(client: &Client, state: &ClusterState) -> Result<Self, LiveError> {
+    /// Makes the first call, which also excludes other drills, and continues in the background. The calls go to `node` for
+    /// as long as it answers.
+    pub async fn start(client: &Client, state: &ClusterState, node: u64) -> Result<Self, LiveError> {
+        let start = state.nodes.get(&node).map_or(0, |(endpoint, _)| *endpoint);
+        let caller = Client::new(Settings { route: Route::Spread, start, ..client.settings().clone() })?;
         let run = (state.level >= CANARY_LEVEL).then(|| uuid::Uuid::new_v4().to_string());
         let asked = Instant::now();
-        let index = call(client, run.as_deref(), 1, false).await.map_err(|error| {
+        let index = call(&caller, run.as_deref(), 1, false).await.map_err(|error| {
             LiveError::Unsafe(match error.reason() {
                 "DRILL_RUNNING" => {
                     "another drill is running, or was killed less than a minute ago".to_owned()
@@ -67,8 +73,7 @@ impl Probes {
             let watch = watch_leader(client.clone(), *endpoint, Arc::clone(&observed));
             tokio::spawn(stop.clone().run_until_cancelled_owned(watch));
         }
-        let calls =
-            tokio::spawn(keep_calling(client.clone(), run.clone(), Arc::clone(&observed), stop.clone()));
+        let calls = tokio::spawn(keep_calling(caller, run.clone(), Arc::clone(&observed), stop.clone()));
         Ok(Self { run, observed, calls, stop: stop.drop_guard() })
     }
 

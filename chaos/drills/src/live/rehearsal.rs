@@ -122,7 +122,7 @@ impl Rehearsal {
         let (cluster, console) = (run.cluster, run.console);
         let mut spare = Spare::create(&self.spare)
             .map_err(|error| LiveError::Unsafe(format!("--spare {}: {error}", self.spare.display())))?;
-        let probes = Probes::start(&cluster.client, state).await?;
+        let probes = Probes::start(&cluster.client, state, state.leader).await?;
         let canary = probes.run.clone();
         let mut archived_to = Some(0);
         if canary.is_some() {

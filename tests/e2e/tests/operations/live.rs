@@ -74,13 +74,7 @@ impl Drill {
         let until = Instant::now() + WITHIN;
         while self.child.try_wait().unwrap().is_none() {
             assert!(Instant::now() < until, "{}", self.output());
-            for node in cluster.ids() {
-                if std::fs::remove_file(cluster.scratch().join(format!("start-{node}"))).is_ok() {
-                    cluster.ended(node, WITHIN).await.expect("the node has ended");
-                    cluster.start_node(node);
-                    publish(cluster, node);
-                }
-            }
+            start_requested_nodes(cluster).await;
             tokio::time::sleep(POLL).await;
         }
         assert_eq!(self.child.wait().unwrap().code(), Some(code), "{}", self.output());
@@ -91,6 +85,20 @@ impl Drill {
     fn summary(&self, language: &str) -> String {
         std::fs::read_to_string(self.report.join(format!("summary.{language}.html"))).unwrap()
     }
+}
+
+/// Starts the nodes for which an undo command has asked. Returns true if there was one.
+async fn start_requested_nodes(cluster: &mut Cluster) -> bool {
+    let mut started = false;
+    for node in cluster.ids() {
+        if std::fs::remove_file(cluster.scratch().join(format!("start-{node}"))).is_ok() {
+            cluster.ended(node, WITHIN).await.expect("the node has ended");
+            cluster.start_node(node);
+            publish(cluster, node);
+            started = true;
+        }
+    }
+    started
 }
 
 fn publish(cluster: &Cluster, node: u64) {
@@ -132,20 +140,26 @@ async fn a_live_drill_measures_its_fault_and_always_undoes_it() {
     assert!(idle.output().contains("could not cause its fault") && !idle.output().contains("0 lost"));
 
     // A second drill is refused while a node is away, and Ctrl-C brings that node back.
-    let mut stopped = Drill::fault(&cluster, &["stop-one-node"], "5m");
-    stopped.says("the fault has taken effect").await;
+    let mut paused = Drill::fault(&cluster, &["pause-follower"], "5m");
+    paused.says("the fault has taken effect").await;
     let mut second = Drill::fault(&cluster, &["kill-leader"], "1s");
     second.ends(&mut cluster, 1).await;
     assert!(second.output().contains("the drill does not begin: member"), "{}", second.output());
-    okno_e2e::cluster::signal_process(&stopped.child, libc::SIGINT);
-    let reports = stopped.ends(&mut cluster, 130).await;
+    okno_e2e::cluster::signal_process(&paused.child, libc::SIGINT);
+    let reports = paused.ends(&mut cluster, 130).await;
     assert_eq!(reports[0]["verdict"], "interrupted");
     assert_measured(&reports[0]);
+    assert!(reports[0]["downtime_ms"].as_u64().unwrap() >= 1_000, "the follower's clients wait: {reports}");
 
     // The fault is undone even if the drill itself is killed.
-    let mut paused = Drill::fault(&cluster, &["pause-follower"], "5m");
-    paused.says("the fault has taken effect").await;
-    paused.child.kill().unwrap();
+    let mut stopped = Drill::fault(&cluster, &["stop-one-node"], "5m");
+    stopped.says("the fault has taken effect").await;
+    stopped.child.kill().unwrap();
+    let until = Instant::now() + WITHIN;
+    while !start_requested_nodes(&mut cluster).await {
+        assert!(Instant::now() < until, "nobody asked for the node's start");
+        tokio::time::sleep(POLL).await;
+    }
     for node in cluster.ids() {
         eventually("every node answers", WITHIN, async || cluster.status(node).await).await;
     }

@@ -99,6 +99,10 @@ fn checks(l: Language, alarms: &[v1::Alarm]) -> Markup {
                 }
             } }
         }
+        p {
+            (l.t("Если резервной площадки, подписи или офисных серверов у вас нет, тревог о них тоже не будет. Что установлено, покажет инженеру команда ", "If you have no standby site, signer or office servers, they raise no alarms either. The engineer sees what is installed with "))
+            code { "oknoctl doctor" } "."
+        }
     }
 }
 
