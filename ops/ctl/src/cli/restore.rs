@@ -18,6 +18,7 @@ use okno_ops::{
         target::Folder,
     },
     members,
+    standby::{control::restore_warnings, site::Site},
 };
 use okno_storage::{identity::Member, level::FEATURE_LEVEL};
 use serde_json::json;
@@ -61,6 +62,9 @@ pub struct RestoreArgs {
     /// What to do about the history after the restored moment
     #[arg(long, value_enum, default_value_t = Later::KeepClosed)]
     later: Later,
+    /// Do not verify the backup's programs and settings, so that a damaged one does not prevent the restore
+    #[arg(long)]
+    skip_software: bool,
     /// Only rehearse: write nothing to the target. The new nodes must never do real work or get the real
     /// target, bucket or connectors; `okno-chaos live restore` uses this flag
     #[arg(long)]
@@ -134,7 +138,9 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
         cluster,
         members,
         into: args.to,
+        skip_software: args.skip_software,
     };
+    let warnings = if args.rehearsal { Vec::new() } else { restore_warnings(&Site(folder.clone()).read()?) };
     let bar = Bar::new(format);
     let mut dropped = None;
     let mut compare = |histories: Histories, list: &mut dyn Write| {
@@ -168,6 +174,7 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "erasures_pending": !restored.erasures.is_empty(),
                 "erasures": restored.erasures,
                 "dropped": dropped,
+                "warnings": warnings,
                 "nodes": plan.into.iter().map(|(id, _)| id).collect::<Vec<_>>(),
             })
             .to_string(),
@@ -199,6 +206,9 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                          erasures/ on the target, and restore again",
                     );
                 }
+            }
+            for warning in &warnings {
+                output::line(&format!("ATTENTION: {warning}"));
             }
             if let Some(advice) = raise_level_advice(restored.level) {
                 output::line(&advice);

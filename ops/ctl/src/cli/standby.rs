@@ -90,7 +90,7 @@ pub struct PromoteArgs {
     /// The primary is running: close it first, and lose nothing
     #[arg(long)]
     switchover: bool,
-    /// Continue before a gap or damage in the archive, and lose the later work
+    /// Continue before a gap or damage in the archive and lose the later work, or switch over without some scans
     #[arg(long)]
     accept_loss: bool,
     /// The primary may not close by itself, and you have made sure that it is switched off
@@ -190,7 +190,10 @@ fn status(site: &Site, lag_max: Duration, format: Format) -> Result<(), Failure>
     if rows.is_empty() {
         problems.push(format!("cluster {} has no standby", site.0.cluster));
     }
-    let heard_ms = sites.heartbeats.iter().map(|beat| beat.at_ms).max();
+    let heard_ms = sites.heard_ms();
+    if sites.fence().is_none() && heard_ms.is_some_and(|ms| between_ms(ms, now_ms()) > lag_max) {
+        problems.extend(control::successor(site, &sites)?);
+    }
     let json = json!({
         "of": site.0.cluster, "primary_heard_ms": heard_ms, "fenced_for": sites.fence().map(|fence| fence.standby),
         "cut": sites.cut(), "members": members, "problems": problems,
@@ -237,7 +240,7 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
         say("checking which nodes of both sites are running");
         let observed = observe(&site, sites, standby)?;
         if observed.after.fence().is_none() {
-            observed.check(standby, consent)?;
+            observed.check(&site, standby, consent)?;
             let current_ms = observed.after.reports_of(standby).map(|report| report.current_ms).max();
             let what = format!(
                 "Standby {standby} has the data up to {}. It takes over, and cluster {of} never serves again.",

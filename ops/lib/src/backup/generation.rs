@@ -92,9 +92,15 @@ pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
     Ok(found.into_iter().rev().map(|((_, index), cluster)| (cluster, index)).collect())
 }
 
-/// Returns true if a cluster with this id was restored or promoted from the target of `from`.
-pub fn is_claimed(from: &Folder, cluster: Uuid) -> Result<bool, BackupError> {
-    Ok(from.medium().stat(&Target::of(from).root().join(CLAIMS).join(cluster.to_string()))?.is_some())
+/// Returns the time at which a cluster with this id was restored or promoted from the target of `from`, if one was.
+pub fn claimed_ms(from: &Folder, cluster: Uuid) -> Result<Option<i64>, BackupError> {
+    let claim = Target::of(from).root().join(CLAIMS).join(cluster.to_string());
+    Ok(from.medium().stat(&claim)?.map(|found| found.modified_ms))
+}
+
+/// Returns true if the target of `from` shows that a cluster with this id has existed.
+pub fn is_used(from: &Folder, cluster: Uuid) -> Result<bool, BackupError> {
+    Ok(Target::of(from).clusters()?.contains(&cluster) || claimed_ms(from, cluster)?.is_some())
 }
 
 fn check_same_index(

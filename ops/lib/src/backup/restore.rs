@@ -21,7 +21,7 @@ use super::{
     objects::{Progress, StoredForms, fetch},
     target::{Folder, Target, names, remove, rename_durably, sync_folder},
     throttle::Throttle,
-    verify::{assemble, check_against_manifest, low_memory_options, no_genesis},
+    verify::{assemble, check_against_manifest, check_software, low_memory_options, no_genesis},
 };
 use crate::volume;
 use okno_storage::{
@@ -92,6 +92,9 @@ pub struct Plan<'a> {
     pub members: Vec<Member>,
     /// The node id and data directory of each member to create on this host.
     pub into: Vec<(u64, PathBuf)>,
+    /// True if the programs and settings are not verified. All backups share them, so one damaged file would otherwise
+    /// prevent every restore.
+    pub skip_software: bool,
 }
 
 /// The result of a successful restore.
@@ -240,6 +243,17 @@ fn prepare(
     rehearsal: bool,
 ) -> Result<Restored, BackupError> {
     assemble(plan.folder, manifest, plan.identities, work, observer)?;
+    if !plan.skip_software {
+        check_software(plan.folder, manifest, plan.identities, observer).map_err(|error| match error {
+            BackupError::Damaged { place, detail } => BackupError::damaged(
+                place,
+                format!(
+                    "{detail}; if it is a program or a setting, --skip-software restores the data without it"
+                ),
+            ),
+            other => other,
+        })?;
+    }
     check_against_manifest(work, manifest, observer)?;
     let engine = RocksEngine::open(work, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());

@@ -116,8 +116,7 @@ impl DbSnapshot {
     }
 }
 
-/// Reads and verifies every file of a backup, and assembles the database in the directory `into`, which it
-/// creates.
+/// Reads and verifies the files of a backup's database, and writes them to the directory `into`, which it creates.
 pub fn assemble(
     folder: &Folder,
     manifest: &Manifest,
@@ -131,7 +130,7 @@ pub fn assemble(
         throttle: Throttle::new(0),
         phase: Phase::Read,
         done: 0,
-        total: manifest.bytes(),
+        total: manifest.database.iter().map(|file| file.size).sum(),
     };
     let sealed = manifest.encrypted().then_some(identities);
     let stored = StoredForms::on(folder)?;
@@ -141,6 +140,19 @@ pub fn assemble(
         // A restore needs the file to be durable. The sync costs a verification little time.
         fs::File::open(&path).and_then(|file| file.sync_all()).map_err(BackupError::io(&path))?;
     }
+    Ok(())
+}
+
+/// Reads and verifies the other files of a backup: its software and its audit trail.
+pub(super) fn check_software(
+    folder: &Folder,
+    manifest: &Manifest,
+    identities: &Identities,
+    observer: &dyn Observer,
+) -> Result<(), BackupError> {
+    let total = manifest.software.iter().map(|file| file.size).sum();
+    let mut progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Read, done: 0, total };
+    let (sealed, stored) = (manifest.encrypted().then_some(identities), StoredForms::on(folder)?);
     for file in &manifest.software {
         fetch(folder, sealed, &manifest.recipients_name, file, &stored, None, &mut progress)?;
     }
@@ -213,6 +225,7 @@ pub fn verify(
     let snapshot = scratch.join(format!("okno-verify-{}", std::process::id()));
     super::target::remove(&snapshot)?;
     let found = assemble(folder, &manifest, identities, &snapshot, observer).and_then(|()| {
+        check_software(folder, &manifest, identities, observer)?;
         check_against_manifest(&snapshot, &manifest, observer)?;
         let mut progress =
             Progress { observer, throttle: Throttle::new(0), phase: Phase::Blobs, done: 0, total: 0 };

@@ -2,10 +2,11 @@
 //! functions only set the fence. The standby's members do the rest, so an interrupted command loses nothing.
 
 use super::{
-    refuse,
+    between_ms, refuse,
+    settings::LAG_MAX,
     site::{Cut, Fence, Report, Site, Sites, Stage},
 };
-use crate::backup::{BackupError, target::Target};
+use crate::backup::{BackupError, generation, manifest, target::Target};
 use uuid::Uuid;
 
 /// What the operator allows a promotion to do.
@@ -13,7 +14,7 @@ use uuid::Uuid;
 pub struct Consent {
     /// Close a primary that is running.
     pub switchover: bool,
-    /// Continue before a gap or damage in the archive.
+    /// Continue before a gap or damage in the archive, or without some scans.
     pub accept_loss: bool,
     /// Go on although the primary may not close by itself.
     pub force: bool,
@@ -60,6 +61,50 @@ pub fn choose_standby(sites: &Sites, to: Option<Uuid>) -> Result<Uuid, BackupErr
     }
 }
 
+/// Describes the cluster that a restore or recovery has put in the place of a silent primary, if there is one. It knows
+/// nothing of the standby, so no fence would close it.
+pub fn successor(site: &Site, sites: &Sites) -> Result<Option<String>, BackupError> {
+    let (target, Some(own)) = (Target::of(&site.0), manifest::readable(&site.0)?.pop()) else {
+        return Ok(None);
+    };
+    let mut found = Vec::new();
+    for cluster in target.clusters()? {
+        let newest = manifest::readable(&target.folder(cluster))?.pop();
+        found.extend(
+            newest
+                .filter(|made| made.genesis == own.genesis && made.generation > own.generation)
+                .map(|_| cluster),
+        );
+    }
+    // A restore without a backup of its own was a trial if the primary has worked since.
+    for (cluster, _) in generation::unstarted(&site.0)? {
+        if generation::claimed_ms(&site.0, cluster)? > sites.heard_ms() {
+            found.push(cluster);
+        }
+    }
+    Ok(found.first().map(|cluster| {
+        format!("cluster {cluster} was restored or recovered in the place of cluster {}", own.cluster)
+    }))
+}
+
+/// Returns what the operator who restores a cluster must know about its standbys.
+pub fn restore_warnings(sites: &Sites) -> Vec<String> {
+    if let Some(fence) = sites.fence() {
+        return vec![format!(
+            "standby {} was promoted in the place of this cluster, and may have later work: make sure that it is switched off \
+             before you start these nodes, or restore it instead with --of",
+            fence.standby
+        )];
+    }
+    let warning = |standby: Uuid| {
+        format!(
+            "standby {standby} follows the old cluster, and does not protect the new one: retire it with `oknoctl standby \
+             forget`, empty its data directories, and give it a new cluster.id and standby.of"
+        )
+    };
+    sites.standbys().into_iter().map(warning).collect()
+}
+
 /// Two readings of a site folder, some seconds apart. Whoever has written in between is running.
 pub struct Observed {
     pub before: Sites,
@@ -77,7 +122,19 @@ impl Observed {
     }
 
     /// Fails with the reason why `standby` must not be promoted now.
-    pub fn check(&self, standby: Uuid, consent: Consent) -> Result<(), BackupError> {
+    pub fn check(&self, site: &Site, standby: Uuid, consent: Consent) -> Result<(), BackupError> {
+        let primary = self.running_primary();
+        if primary.is_empty()
+            && !consent.force
+            && let Some(why) = successor(site, &self.after)?
+        {
+            return refuse(format!(
+                "{why}, and the standby has none of its work: make sure that it is switched off, and add --force"
+            ));
+        }
+        // A working site must not close for a standby that keeps the offices waiting, or that lacks scans for good.
+        let is_planned = consent.switchover && !consent.accept_loss && !primary.is_empty();
+        let lag = |report: &Report| between_ms(report.current_ms, self.after.heard_ms().unwrap_or(0));
         let (members, running) = (self.after.members_of(standby), self.running_members(standby));
         if let Some(pair) = running.windows(2).find(|pair| pair[0].members != pair[1].members) {
             return refuse(format!(
@@ -93,13 +150,21 @@ impl Observed {
                     Some(format!("member {id} has the data up to entry {}: {problem}", report.index))
                 }
                 (None, Stage::Seeding) => Some(format!("member {id} is still reading a backup")),
+                (None, _) if is_planned && lag(report) > LAG_MAX => {
+                    Some(format!("member {id} is {} s behind", lag(report).as_secs()))
+                }
+                (None, _) if is_planned => {
+                    report.files_problem.as_ref().map(|why| format!("member {id}: {why}"))
+                }
                 (None, _) => None,
             },
         };
         let problems: Vec<String> = members.iter().filter_map(problem).collect();
         if 2 * problems.len() >= members.len() {
-            let has_gap =
-                running.iter().any(|report| report.problem.is_some() && report.stage == Stage::Following);
+            let has_gap = running.iter().any(|report| {
+                report.stage == Stage::Following
+                    && (report.problem.is_some() || report.files_problem.is_some())
+            });
             let advice =
                 if has_gap { "\n--accept-loss promotes the standby with the data that it has" } else { "" };
             return refuse(format!(
@@ -107,7 +172,6 @@ impl Observed {
                 problems.join("\n")
             ));
         }
-        let primary = self.running_primary();
         if !primary.is_empty() && !consent.switchover {
             return refuse(format!(
                 "the old site is alive (its nodes {} are running): --switchover closes it first, and loses nothing",

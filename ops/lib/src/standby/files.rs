@@ -23,11 +23,16 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// The number of partitions of the blob store, one for each first byte of an id.
+const PARTITIONS: usize = 256;
 /// The number of journal rows per page, and (`PAGES_MAX`) the number of pages per turn.
 const ROWS: usize = 1_024;
 const PAGES_MAX: usize = 256;
 /// The maximum number of new files that wait for their copy on the target. The comparison finds any others.
 const WAITING_MAX: usize = 10_000;
+/// The number of waiting files up to which the first comparison adds those that the target lacks. They may be from the
+/// seconds before the member started.
+const RECENT_MAX: usize = 100;
 /// How long a new file is looked for in every turn. After that it counts as a problem, and is left to the comparison.
 const WAIT_MAX: Duration = Duration::from_secs(600);
 /// The time that one turn spends on older files, so that new ones do not wait long.
@@ -54,13 +59,16 @@ pub struct FileFollower {
     reader: StateReader,
     /// The log index up to which the journal has been read.
     read: u64,
-    /// The new files that are not here yet, each with the entry that added it and the time when it was first missed.
+    /// The new files that are not here yet, each with the entry that added it (`u64::MAX` if that is unknown) and the
+    /// time when it was first missed.
     waiting: BTreeMap<Id, (u64, Instant)>,
     /// The partition that was compared last, and its missing files that have not been tried yet.
     partition: u8,
     backlog: Vec<Id>,
-    /// For each partition that has been compared, the number of its files that the target does not have.
+    /// For each partition, the number of its files that the target does not have.
     unavailable: BTreeMap<u8, u64>,
+    /// The number of comparisons since the start, and the time of the last one.
+    comparisons: usize,
     compared: Instant,
     /// The backup whose audit trail is here, and the time of the last look for a newer one.
     trail: Option<(String, Instant)>,
@@ -86,6 +94,7 @@ impl FileFollower {
             partition: u8::MAX,
             backlog: Vec::new(),
             unavailable: BTreeMap::new(),
+            comparisons: 0,
             compared: Instant::now(),
             trail: None,
         })
@@ -94,8 +103,10 @@ impl FileFollower {
     pub fn turn(&mut self, folder: &Folder, identities: &Identities) -> Result<FilesState, BackupError> {
         self.read_journal()?;
         for (id, (_, since)) in self.waiting.clone() {
-            if self.bring(std::slice::from_ref(folder), &id, identities)? || since.elapsed() > WAIT_MAX {
+            let brought = self.bring(std::slice::from_ref(folder), &id, identities)?;
+            if brought || since.elapsed() > WAIT_MAX {
                 self.waiting.remove(&id);
+                *self.unavailable.entry(id[0]).or_default() += u64::from(!brought);
             }
         }
         let (began, mut folders) = (Instant::now(), Vec::new());
@@ -110,7 +121,12 @@ impl FileFollower {
                 }
                 // A file that fails is counted, and the next comparison tries it again.
                 let brought = self.bring(&folders, &id, identities);
-                *self.unavailable.entry(id[0]).or_default() += u64::from(!matches!(brought, Ok(true)));
+                let may_be_recent = self.comparisons <= PARTITIONS && self.waiting.len() < RECENT_MAX;
+                match brought {
+                    Ok(true) => {}
+                    Ok(false) if may_be_recent => self.waiting.extend([(id, (u64::MAX, Instant::now()))]),
+                    _ => *self.unavailable.entry(id[0]).or_default() += 1,
+                }
                 brought?;
             } else if !self.is_compared() || self.compared.elapsed() >= COMPARE_PAUSE {
                 self.compare_next()?;
@@ -121,7 +137,7 @@ impl FileFollower {
         self.follow_trail(folder, identities)?;
         let unavailable = self.unavailable.values().sum();
         Ok(FilesState {
-            reached: self.waiting.values().map(|(index, _)| index - 1).min().unwrap_or(self.read),
+            reached: self.waiting.values().fold(self.read, |reached, (index, _)| reached.min(index - 1)),
             missing: unavailable + (self.waiting.len() + self.backlog.len()) as u64,
             unavailable,
             busy: !self.backlog.is_empty() || !self.is_compared(),
@@ -129,7 +145,7 @@ impl FileFollower {
     }
 
     fn is_compared(&self) -> bool {
-        self.unavailable.len() > usize::from(u8::MAX)
+        self.comparisons >= PARTITIONS
     }
 
     fn read_journal(&mut self) -> Result<(), BackupError> {
@@ -160,9 +176,11 @@ impl FileFollower {
                 stored(&self.data, self.store.remove(&id))?;
             }
         }
+        // The state may have gained files since the journal was read, and the target need not have them yet.
+        self.read_journal()?;
         self.backlog = needed.into_iter().filter(|id| !self.waiting.contains_key(id)).collect();
         self.unavailable.insert(first, 0);
-        (self.partition, self.compared) = (first, Instant::now());
+        (self.partition, self.comparisons, self.compared) = (first, self.comparisons + 1, Instant::now());
         Ok(())
     }
 

@@ -90,6 +90,8 @@ pub struct Follower {
     standby: Arc<Standby>,
     local: Local,
     replica: Option<Replica>,
+    /// True once the target has shown that no cluster has had the standby's id.
+    is_id_new: bool,
     turns: u32,
     stalled_turns: u32,
     files_turns: u32,
@@ -109,6 +111,7 @@ impl Standby {
             standby: standby.clone(),
             local,
             replica: None,
+            is_id_new: false,
             turns: 0,
             stalled_turns: 0,
             files_turns: 0,
@@ -201,8 +204,9 @@ impl Follower {
         };
         let Some(mut replica) = replica else {
             let folder = standby.folder()?;
-            let cut = Site(folder.clone()).read()?.cut();
-            let Some(manifest) = newest_backup(&folder, cut)? else {
+            let sites = Site(folder.clone()).read()?;
+            self.check_id(&folder, &sites)?;
+            let Some(manifest) = newest_backup(&folder, sites.cut())? else {
                 return refuse(format!("cluster {} has no backup on the target yet", folder.cluster));
             };
             return self.seed(&folder, &manifest).map(|()| Turn::Continue);
@@ -244,6 +248,7 @@ impl Follower {
         let end = replica.archive_end(&site.0);
         let sites = site.read()?;
         self.check_turn_is_ours(&sites)?;
+        self.check_id(&site.0, &sites)?;
         standby.shared().report.stage =
             if sites.fence().is_some() { Stage::Promoting } else { Stage::Following };
         let has_more = end.as_ref().is_ok_and(|end| *end > before);
@@ -274,6 +279,19 @@ impl Follower {
         outcome
     }
 
+    /// Fails if the standby has the id of an earlier cluster, whose fence would close it right after its promotion. Until
+    /// this has passed, the member stays in its first stage, in which no flag lets a promotion begin.
+    fn check_id(&mut self, folder: &Folder, sites: &Sites) -> Result<(), BackupError> {
+        let own = self.standby.plan.seat.cluster;
+        if !self.is_id_new && !sites.cuts.contains_key(&own) && generation::is_used(folder, own)? {
+            return refuse(format!(
+                "cluster.id {own} was used before: give all members of the standby a new one"
+            ));
+        }
+        self.is_id_new = true;
+        Ok(())
+    }
+
     fn check_turn_is_ours(&self, sites: &Sites) -> Result<(), BackupError> {
         let own = self.standby.plan.seat.cluster;
         match (sites.cuts.get(&own), sites.fence()) {
@@ -300,24 +318,21 @@ impl Follower {
         sites: &Sites,
         end: u64,
     ) -> Result<Turn, BackupError> {
-        let (standby, target) = (&self.standby, Target::of(folder));
-        replica.replay(folder, end, &standby.plan.identities, |position| standby.reached(position))?;
+        let standby = &self.standby;
+        let replayed =
+            replica.replay(folder, end, &standby.plan.identities, |position| standby.reached(position));
+        // A member that is stuck before a gap needs the ledger most, because it may have to go on without the target.
+        if self.turns.is_multiple_of(LEDGER_TURNS) {
+            replica.follow_ledger(&self.local, Some(&Target::of(folder)))?;
+        }
+        self.turns = self.turns.wrapping_add(1);
+        replayed?;
         // An idle primary commits rarely, but its heartbeats say that there is nothing more.
         let newest = sites.heartbeats.iter().max_by_key(|beat| (beat.applied, beat.at_ms));
         if let Some(beat) = newest.filter(|beat| beat.applied <= replica.position().index) {
             let report = &mut standby.shared().report;
             report.current_ms = report.current_ms.max(beat.at_ms);
         }
-        if self.turns.is_multiple_of(LEDGER_TURNS) {
-            let own = standby.plan.seat.cluster;
-            if target.clusters()?.contains(&own) || generation::is_claimed(folder, own)? {
-                return refuse(format!(
-                    "cluster.id {own} was used before: give all members of the standby a new one"
-                ));
-            }
-            replica.follow_ledger(&self.local, Some(&target))?;
-        }
-        self.turns = self.turns.wrapping_add(1);
         Ok(Turn::Continue)
     }
 

@@ -9,7 +9,7 @@ use super::{
 use crate::backup::{
     BackupError, NoObserver, Observer, archive,
     crypt::Identities,
-    ledger::{Erased, Ledger, Origin, Pending},
+    ledger::{Erased, Ledger, Origin, PENDING, Pending},
     manifest::Manifest,
     member::{self, NewMember},
     restore,
@@ -49,8 +49,7 @@ pub(super) fn seed(
 ) -> Result<(), BackupError> {
     let work = local.path.join(SEEDING);
     remove(&work)?;
-    // The host has its own programs.
-    assemble(folder, &Manifest { software: Vec::new(), ..manifest.clone() }, identities, &work, observer)?;
+    assemble(folder, manifest, identities, &work, observer)?;
     check_against_manifest(&work, manifest, observer)?;
     let mut genesis = [0; 32];
     hex::decode_to_slice(&manifest.genesis, &mut genesis)
@@ -76,6 +75,8 @@ impl Replica {
     pub fn open(local: &Local, options: &RocksOptions) -> Result<Option<Self>, BackupError> {
         let (database, seeded) = (local.path.join(member::DATABASE), local.path.join(SEEDED));
         if seeded.exists() {
+            // The list of erasures describes the former database, which may have had more of them.
+            remove(&local.path.join(PENDING))?;
             remove(&database)?;
             rename_durably(&seeded, &database)?;
         }

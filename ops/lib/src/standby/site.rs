@@ -147,6 +147,11 @@ impl Sites {
         self.cuts.get(&self.fence()?.standby)?.index()
     }
 
+    /// Returns the time of the primary's last heartbeat.
+    pub fn heard_ms(&self) -> Option<i64> {
+        self.heartbeats.iter().map(|beat| beat.at_ms).max()
+    }
+
     pub fn standbys(&self) -> BTreeSet<Uuid> {
         self.reports.iter().map(|report| report.standby).collect()
     }

@@ -7,10 +7,11 @@
 use super::{
     StandbySection, between_ms,
     local::{load, save},
+    refuse,
     site::{Heartbeat, Report, Site, Sites},
 };
 use crate::backup::{
-    BackupError, format_time, now_ms,
+    BackupError, format_time, generation, now_ms,
     target::{Place, Target},
 };
 use okno_storage::level::FEATURE_LEVEL;
@@ -138,7 +139,8 @@ impl Watch {
         let name = place.root().display().to_string();
         let read = Target::open(place.clone()).and_then(|target| {
             let site = Site(target.folder(self.cluster));
-            site.read().map(|sites| (site, sites))
+            let sites = site.read()?;
+            self.check_vanished(&site, &sites).map(|()| (site, sites))
         });
         let (site, sites) = read.inspect_err(|error| {
             self.state().errors.insert(name.clone(), error.to_string());
@@ -167,6 +169,21 @@ impl Watch {
             closed: closed.filter(|_| sites.fence().is_some()),
         };
         site.beat(&heartbeat).map(|()| true)
+    }
+
+    /// Fails if a known standby has become a cluster although there is no fence. That happens if this cluster's folder
+    /// was deleted after the promotion, or if the target was replaced.
+    fn check_vanished(&self, site: &Site, sites: &Sites) -> Result<(), BackupError> {
+        let (known, reporting) =
+            (Vec::from_iter(self.state().known.standbys.keys().copied()), sites.standbys());
+        for standby in known.into_iter().filter(|id| !reporting.contains(id) && !sites.is_forgotten(*id)) {
+            if sites.fence().is_none() && generation::is_used(&site.0, standby)? {
+                return refuse(format!(
+                    "the standby's reports are gone, and the target knows {standby} as a cluster"
+                ));
+            }
+        }
+        Ok(())
     }
 
     pub fn gate(&self, now: Duration) -> Gate {

@@ -15,7 +15,16 @@ fn reviewed(fixture: &Fixture, until: Until, into: &str) -> Option<(u64, u64, Op
     let (folder, mut seen) = (fixture.folder(), None);
     let into = (1..=3).map(|id| (id, fixture.root.join(into).join(id.to_string()))).collect();
     let (identities, cluster) = (&fixture.identities, Uuid::new_v4());
-    let plan = Plan { folder: &folder, backup: None, until, identities, cluster, members: members(), into };
+    let plan = Plan {
+        folder: &folder,
+        backup: None,
+        until,
+        identities,
+        cluster,
+        members: members(),
+        into,
+        skip_software: false,
+    };
     let mut review = |histories: Histories, list: &mut dyn Write| {
         seen = Some((
             histories.restored.position()?.index,

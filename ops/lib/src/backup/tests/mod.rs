@@ -246,6 +246,7 @@ impl Fixture {
             cluster: Uuid::new_v4(),
             members: members(),
             into: (1..=3).map(|id| (id, self.root.join(into).join(id.to_string()))).collect(),
+            skip_software: false,
         };
         restore(&plan, &NoObserver)
     }

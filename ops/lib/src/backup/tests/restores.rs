@@ -19,6 +19,7 @@ fn an_interrupted_restore_is_no_node_and_can_be_begun_again() {
             cluster: Uuid::from_u128(77),
             members: members(),
             into: vec![(1, into.join("1")), (2, into.join("2"))],
+            skip_software: false,
         };
         match restore(&plan, &StopAt::new(steps)) {
             Ok(restored) => {
@@ -42,6 +43,30 @@ fn an_interrupted_restore_is_no_node_and_can_be_begun_again() {
 }
 
 #[test]
+fn a_damaged_program_does_not_keep_the_data_from_being_restored() {
+    let mut fixture = Fixture::new(true);
+    fixture.node.grow(5);
+    let (backup, folder) = (fixture.take(), fixture.folder());
+    flip(
+        &crate::backup::objects::path(&folder, &backup.recipients_name, true, &backup.software[0].sha256),
+        0,
+    );
+    let refused = fixture.restore(Until::End, "out").expect_err("it is damaged").to_string();
+    assert!(refused.contains("--skip-software"), "{refused}");
+    let plan = Plan {
+        folder: &folder,
+        backup: None,
+        until: Until::End,
+        identities: &fixture.identities,
+        cluster: Uuid::from_u128(77),
+        members: members(),
+        into: vec![(1, fixture.root.join("out/1"))],
+        skip_software: true,
+    };
+    assert_eq!(restore(&plan, &NoObserver).expect("restored").digest, fixture.node.digest());
+}
+
+#[test]
 fn restores_are_refused_before_anything_is_read_when_their_plan_is_wrong() {
     let mut fixture = Fixture::new(false);
     fixture.node.grow(5);
@@ -56,6 +81,7 @@ fn restores_are_refused_before_anything_is_read_when_their_plan_is_wrong() {
             cluster: Uuid::from_u128(77),
             members,
             into,
+            skip_software: false,
         };
         restore(&plan, &NoObserver).expect_err("must be refused").to_string()
     };

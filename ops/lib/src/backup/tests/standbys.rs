@@ -7,6 +7,7 @@ use crate::{
         crypt::Identities,
         files::follow::FileArchiver,
         ledger::{Erased, Ledger, Pending},
+        restore::Until,
         target::{Place, names},
         verify::{DbSnapshot, low_memory_options},
     },
@@ -141,6 +142,24 @@ impl Fixture {
         control::begin(&self.site(), &seen, standby, consent).map(|(_, own)| own).map_err(|e| e.to_string())
     }
 
+    /// Returns the reason why the command would refuse a promotion while these hosts and this primary run.
+    fn refusal(&self, hosts: &mut [Host], primary: Option<&Watch>, consent: Consent) -> String {
+        let (site, standby) = (self.site(), hosts[0].standby.report().standby);
+        let before = site.read().expect("read");
+        std::thread::sleep(2 * SHORT);
+        hosts.iter_mut().for_each(|host| assert_eq!(host.turn(), Turn::Continue));
+        primary.into_iter().for_each(|watch| self.beat(watch, Duration::ZERO, false));
+        let observed = Observed { before, after: site.read().expect("read") };
+        observed.check(&site, standby, consent).err().map(|error| error.to_string()).unwrap_or_default()
+    }
+
+    /// Writes the erasure of a case to the ledger of `cluster`.
+    fn note_erasure(&self, cluster: Uuid, after: u64, index: u64, case: &str) {
+        let (entity, ground, summary) = (format!("case/{case}"), "request".into(), serde_json::Value::Null);
+        let erased = Erased { index, entity, at_ms: 0, ground, act: String::new(), summary };
+        Ledger::on(&self.target, &[0; 32]).append(cluster, after, &[erased]).expect("written");
+    }
+
     fn segment(&self, number: usize) -> PathBuf {
         self.folder().archive(1).join(archive::segments(&self.folder(), 1).expect("listed")[number].text())
     }
@@ -231,12 +250,7 @@ fn a_promotion_is_refused_unless_it_is_safe() {
     let fixture = backed_up(Fixture::new(false));
     let mut hosts = [fixture.host(STANDBY, 11), fixture.host(STANDBY, 12)];
     let mut check = |running: usize, primary: Option<&Watch>, consent| {
-        let before = fixture.site().read().unwrap();
-        std::thread::sleep(2 * SHORT);
-        hosts[..running].iter_mut().for_each(|host| assert_eq!(host.turn(), Turn::Continue));
-        primary.into_iter().for_each(|watch| fixture.beat(watch, Duration::ZERO, false));
-        let observed = Observed { before, after: fixture.site().read().unwrap() };
-        observed.check(STANDBY, consent).err().map(|error| error.to_string()).unwrap_or_default()
+        fixture.refusal(&mut hosts[..running], primary, consent)
     };
     let (plain, force) = (Consent::default(), Consent { force: true, ..Consent::default() });
     assert!(check(2, None, plain).contains("has noticed the standby"));
@@ -343,24 +357,14 @@ fn an_interrupted_promotion_ends_alike_and_a_lost_directory_never_becomes_that_n
 fn a_promoted_node_repeats_only_the_erasures_that_its_data_lacks() {
     let mut fixture = backed_up(Fixture::new(false));
     let ledger = Ledger::on(&fixture.target, &[0; 32]);
-    let erase = |cluster, after, index, case: &str| {
-        let (entity, ground, summary) = (format!("case/{case}"), "request".into(), serde_json::Value::Null);
-        ledger
-            .append(
-                cluster,
-                after,
-                &[Erased { index, entity, at_ms: 0, ground, act: String::new(), summary }],
-            )
-            .unwrap();
-    };
     fixture.node.bury("case/old");
-    erase(OTHER, 0, 7, "old");
-    erase(OTHER, 7, 9, "unknown");
-    erase(CLUSTER, 0, fixture.node.index(), "old");
+    fixture.note_erasure(OTHER, 0, 7, "old");
+    fixture.note_erasure(OTHER, 7, 9, "unknown");
+    fixture.note_erasure(CLUSTER, 0, fixture.node.index(), "old");
     let cut = fixture.work(10);
     let mut host = fixture.host(STANDBY, 11);
     fixture.beat(&fixture.watch(SHORT), Duration::ZERO, false);
-    erase(CLUSTER, cut - 10, cut + 1, "late");
+    fixture.note_erasure(CLUSTER, cut - 10, cut + 1, "late");
     fixture.promote(STANDBY, SWITCHOVER).unwrap();
     assert_eq!(host.settle(), Turn::Promoted);
     let pending = Pending::open(&host.data).unwrap().expect("erasures are pending");
@@ -410,4 +414,105 @@ fn a_member_that_was_promoted_alone_fences_the_others_later_or_names_the_conflic
             assert!(other.problem().contains("promoted alone"), "{}", other.problem());
         }
     }
+}
+
+#[test]
+fn the_old_site_stays_closed_if_its_fence_was_deleted_with_its_folder() {
+    let fixture = backed_up(Fixture::new(false));
+    let mut host = fixture.host(STANDBY, 11);
+    fixture.beat(&fixture.watch(SHORT), Duration::ZERO, false);
+    fixture.promote(STANDBY, SWITCHOVER).unwrap();
+    assert_eq!(host.settle(), Turn::Promoted);
+    assert!(control::restore_warnings(&fixture.site().read().unwrap())[0].contains("was promoted"));
+    fs::remove_dir_all(fixture.folder().path()).unwrap();
+    let returned = fixture.watch(LONG);
+    returned.turn(&fixture.shared_place(), Duration::ZERO, Own::default).unwrap_err();
+    assert!(matches!(returned.gate(Duration::ZERO), Gate::Unconfirmed(why) if why.contains("as a cluster")));
+}
+
+#[test]
+fn a_standby_is_not_promoted_beside_a_restored_cluster() {
+    let fixture = backed_up(Fixture::new(false));
+    let mut hosts = [fixture.host(STANDBY, 11), fixture.host(STANDBY, 12)];
+    let (watch, plain) = (fixture.watch(LONG), Consent::default());
+    fixture.beat(&watch, Duration::ZERO, false);
+    let restored = fixture.restore(Until::End, "restored").unwrap();
+    assert!(control::restore_warnings(&fixture.site().read().unwrap())[0].contains("does not protect"));
+    let expected = format!("cluster {} was restored", restored.cluster);
+    assert!(fixture.refusal(&mut hosts, None, SWITCHOVER).contains(&expected));
+    assert_eq!(fixture.refusal(&mut hosts, None, Consent { force: true, ..plain }), "");
+    fixture.beat(&watch, Duration::ZERO, false);
+    assert_eq!(fixture.refusal(&mut hosts, None, plain), "", "it was a trial, because the primary went on");
+
+    let mut backup = crate::backup::manifest::readable(&fixture.folder()).unwrap().remove(0);
+    (backup.cluster, backup.generation) = (restored.cluster, restored.generation);
+    let (place, (text, sum)) =
+        (fixture.target.folder(backup.cluster).backups().join(&backup.id), backup.encode());
+    fixture.target.medium().create(&place.join(crate::backup::manifest::FILE), &text).unwrap();
+    fixture.target.medium().create(&place.join(crate::backup::manifest::SUM), &sum).unwrap();
+    assert!(fixture.refusal(&mut hosts, None, plain).contains(&expected), "it takes backups");
+}
+
+#[test]
+fn a_working_site_does_not_close_for_a_standby_with_a_used_id_or_far_behind() {
+    let mut fixture = backed_up(Fixture::new(false));
+    fs::create_dir(fixture.target.folder(OTHER).path()).unwrap();
+    let (watch, anyway) = (fixture.watch(LONG), Consent { switchover: true, accept_loss: true, force: true });
+    let refusal =
+        fixture.refusal(&mut [fixture.host(OTHER, 11), fixture.host(OTHER, 12)], Some(&watch), anyway);
+    assert!(refusal.contains("was used before") && !refusal.contains("--accept-loss"), "{refusal}");
+    assert_eq!(watch.gate(Duration::ZERO), Gate::Open);
+
+    // These entries are not archived, and the fixture's earlier commits are old.
+    fixture.node.grow(5);
+    fixture.beat(&watch, Duration::ZERO, false);
+    let mut hosts = [fixture.host(STANDBY, 11), fixture.host(STANDBY, 12)];
+    assert!(fixture.refusal(&mut hosts, Some(&watch), SWITCHOVER).contains("s behind"));
+    fixture.work(0);
+    assert_eq!(fixture.refusal(&mut hosts, Some(&watch), SWITCHOVER), "");
+}
+
+#[test]
+fn a_scan_from_just_before_a_members_start_is_awaited_without_an_alarm() {
+    let mut fixture = backed_up(Fixture::new(false));
+    let new = fixture.node.upload("new");
+    fixture.work(1);
+    let mut host = fixture.host(STANDBY, 11);
+    while host.standby.files_turn(&mut host.files) {}
+    assert_eq!((host.standby.report().files_missing, host.standby.report().files_problem), (1, None));
+    fixture.follow(&mut FileArchiver::default(), 1);
+    host.turn();
+    assert!(exists_in(&host.data, &new) && host.standby.report().files_missing == 0);
+}
+
+#[test]
+fn a_member_before_a_gap_knows_the_later_erasures_without_the_target() {
+    let mut fixture = backed_up(Fixture::new(false));
+    let mut host = fixture.host(STANDBY, 11);
+    fixture.work(10);
+    let end = fixture.work(10);
+    fs::remove_file(fixture.segment(0)).unwrap();
+    fixture.note_erasure(CLUSTER, 0, end, "late");
+    assert_eq!(host.settle(), Turn::Continue);
+    let data = host.data.clone();
+    drop(host);
+    let promoted = offline::promote_alone::<crate::backup::BackupError>(&data, |_, _, _| Ok(())).unwrap();
+    assert_eq!((promoted.index, promoted.erasures), (end - 20, 1));
+}
+
+#[test]
+fn a_member_that_goes_back_to_the_cut_repeats_the_erasures_that_it_had() {
+    let mut fixture = backed_up(Fixture::new(false));
+    let cut = fixture.work(10);
+    fixture.node.bury("case/late");
+    let end = fixture.work(0);
+    fixture.note_erasure(CLUSTER, 0, end, "late");
+    let mut host = fixture.host(STANDBY, 11);
+    fixture.promote(STANDBY, SWITCHOVER).unwrap();
+    fixture.site().cut(STANDBY, Cut::At(cut)).unwrap();
+    assert_eq!(host.settle(), Turn::Reseeded);
+    drop(host);
+    let mut host = fixture.host(STANDBY, 11);
+    assert_eq!(host.settle(), Turn::Promoted);
+    assert_eq!(Pending::open(&host.data).unwrap().unwrap().counts().unwrap(), [(CLUSTER, 1)].into());
 }
