@@ -3,7 +3,7 @@
 //!
 //! Invariants:
 //!
-//! - Complaints are numbered consecutively per office and year.
+//! - Complaints are numbered consecutively per office and year, with a gap after a restore.
 //! - A complaint ends once, by a decision or by being forwarded. Only the office's head may end it, since it
 //!   may be about any officer.
 //! - Nobody ends a complaint against themselves. If it is against every head of the office, it goes to the

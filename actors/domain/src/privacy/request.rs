@@ -5,7 +5,7 @@
 //!
 //! - A request holds no name and no identifying number, only references to records. It can therefore outlast
 //!   the erasure that it asks for. The paper with the name is filed under the request's reference.
-//! - Requests are numbered consecutively per year.
+//! - Requests are numbered consecutively per year, with a gap after a restore.
 //! - A request to block keeps its records blocked exactly while it is open.
 
 use super::{PrivacyMessage, day_of, expect_line, expect_responsible};

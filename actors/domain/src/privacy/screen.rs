@@ -62,6 +62,9 @@ const PATRONYMICS: &[&str] = &[
     "ОГЛЫ",
     "КЫЗЫ",
 ];
+/// The suffixes of most Russian last names in search keys, and the endings that follow them.
+const LAST_NAME_SUFFIXES: &[&str] = &["ОВ", "ЕВ", "ИН", "ЫН", "ЕНКО"];
+const LAST_NAME_ENDINGS: &[&str] = &["", "А", "У", "Е", "Ы", "ОИ", "ЫМ", "ЫХ", "ЫМИ"];
 /// A run of this many digits is taken for a telephone number or the number of a document.
 const NUMBER_DIGITS: usize = 10;
 
@@ -91,6 +94,14 @@ fn stems(name: &str) -> impl Iterator<Item = String> {
     name.split(|letter: char| !letter.is_alphabetic())
         .flat_map(stems_of_word)
         .filter(|stem| stem.chars().count() > 1)
+}
+
+/// Returns true if a search key ends like a last name or a patronymic.
+fn is_like_name(key: &str) -> bool {
+    let starts = LAST_NAME_ENDINGS.iter().filter_map(|ending| key.strip_suffix(ending));
+    let mut roots =
+        starts.flat_map(|start| LAST_NAME_SUFFIXES.iter().filter_map(move |end| start.strip_suffix(end)));
+    roots.any(|root| root.chars().count() > 2) || PATRONYMICS.iter().any(|end| key.ends_with(end))
 }
 
 fn has_word(label: &str, starts: &[&str]) -> bool {
@@ -137,8 +148,8 @@ impl<'a> Screen<'a> {
             })
     }
 
-    /// Returns true if a free text shows no sign of another person: a known name, any patronymic or initials, a
-    /// mail address or a long number.
+    /// Returns true if a free text shows no sign of another person: a known name, a word like a last name or a
+    /// patronymic, initials, a mail address or a long number.
     pub fn shows(&self, text: &str) -> bool {
         let own: Vec<_> = self.own.name_parts().flat_map(stems).collect();
         let longest = |stems: &[String], key: &str| {
@@ -146,10 +157,9 @@ impl<'a> Screen<'a> {
         };
         let foreign_name = |word: &str| {
             let key = name_key(word);
-            let patronymic =
-                word.starts_with(char::is_uppercase) && PATRONYMICS.iter().any(|end| key.ends_with(end));
+            let like_name = word.starts_with(char::is_uppercase) && is_like_name(&key);
             let own = longest(&own, &key);
-            longest(&self.others, &key) > own || (patronymic && own.is_none())
+            longest(&self.others, &key) > own || (like_name && own.is_none())
         };
         let letters: Vec<char> = text.chars().filter(|letter| !letter.is_whitespace()).collect();
         let own_initials: Vec<_> =
@@ -230,21 +240,56 @@ impl<'a> Screen<'a> {
     }
 }
 
-/// Returns a text without the names and numbers of `people`, for a text that outlasts their data.
-pub fn without_people(text: &str, people: &[Party]) -> String {
-    let mut text = text.to_owned();
-    let numbers: Vec<_> =
-        people.iter().flat_map(Party::identifiers).map(|number| name_key(&number)).collect();
-    let is_number = |run: &&str| {
-        let key = name_key(run);
-        key.len() > 5
-            && numbers
-                .iter()
-                .any(|number| number.ends_with(&key) || (number.len() > 5 && key.contains(number)))
+fn digits_of(text: &str) -> String {
+    text.chars().filter(char::is_ascii_digit).collect()
+}
+
+/// Returns the runs of digits in a text, with the separators that people put into numbers.
+fn number_runs(text: &str) -> impl Iterator<Item = &str> {
+    let runs = text.split(|letter: char| !letter.is_ascii_digit() && !" -‐‑–+()".contains(letter));
+    runs.map(|run| {
+        run.trim_start_matches(|letter: char| !letter.is_ascii_digit() && letter != '+')
+            .trim_end_matches(|letter: char| !letter.is_ascii_digit())
+    })
+}
+
+/// Returns the parts of a text that are one of the people's numbers, or anybody's mobile number.
+fn numbers_in<'a>(text: &'a str, people: &[Party]) -> Vec<&'a str> {
+    let contacts = people.iter().flat_map(|one| [one.field("contact.phone"), one.field("contact.address")]);
+    let phones =
+        contacts.flat_map(number_runs).filter_map(phone_key).filter(|key| key.len() >= NUMBER_DIGITS);
+    let known: Vec<_> =
+        people.iter().flat_map(Party::identifiers).map(|number| digits_of(&number)).chain(phones).collect();
+    let is_personal = |run: &&str| {
+        let key = digits_of(run);
+        let mobile = key.strip_prefix(['7', '8']).unwrap_or(&key);
+        let is_known = |number: &String| number.ends_with(&key) || (number.len() > 5 && key.contains(number));
+        (mobile.len() == NUMBER_DIGITS && mobile.starts_with('9'))
+            || (key.len() > 5 && known.iter().any(is_known))
     };
-    let runs = text.split(|letter: char| !letter.is_ascii_digit() && !" -".contains(letter));
-    for run in runs.filter(is_number).map(|run| run.trim().to_owned()).collect::<Vec<_>>() {
-        text = text.replace(&run, "…");
+    number_runs(text).filter(is_personal).collect()
+}
+
+/// Returns a text without the names, numbers, addresses and dates of birth of `people`, and without any mail address
+/// or mobile number. It is for a text that outlasts their data.
+pub fn without_people(typed: &str, people: &[Party]) -> String {
+    let words = typed.split(|letter: char| letter.is_whitespace() || ",;:()<>«»\"".contains(letter));
+    let mail = words.filter(|word| word.contains('@')).map(|word| word.trim_end_matches('.').to_owned());
+    let values = people.iter().flat_map(|one| {
+        let born = one.field("birth_date");
+        [
+            one.field("contact.address").to_owned(),
+            born.to_owned(),
+            born.rsplit('-').collect::<Vec<_>>().join("."),
+        ]
+    });
+    let mut text = typed.to_owned();
+    // A shorter value, such as a year of birth, would also match the number of a letter.
+    for value in values.filter(|value| value.chars().count() > 7).chain(mail) {
+        text = text.replace(&value, "…");
+    }
+    for number in numbers_in(&text.clone(), people) {
+        text = text.replace(number, "…");
     }
     let names: Vec<_> = people.iter().flat_map(Party::name_parts).flat_map(stems).collect();
     let hide = |piece: &str| {

@@ -6,7 +6,8 @@
 //! - This module: the counter entity `register/<name>`, which only assigns numbers. Its name is a register's
 //!   code, or that of another numbered series such as an office's complaints of one year.
 //!
-//! Invariant: a counter's numbers run from 1 without gaps, because every message is delivered exactly once.
+//! Invariant: a counter's numbers run from 1 without gaps, because every message is delivered exactly once. Only a
+//! yearly series skips ahead after a restore, because people hold the numbers that the restore has lost.
 
 pub mod definition;
 pub mod words;
@@ -23,6 +24,9 @@ use crate::{
     validators::{expect_len, expect_line},
 };
 use serde::{Deserialize, Serialize};
+
+/// The count of a yearly series' numbers that each generation of the cluster has to itself.
+const GENERATION_NUMBERS: u64 = 10_000;
 
 /// A message between cases, register entries, complaints and the counters that number them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,7 +105,11 @@ fn named(refusal: Refusal, label: &str, max: usize) -> Refusal {
 
 /// The counter of a register or another numbered series. It stores the last number assigned.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Register(Root);
+pub struct Register {
+    root: Root,
+    /// True for a yearly series. Its name has a colon, which a register's code cannot contain.
+    is_yearly: bool,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
@@ -137,12 +145,12 @@ impl Entity for Register {
     type Root = Root;
     type Part = Part;
 
-    fn empty(_id: &str) -> Self {
-        Self(Root::default())
+    fn empty(id: &str) -> Self {
+        Self::load(id, Root::default(), Vec::new())
     }
 
     fn exists(&self) -> bool {
-        self.0.last != 0
+        self.root.last != 0
     }
 
     fn decide(&self, _command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
@@ -153,12 +161,15 @@ impl Entity for Register {
         &self,
         source: &EntityRef,
         message: &Message,
-        _context: &Context<'_>,
+        context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let Message::Register(RegisterMessage::PlaceWanted) = message else {
             return Err(unexpected(source, message));
         };
-        let number = self.0.last + 1;
+        let generation = context.fence.generation;
+        let skips = self.is_yearly && generation > 1 && level::allows(context.level, level::LIFE_CYCLE);
+        let skipped = if skips { generation.saturating_mul(GENERATION_NUMBERS) } else { 0 };
+        let number = self.root.last.max(skipped).saturating_add(1);
         let sends = vec![RegisterMessage::PlaceGiven { number }.to(source.clone())];
         Ok(Decision { sends, ..decision_of(vec![Event::PlaceGiven { number }], ()) })
     }
@@ -168,7 +179,7 @@ impl Entity for Register {
     }
 
     fn evolve(&mut self, Event::PlaceGiven { number }: &Event, _meta: &EventMeta) {
-        self.0.last = *number;
+        self.root.last = *number;
     }
 
     fn touched(_event: &Event) -> Vec<PartName> {
@@ -180,15 +191,15 @@ impl Entity for Register {
     }
 
     fn root(&self) -> Root {
-        self.0
+        self.root
     }
 
     fn part(&self, _name: &str) -> Option<Part> {
         None
     }
 
-    fn load(_id: &str, root: Root, _parts: Vec<(PartName, Part)>) -> Self {
-        Self(root)
+    fn load(id: &str, root: Root, _parts: Vec<(PartName, Part)>) -> Self {
+        Self { root, is_yearly: id.contains(':') }
     }
 
     fn rows(&self, _part: Option<&str>) -> Vec<Row> {

@@ -337,6 +337,8 @@ fn an_export_withholds_whatever_may_be_about_another_person() {
         "Отдать Поверенной",
         "со слов Анны Ивановны",
         "Иванов И.И.",
+        "Я, Образцов, ждал вместе с Соседовой",
+        "Кузьмин стоял рядом",
         "тел. +7 900 000-00-02",
         "a@example.org",
     ] {
@@ -348,4 +350,34 @@ fn an_export_withholds_whatever_may_be_about_another_person() {
 fn a_reason_loses_the_names_and_numbers_of_the_erased() {
     let reason = "Заявление Образцова П. от 02.03.2026, СНИЛС 112-233-445 95";
     assert_eq!(without_people(reason, &parties()), "Заявление … П. от 02.03.2026, СНИЛС …");
+    let mut complainant = Party::named("Жалобина Зоя");
+    let fields = [
+        ("contact.phone", "+74950000001"),
+        ("contact.address", "ул. Тихая, 1"),
+        ("birth_date", "1980-02-01"),
+    ];
+    complainant.fields.extend(fields.map(|(path, text)| (path.to_owned(), text.to_owned())));
+    for (typed, kept) in [
+        ("звонок с 84950000001", "звонок с …"),
+        ("тел. +7 (495) 000-00-01, вх-17", "тел. …, вх-17"),
+        ("тел. 000-00-01", "тел. …"),
+        ("с номера 8 999 000 11 11", "с номера …"),
+        ("письмо от Zoya@example.invalid.", "письмо от …."),
+        ("вх-17 Жалобиной, 01.02.1980, ул. Тихая, 1", "вх-17 …, …, …"),
+        ("Обращение № 100001/2026, дело 10000000018", "Обращение № 100001/2026, дело 10000000018"),
+    ] {
+        assert_eq!(without_people(typed, std::slice::from_ref(&complainant)), kept);
+    }
+}
+
+#[test]
+fn a_restored_cluster_does_not_reuse_the_numbers_of_requests() {
+    let mut world = world();
+    let case = draft(&mut world);
+    let numbers = [("a", 1), ("b", 10), ("c", 10), ("d", 11)].map(|(id, generation)| {
+        world.generation = generation;
+        register(&mut world, id, RequestKind::Access, case_ref(&case));
+        world.held::<PrivacyRequest>(id).state.number()
+    });
+    assert_eq!(numbers, ["1/2026", "100001/2026", "100002/2026", "110001/2026"]);
 }

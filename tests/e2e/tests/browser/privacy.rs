@@ -13,6 +13,18 @@ async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
     accounts::hire(&cluster, SECURITY, "Дубов Олег Примерович", "security").await;
     let desk = cluster.officer();
     let case = desk.open(1).await.expect("a case");
+    let complaint = proto::RecordComplaintRequest {
+        office: people::QUIET_OFFICE.into(),
+        complainant: "Соседова Зоя".into(),
+        ground: proto::ComplaintGround::Other.into(),
+        text: "Долго ждала".into(),
+        case: case.clone(),
+        ..Default::default()
+    };
+    desk.call(complaint).await.expect("a complaint");
+    let mut joint = okno_e2e::desk::open(people::QUIET_OFFICE, 2);
+    joint.applicants.extend(okno_e2e::desk::open(people::QUIET_OFFICE, 3).applicants);
+    let joint = desk.call(joint).await.expect("a case of two people").case_id;
     desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
 
     let (home, browser) = (home(&cluster, 1), Browser::open().await);
@@ -25,6 +37,13 @@ async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
     browser.press("Персональные данные").await;
     browser.see("main", "Обращений нет").await;
     browser.is_accessible().await;
+    browser.go(&format!("{home}/privacy/record?record={joint}&reason=test")).await;
+    browser.see("#erase", "В деле есть другие люди").await;
+    for step in ["#confirm-shared", "#confirm-open", "#confirm", "#erase button", "#act"] {
+        browser.click(step).await;
+    }
+    browser.see("#no-operator", "нет наименования или адреса оператора").await;
+    browser.click("#back").await;
     browser.press("Оператор").await;
     browser.fill("operator_name", "ГАУ «МФЦ Примера»").await;
     browser.fill("operator_address", "ул. Тихая, 1").await;
@@ -49,6 +68,8 @@ async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
 
     browser.click("#records a").await;
     browser.see("#erase", "Работа по записи не закончена").await;
+    browser.see("#kept", "Жалоба").await;
+    browser.see_not("#confirm-shared").await;
     browser.is_accessible().await;
     browser.click("#confirm-open").await;
     browser.click("#confirm").await;

@@ -12,7 +12,7 @@ const SOON: Duration = Duration::from_secs(90);
 /// More cases than the leader erases in one batch.
 const OLD_CASES: u32 = 70;
 
-/// Runs `oknoctl privacy` without a terminal. Returns its output, or its error output on failure.
+/// Runs `oknoctl privacy` without a terminal. Returns its output with its warnings, or its error output on failure.
 fn privacy(cluster: &Cluster, args: &str) -> Result<String, String> {
     let mut command = bare(&sibling("oknoctl"));
     command
@@ -22,7 +22,11 @@ fn privacy(cluster: &Cluster, args: &str) -> Result<String, String> {
         .args(args.split(' '))
         .stdin(Stdio::null());
     let (output, text) = (command.output().unwrap(), |bytes| String::from_utf8(bytes).unwrap());
-    if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
+    if output.status.success() {
+        Ok(text(output.stdout) + &text(output.stderr))
+    } else {
+        Err(text(output.stderr))
+    }
 }
 
 #[track_caller]
@@ -127,7 +131,7 @@ async fn a_confirmed_term_erases_what_has_ended_and_is_not_held_whoever_leads() 
     officer.case(&open).await.expect("it has not ended");
 
     let acts = cluster.scratch().join("acts");
-    privacy(&cluster, &format!("act --out {}", acts.display())).unwrap();
+    assert_has(&privacy(&cluster, &format!("act --out {}", acts.display())).unwrap(), &[], &["warning"]);
     for file in ["act-1.html", "log-extract-1.html"] {
         let sheet = fs::read_to_string(acts.join(file)).unwrap();
         assert_has(
@@ -183,7 +187,16 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
         case: own.clone(),
         ..Default::default()
     };
+    let neighbours =
+        proto::RecordComplaintRequest { complainant: "Соседова Зоя".into(), ..complaint.clone() };
+    let about_both = proto::RecordComplaintRequest {
+        text: "Ждал, и Зоя тоже".into(),
+        case: joint.clone(),
+        ..complaint.clone()
+    };
     let complaint_id = officer.call(complaint).await.unwrap().complaint_id;
+    let neighbours = officer.call(neighbours).await.unwrap().complaint_id;
+    officer.call(about_both).await.unwrap();
     accept(&officer, &own).await;
     let person = people::snils(1).replace(' ', "");
 
@@ -211,16 +224,41 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
     })
     .await;
 
-    privacy(&cluster, &format!("request add erasure --person {person} --reference вх-2")).unwrap();
+    // Only the neighbour's own export shows that she has withdrawn her consent.
+    let neighbour = people::snils(2).replace(' ', "");
+    privacy(&cluster, &format!("request add consent-withdrawal --person {neighbour} --reference вх-2 --yes"))
+        .unwrap();
+    let export = format!("request export {}", newest().await.number);
+    eventually("the withdrawal", SOON, async || {
+        officer.case(&joint).await.unwrap().consent_withdrawn.then_some(()).ok_or("none")
+    })
+    .await;
+    assert_has(
+        &privacy(&cluster, &export).unwrap(),
+        &["Согласие отозвано", "name or address is blank"],
+        &["Посетителев"],
+    );
+
+    privacy(&cluster, &format!("request add erasure --person {person} --reference вх-3,Посетителев"))
+        .unwrap();
     let request = newest().await;
-    assert_eq!(request.records, 4, "two cases, a complaint and an entry");
+    assert_eq!(request.reference, "вх-3,…");
+    assert_eq!(request.records, 5, "two cases, two complaints and an entry");
     let (snils, others) = (people::snils(1), [people::snils(2), people::snils(3)]);
     for form in ["", " --json"] {
         let export = privacy(&cluster, &format!("request export {}{form}", request.number)).unwrap();
-        let unwanted = ["Соседов", "Зоя", &others[0], &others[1], "Липов", people::OFFICER];
+        let unwanted =
+            ["Соседов", "Зоя", &others[0], &others[1], "Липов", people::OFFICER, "Согласие отозвано"];
         assert_has(
             &export,
-            &["Посетителев", &snils, "Вымышленным отделом", "Долго ждал", "Разрешения"],
+            &[
+                "Посетителев",
+                &snils,
+                "Паспорт гражданина РФ",
+                "Вымышленным отделом",
+                "Долго ждал",
+                "Разрешения",
+            ],
             &unwanted,
         );
     }
@@ -229,9 +267,13 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
 
     let refusal = privacy(&cluster, &format!("request erase {}", request.number)).unwrap_err();
     assert_has(&refusal, &["ALSO BELONGS TO OTHER PEOPLE"], &[]);
+    let refusal = privacy(&cluster, &format!("erase {joint} --reason Проверка")).unwrap_err();
+    assert_has(&refusal, &["BELONGS TO SEVERAL PEOPLE", "stays, because"], &[]);
     let number = number(&officer, &own).await;
     let erased = privacy(&cluster, &format!("erase {number} --reason Просьба-Посетителева --yes")).unwrap();
-    assert_has(&erased, &["complaint/", "entry/permits/1"], &["Посетителев"]);
+    assert_has(&erased, &[&complaint_id, "entry/permits/1", "stays, because"], &["Посетителев"]);
+    let neighbours = proto::GetComplaintRequest { read: None, complaint_id: neighbours };
+    officer.call(neighbours).await.expect("another person's complaint about the case stays");
     privacy(&cluster, &format!("erase {number} --reason Повтор")).expect("erasing twice is harmless");
     assert!(officer.call(proto::GetComplaintRequest { read: None, complaint_id }).await.is_err());
     assert_eq!(officer.call(entries).await.unwrap().entries, []);

@@ -3,6 +3,7 @@
 
 use super::history::{EventText, event_text};
 use crate::failure::Language;
+use okno_application::typed::DocumentKind;
 use okno_domain::{
     case::{Corrected, Correction, Replaced},
     people::Applicant,
@@ -62,6 +63,7 @@ pub fn describe_replacement(replaced: &Replaced, language: Language) -> EventTex
 pub(crate) fn value<'a>(path: &str, text: &'a str, russian: bool) -> &'a str {
     match (path.trim_start_matches("principal."), text) {
         _ if !russian => text,
+        ("identity.kind", code) => DocumentKind::of(code).map_or(code, |kind| kind.russian),
         ("sex", "male") => "мужской",
         ("sex", "female") => "женский",
         ("basis", "attorney") => "по доверенности",

@@ -99,7 +99,7 @@ fn reason(tombstone: &Tombstone) -> String {
     let ground = match tombstone.ground {
         Ground::Term => "Истёк срок хранения",
         Ground::Request => "По требованию",
-        Ground::Restore => "Повторно, после восстановления из резервной копии",
+        Ground::Restore => "Повторно после восстановления",
     };
     if tombstone.reason.is_empty() { ground.to_owned() } else { format!("{ground}: {}", tombstone.reason) }
 }

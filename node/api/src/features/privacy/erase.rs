@@ -1,7 +1,7 @@
 //! Erasure on a person's request.
 //!
-//! A case is erased last, after its complaints, its register entries and the reception's drafts about its people.
-//! Only the case says which those are, so a call that was interrupted finds the rest when it is repeated.
+//! A case is erased last, after its person's complaints about it, its register entries and the reception's drafts about
+//! its people. Only the case says which those are, so a call that was interrupted finds the rest when it is repeated.
 
 use super::{
     Also,
@@ -59,6 +59,17 @@ pub(super) fn complaints(
     Ok(None)
 }
 
+/// What the erasure of one record affects.
+#[derive(Default)]
+struct Reach {
+    /// The named record, followed by those that are erased with it.
+    records: Vec<Record>,
+    /// True if the named record is a case of several people.
+    shared: bool,
+    /// The complaints about that case which may be another person's.
+    kept: Vec<Record>,
+}
+
 impl Backend {
     /// Returns the register entries that a case's result has created and that are not erased.
     pub(super) fn entries_of(&self, snapshot: &Snapshot, case: &Case) -> Result<Vec<Record>, StorageError> {
@@ -69,10 +80,11 @@ impl Backend {
         Ok(entries)
     }
 
-    /// Returns the named record, followed by those that are erased with it.
-    fn erasure_of(&self, context: &CallContext, name: &str) -> Result<Vec<Record>, Failure> {
+    fn erasure_of(&self, context: &CallContext, name: &str) -> Result<Reach, Failure> {
         let record = self.record_named(name)?;
-        let Content::Case(case) = &record.content else { return Ok(vec![record]) };
+        let Content::Case(case) = &record.content else {
+            return Ok(Reach { records: vec![record], ..Reach::default() });
+        };
         let (complaints, entries) = self.blocking_read(|| {
             let snapshot = self.query.snapshot()?;
             let complaints = complaints(&snapshot, scan_deadline(context), |one| is_about(one, case))?;
@@ -81,7 +93,14 @@ impl Backend {
         let complaints = complaints.ok_or_else(|| {
             Failure::exhausted("OVERLOADED", "the case's complaints were not found in time")
         })?;
-        Ok([record].into_iter().chain(complaints).chain(entries).collect())
+        let people = Party::all(case.applicants());
+        // The call does not say which of several people asks, so none of their complaints goes with the case.
+        let shared = people.len() > 1 || case.applicants().len() > 1;
+        let (own, kept): (Vec<_>, Vec<_>) = complaints.into_iter().partition(|one| {
+            let Content::Complaint(complaint) = &one.content else { return false };
+            !shared && people.iter().any(|person| person.is_named_in(complainant(complaint)))
+        });
+        Ok(Reach { records: [record].into_iter().chain(own).chain(entries).collect(), shared, kept })
     }
 }
 
@@ -92,11 +111,10 @@ pub(super) async fn preview(
 ) -> Result<v1::PreviewErasureResponse, Failure> {
     backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let records = backend.erasure_of(&context, &message.record)?;
-    Ok(v1::PreviewErasureResponse {
-        meta,
-        records: records.iter().map(|one| one.to_proto(&world.catalogue)).collect(),
-    })
+    let Reach { records, shared, kept } = backend.erasure_of(&context, &message.record)?;
+    let convert =
+        |all: &[Record]| -> Vec<_> { all.iter().map(|one| one.to_proto(&world.catalogue)).collect() };
+    Ok(v1::PreviewErasureResponse { meta, records: convert(&records), shared, kept: convert(&kept) })
 }
 
 pub(super) async fn erase(
@@ -108,7 +126,7 @@ pub(super) async fn erase(
     backend.enter_privacy(&context, None, Also::Nobody).await?;
     let reason = typed::line(&message.reason);
     privacy::expect_line("reason", "Основание", &reason).map_err(Failure::Refused)?;
-    let records = backend.erasure_of(&context, &message.record)?;
+    let Reach { records, kept, .. } = backend.erasure_of(&context, &message.record)?;
     let Some((first, others)) = records.split_first() else { return Err(unexpected_reply()) };
     // Each record checks this again. Checking all of them first keeps a refusal from erasing some.
     for record in &records {
@@ -120,15 +138,10 @@ pub(super) async fn erase(
         }
     }
     let mut targets: Vec<_> = others.iter().map(|record| record.entity.clone()).collect();
-    let people = match &first.content {
-        Content::Case(case) => {
-            targets.extend(backend.blocking_read(|| backend.query.snapshot()?.drafts_about(case))?);
-            Party::all(case.applicants())
-        }
-        Content::Complaint(complaint) => vec![Party::named(complainant(complaint))],
-        Content::Entry(_) | Content::Erased(_) => Vec::new(),
-    };
-    let reason = privacy::without_people(&reason, &people);
+    if let Content::Case(case) = &first.content {
+        targets.extend(backend.blocking_read(|| backend.query.snapshot()?.drafts_about(case))?);
+    }
+    let reason = backend.lasting_line(&reason, records.iter().chain(&kept).map(|one| one.entity.clone()))?;
     // The records of one call share an act. The end of an entry's id is as unique as a UUID.
     let act = first.entity.id.rsplit(':').next().unwrap_or_default();
     let order = Order {

@@ -8,7 +8,7 @@ use super::{
     find::Match,
     operator,
     records::{Content, scope_name},
-    requests::{matches_of, visit_events},
+    requests::{consent_withdrawn_ms, matches_of, visit_events},
 };
 use crate::{
     backend::Backend,
@@ -91,8 +91,10 @@ impl Writer<'_> {
         }
     }
 
-    /// Describes a case. `alone` is true if it has no other applicant, so that its texts are about the person.
-    fn case(&mut self, case: &Case, party: &Party, former: &[(String, String)], alone: bool) {
+    /// Describes a case. `withdrawn_ms` is when the person withdrew their consent.
+    fn case(&mut self, case: &Case, party: &Party, former: &[(String, String)], withdrawn_ms: Option<i64>) {
+        // The texts of a case without another applicant are about the person.
+        let alone = !party.representative && case.applicants().len() == 1;
         let (head, world) = (case.head(), self.world);
         let service = sheets::service(&world.catalogue, &head.service);
         self.section("case", "Дело");
@@ -107,7 +109,7 @@ impl Writer<'_> {
         self.fact("part", "Ваше участие", if party.representative { "представитель" } else { "заявитель" });
         self.fact("authority", "Ведомство, которое получает данные", &service.authority);
         self.retention(RecordClass::Case, &head.service, "после завершения дела");
-        let withdrawn = case.restrictions().consent_withdrawn_ms.map(|at_ms| self.day(at_ms));
+        let withdrawn = withdrawn_ms.map(|at_ms| self.day(at_ms));
         self.fact("consent_withdrawn_on", "Согласие отозвано", &withdrawn.unwrap_or_default());
         self.text("note", "Примечание", &head.details.note, alone);
         self.section("person", "Ваши данные");
@@ -221,8 +223,15 @@ impl Backend {
         Ok(former)
     }
 
-    /// Describes one record. `person` is what the request's cases know about the person.
-    fn exported(&self, world: &World, one: &Match, person: &Party) -> Result<ExportedRecord, Failure> {
+    /// Describes one record. `person` is what the request's cases know about the person, and `known` are the other
+    /// people in them.
+    fn exported(
+        &self,
+        world: &World,
+        one: &Match,
+        person: &Party,
+        known: &[Party],
+    ) -> Result<ExportedRecord, Failure> {
         let Match { record, party, .. } = one;
         let own = if party.position == 0 && !person.fields.is_empty() { person } else { party };
         let mut others = match &record.content {
@@ -235,6 +244,8 @@ impl Backend {
                 .collect(),
             Content::Entry(_) | Content::Erased(_) => Vec::new(),
         };
+        others.extend_from_slice(known);
+        others.extend(self.blocking_read(|| record.linked_people(&self.query.snapshot()?))?);
         others.retain(|other| other.name() != own.name());
         let exported =
             ExportedRecord { kind: record.entity.kind.name(), title: record.title(), ..Default::default() };
@@ -245,8 +256,9 @@ impl Backend {
             Content::Case(case) => {
                 let application = self.application_of(case)?;
                 let (lines, withheld) = writer.screen.answers(&application.form, &application.answers);
-                let alone = !party.representative && case.applicants().len() == 1;
-                writer.case(case, party, &self.former_fields(&record.entity, party)?, alone);
+                let withdrawn_ms =
+                    self.blocking_read(|| consent_withdrawn_ms(&self.query.snapshot()?, one))?;
+                writer.case(case, party, &self.former_fields(&record.entity, party)?, withdrawn_ms);
                 writer.section("answers", "Заявление");
                 let mut headings = Vec::new();
                 for line in lines {
@@ -285,6 +297,10 @@ pub(super) async fn get(
         .max_by_key(|party| party.fields.len())
         .cloned()
         .unwrap_or_default();
+    let cases = found.iter().filter(|one| matches!(one.record.content, Content::Case(_)));
+    let known: Vec<_> = cases
+        .flat_map(|one| one.record.people().into_iter().filter(move |other| *other != one.party))
+        .collect();
     let mut export = Export {
         operator: operator(world.directory.privacy()),
         request: request.number(),
@@ -295,7 +311,7 @@ pub(super) async fn get(
         if let Content::Case(_) = one.record.content {
             context.audit.note_cases(&one.record.entity.id);
         }
-        export.records.push(backend.exported(&world, one, &person)?);
+        export.records.push(backend.exported(&world, one, &person, &known)?);
     }
     export.records.retain(|record| !record.sections.is_empty());
     let json = format!("{:#}\n", serde_json::json!(export));

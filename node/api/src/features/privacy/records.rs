@@ -20,7 +20,7 @@ use okno_domain::{
     entry::{self, Entry},
     erasure::Tombstone,
     number::{CaseNumber, InvalidNumber},
-    privacy::{self, HoldChange, Restriction, Restrictions},
+    privacy::{self, HoldChange, Party, Restriction, Restrictions},
     refusal::{COMPLAINT_UNKNOWN, RECORD_ERASED, REGISTER_ENTRY_UNKNOWN, refuse},
     registry::AnyCommand,
     typed,
@@ -87,6 +87,44 @@ impl Record {
             Content::Complaint(complaint) => complaint.head().ended.is_none(),
             Content::Entry(_) | Content::Erased(_) => false,
         }
+    }
+
+    /// Returns the people in the record, as far as it tells. Any value of an entry may be a name or a number.
+    pub fn people(&self) -> Vec<Party> {
+        let person = |name: &str, path: &str, text: &str| {
+            let mut person = Party::named(name);
+            person.fields.push((path.to_owned(), text.to_owned()));
+            person
+        };
+        match &self.content {
+            Content::Case(case) => Party::all(case.applicants()),
+            Content::Complaint(complaint) => {
+                let lodged = complaint.head().recorded.iter().map(|recorded| &recorded.lodged);
+                lodged.map(|one| person(&one.complainant, "contact.address", &one.contact)).collect()
+            }
+            Content::Entry(entry) => {
+                let of_value = |text: &str| {
+                    let names = text.split_whitespace().filter(|word| word.starts_with(char::is_uppercase));
+                    person(&names.collect::<Vec<_>>().join(" "), "identity.number", text)
+                };
+                entry.head().content.values.iter().map(|value| of_value(&value.text)).collect()
+            }
+            Content::Erased(_) => Vec::new(),
+        }
+    }
+
+    /// Returns the people in the case that the record complains about.
+    pub fn linked_people(&self, snapshot: &Snapshot) -> Result<Vec<Party>, StorageError> {
+        let Content::Complaint(complaint) = &self.content else { return Ok(Vec::new()) };
+        let linked = complaint.head().recorded.as_ref().and_then(|recorded| recorded.lodged.case.as_ref());
+        let case = match linked.map(|linked| (linked.id.as_str(), linked.number)) {
+            Some(("", Some(number))) => {
+                snapshot.list_cases(&CaseFilter::Number(number), None, 1)?.cases.pop()
+            }
+            Some(("", None)) | None => None,
+            Some((id, _)) => snapshot.entity::<Case>(id)?,
+        };
+        Ok(case.map(|case| Party::all(case.value.applicants())).unwrap_or_default())
     }
 
     /// Returns the record's number, its office, and the code of its service or register. Each may be empty.
@@ -179,6 +217,23 @@ pub(super) fn scope_name(catalogue: &Catalogue, is_register: bool, code: &str) -
 }
 
 impl Backend {
+    /// Returns a typed line without the people of `records`, because it outlasts their data.
+    pub(super) fn lasting_line(
+        &self,
+        text: &str,
+        records: impl IntoIterator<Item = EntityRef>,
+    ) -> Result<String, Failure> {
+        let people = self.blocking_read(|| {
+            let (snapshot, mut people) = (self.query.snapshot()?, Vec::new());
+            for record in Record::load_all(&snapshot, records)? {
+                people.extend(record.people());
+                people.extend(record.linked_people(&snapshot)?);
+            }
+            Ok(people)
+        })?;
+        Ok(privacy::without_people(&typed::line(text), &people))
+    }
+
     /// Loads the record that a person has typed or a response has named.
     pub(super) fn record_named(&self, text: &str) -> Result<Record, Failure> {
         let text = required("record", text)?.trim();

@@ -25,7 +25,6 @@ use okno_domain::{
     },
     refusal::{PRIVACY_REQUEST_UNKNOWN, refuse},
     registry::AnyEvent,
-    typed,
 };
 use okno_proto::v1;
 use okno_runtime::Snapshot;
@@ -82,6 +81,28 @@ fn party_in(
             && party.representative == subject.representative
     };
     Ok(Party::all(case.applicants()).into_iter().find(is_own).unwrap_or_default())
+}
+
+/// Returns when the person of `one` last withdrew their consent for that case. The case only knows that somebody did.
+pub(super) fn consent_withdrawn_ms(snapshot: &Snapshot, one: &Match) -> Result<Option<i64>, StorageError> {
+    let Content::Case(case) = &one.record.content else { return Ok(None) };
+    let mut after = None;
+    while case.restrictions().consent_withdrawn_ms.is_some() {
+        let page = snapshot.privacy_requests(false, after.as_ref(), usize::MAX)?;
+        let requests = page.items.iter().filter_map(|(_, request)| request.head().registered.as_ref());
+        for request in requests.filter(|request| request.kind == RequestKind::ConsentWithdrawal) {
+            for subject in request.subjects.iter().filter(|subject| subject.record == one.record.entity) {
+                if party_in(snapshot, case, subject, request.at_ms)? == one.party {
+                    return Ok(Some(request.at_ms));
+                }
+            }
+        }
+        after = page.next;
+        if after.is_none() {
+            break;
+        }
+    }
+    Ok(None)
 }
 
 /// Loads a request's records, each with the person in it.
@@ -170,7 +191,7 @@ impl Backend {
             })
         };
         let until = (Instant::now() + DELIVERY_WAIT.0).min(super::scan_deadline(context));
-        let mut pending: Vec<_> = registered.subjects.iter().map(|subject| subject.record.clone()).collect();
+        let mut pending = records_of(&registered.subjects);
         while let Ok(records) = self.blocking_read(|| Record::load_all(&self.query.snapshot()?, pending)) {
             pending = records.into_iter().filter(is_pending).map(|record| record.entity).collect();
             if pending.is_empty() || Instant::now() >= until {
@@ -197,6 +218,10 @@ impl Backend {
         })?;
         Ok(Subject { record: record.entity, party: party.position, representative: party.representative })
     }
+}
+
+fn records_of(subjects: &[Subject]) -> Vec<EntityRef> {
+    subjects.iter().map(|subject| subject.record.clone()).collect()
 }
 
 fn request_ref(id: &str) -> EntityRef {
@@ -230,7 +255,8 @@ pub(super) async fn register(
     }
     // The id derives from the request, like a case id, so that a retry registers the same request.
     let id = ids::case_id(&request.principal, ids::derived(request.request_id, 0));
-    let command = Command::Register { kind, reference: typed::line(&message.reference), subjects, on };
+    let reference = backend.lasting_line(&message.reference, records_of(&subjects))?;
+    let command = Command::Register { kind, reference, subjects, on };
     let ((), mut meta) =
         backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
     let numbered = backend
@@ -253,8 +279,9 @@ pub(super) async fn extend(
     message: v1::ExtendPrivacyRequestRequest,
 ) -> Result<v1::ExtendPrivacyRequestResponse, Failure> {
     backend.enter_privacy(&context, None, Also::Nobody).await?;
-    let (id, _) = backend.request_named(&message.request)?;
-    let command = Command::Extend { reason: typed::line(&message.reason) };
+    let (id, found) = backend.request_named(&message.request)?;
+    let reason = backend.lasting_line(&message.reason, records_of(found.subjects()))?;
+    let command = Command::Extend { reason };
     let ((), meta) =
         backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
     Ok(v1::ExtendPrivacyRequestResponse { meta })
@@ -268,7 +295,8 @@ pub(super) async fn close(
 ) -> Result<v1::ClosePrivacyRequestResponse, Failure> {
     backend.enter_privacy(&context, None, Also::Nobody).await?;
     let (id, found) = backend.request_named(&message.request)?;
-    let command = Command::Close { refused: message.refused, answer: typed::line(&message.answer) };
+    let answer = backend.lasting_line(&message.answer, records_of(found.subjects()))?;
+    let command = Command::Close { refused: message.refused, answer };
     let ((), meta) =
         backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
     backend.wait_for_records(&context, &id, &found, false).await;

@@ -87,10 +87,10 @@ async fn sheets(signed: &SignedIn, query: &FormPairs) -> PageResult<v1::ListEras
 
 pub(super) async fn act(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
     let sheet = sheets(&signed, &query).await?.act;
-    Ok(printable(&signed, signed.l.t("Акт об уничтожении", "Act of destruction"), &sheet, PATH))
+    printable(&signed, signed.l.t("Акт об уничтожении", "Act of destruction"), &sheet, PATH).await
 }
 
 pub(super) async fn extract(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
     let sheet = sheets(&signed, &query).await?.log_extract;
-    Ok(printable(&signed, signed.l.t("Выгрузка из журнала", "Log extract"), &sheet, PATH))
+    printable(&signed, signed.l.t("Выгрузка из журнала", "Log extract"), &sheet, PATH).await
 }

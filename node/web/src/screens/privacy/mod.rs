@@ -11,7 +11,7 @@ use crate::{
     server::App,
     ui::{
         Language, labels, page,
-        parts::{Field, empty_message, field},
+        parts::{Field, empty_message, field, note},
         time,
     },
     visit::SignedIn,
@@ -81,15 +81,23 @@ fn frame(signed: &SignedIn, path: &str, title: &str, content: Markup) -> Markup 
     page::full(signed, title, content)
 }
 
-/// Renders a page that shows a sheet for printing.
-fn printable(signed: &SignedIn, title: &str, sheet: &str, back: &str) -> Markup {
+/// Renders a page that shows a sheet for printing, with a warning if the sheet cannot name the operator.
+async fn printable(signed: &SignedIn, title: &str, sheet: &str, back: &str) -> PageResult<Markup> {
     let l = signed.l;
+    let settings = signed.call(v1::GetPrivacyPolicyRequest::default()).await?.settings.unwrap_or_default();
+    let warning = l.t(
+        "В документе нет наименования или адреса оператора. Заполните вкладку «Оператор» и откройте его снова.",
+        "The document lacks the operator's name or address. Fill in the tab Operator, and open it again.",
+    );
     let content = html! {
         h1.unseen { (title) }
+        @if settings.operator_name.is_empty() || settings.operator_address.is_empty() {
+            div.unprinted #no-operator { (note(l, false, warning)) }
+        }
         p.after.unprinted { (prints::button(l.t("Напечатать", "Print"))) " " a #back href=(back) { (l.t("Назад", "Back")) } }
         (prints::sheet(l, sheet, false))
     };
-    page::full(signed, title, content)
+    Ok(page::full(signed, title, content))
 }
 
 /// Renders the text field `name` with the value that `form` has for it.
@@ -128,6 +136,7 @@ fn record_state(l: Language, record: &v1::PrivacyRecord, offset: i32) -> Markup 
     html! {
         @if let Some(erasure) = &record.erasure {
             span.tag { (l.t("уничтожено ", "erased ")) (time::date(erasure.erased_at.as_ref(), offset)) } " "
+            @if erasure.ground == "restore" { (l.t("повторно после восстановления; ", "again after a restore; ")) }
             (if erasure.ground == "term" { l.t("истёк срок хранения", "the retention term was over") } else { &erasure.reason })
         } @else {
             (if record.open { l.t("в работе", "open") } else { l.t("хранится", "kept") })

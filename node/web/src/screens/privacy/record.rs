@@ -1,6 +1,6 @@
 //! The page of one record, where it is erased or put on hold, and the list of holds.
 
-use super::{PAGE, confirmation, enter, erased, frame, hidden, input, records_table};
+use super::{PAGE, confirmation, enter, erased, frame, hidden, input, record_link, records_table};
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -29,7 +29,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
             match signed.call(v1::PreviewErasureRequest { read: None, record }).await.map_err(attach_to_field)
             {
                 Ok(found) => {
-                    html! { (records_table(l, &found.records, offset)) (actions(l, &found.records, &query)) }
+                    html! { (records_table(l, &found.records, offset)) (actions(l, &found, &query)) }
                 }
                 Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
                     note(l, false, error.fields.values().next().unwrap_or(&error.text))
@@ -51,8 +51,9 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
     Ok(frame(&signed, PATH, "", content))
 }
 
-/// Renders what can be done with the first of `records`. The others are erased with it.
-fn actions(l: Language, records: &[v1::PrivacyRecord], query: &FormPairs) -> Markup {
+/// Renders what can be done with the first of the records. The others are erased with it.
+fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &FormPairs) -> Markup {
+    let records = &found.records;
     let Some(first) = records.first() else { return html! {} };
     let left = || records.iter().filter(|one| one.erasure.is_none());
     let reason = |id, value, hint| {
@@ -83,6 +84,11 @@ fn actions(l: Language, records: &[v1::PrivacyRecord], query: &FormPairs) -> Mar
                 h2 { (l.t("Уничтожение", "Erasure")) }
                 (request()) (hidden("record", &first.record))
                 (reason("erase-reason", &prefilled, l.t("Попадёт в акт и хранится: не пишите имя человека", "It is kept for the act: do not name the person")))
+                @if !found.kept.is_empty() {
+                    p { (l.t("Эти жалобы по делу останутся: их мог подать другой человек. Каждую можно уничтожить отдельно.", "These complaints about the case stay, because another person may have lodged them. Each can be erased by itself.")) }
+                    ul #kept { @for one in &found.kept { li { (record_link(l, one, &prefilled)) } } }
+                }
+                @if found.shared { (confirmation("confirm-shared", l.t("В деле есть другие люди, и они тоже лишатся этого дела", "The case has other people, and they lose it too"))) }
                 @if left().any(|one| one.open) { (confirmation("confirm-open", l.t("Работа по записи не закончена, и я прекращаю её без результата", "The record is still open, and I end the work on it without a result"))) }
                 @if left().any(|one| one.hold.is_some() || one.blocked) { (confirmation("confirm-hold", l.t("Запись на удержании или блокирована, и я всё равно уничтожаю её", "The record is on hold or blocked, and I erase it anyway"))) }
                 (confirmation("confirm", l.t("Все записи из таблицы исчезнут навсегда: резервная копия их не вернёт", "Every record in the table goes for good: no backup brings it back")))

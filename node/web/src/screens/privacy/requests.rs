@@ -267,7 +267,7 @@ pub(super) async fn answer(signed: SignedIn, Path(id): Path<String>) -> PageResu
     signed.require_role(RESPONSIBLE)?;
     let back = path(&id);
     let sheet = signed.call(v1::GetPersonExportRequest { read: None, request: id }).await?.sheet;
-    Ok(printable(&signed, signed.l.t("Сведения для человека", "The person's data"), &sheet, &back))
+    printable(&signed, signed.l.t("Сведения для человека", "The person's data"), &sheet, &back).await
 }
 
 pub(super) async fn answer_json(signed: SignedIn, Path(id): Path<String>) -> PageResult<Response> {

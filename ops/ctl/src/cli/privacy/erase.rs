@@ -1,6 +1,6 @@
 //! `oknoctl privacy erase`, `erased` and `act`.
 
-use super::records;
+use super::{records, warn_without_operator};
 use crate::cli::{
     Failure, PAGES_MAX, Session,
     forms::{path_error, write_new},
@@ -101,16 +101,29 @@ pub(super) fn confirm(
     Ok(open)
 }
 
+/// Returns the lines that tell how an erasure affects other people.
+fn other_people(preview: &v1::PreviewErasureResponse) -> String {
+    let shared =
+        preview.shared.then(|| "THE CASE BELONGS TO SEVERAL PEOPLE, and all of them lose it.\n".to_owned());
+    let kept = preview.kept.iter().map(|one| {
+        format!("Complaint {} stays, because it may be another person's: {}\n", one.number, one.record)
+    });
+    shared.into_iter().chain(kept).collect()
+}
+
 pub async fn erase(session: &Session, args: EraseArgs) -> Result<(), Failure> {
     let EraseArgs { record, reason, despite_hold, dry_run } = args;
     let preview =
         session.call(v1::PreviewErasureRequest { read: session.read(), record: record.clone() }).await?;
+    let others = other_people(&preview);
     if dry_run {
-        output::print(session.format, &preview, |r| records(&r.records));
+        output::print(session.format, &preview, |r| {
+            format!("{}\n{others}", records(&r.records)).trim_end().to_owned()
+        });
         return Ok(());
     }
     // With `--yes`, a retry under the same request id sends the same message, although the record is no longer open.
-    let confirm_open = confirm(session, &preview.records, despite_hold, "")? || session.yes;
+    let confirm_open = confirm(session, &preview.records, despite_hold, &others)? || session.yes;
     let request = v1::EraseRecordRequest {
         meta: session.meta(),
         record,
@@ -119,7 +132,10 @@ pub async fn erase(session: &Session, args: EraseArgs) -> Result<(), Failure> {
         confirm_hold: despite_hold,
     };
     output::print(session.format, &session.call(request).await?, |r| {
-        format!("{}\n`oknoctl privacy purge` removes the remains from the disks now", records(&r.records))
+        format!(
+            "{}\n{others}`oknoctl privacy purge` removes the remains from the disks now",
+            records(&r.records)
+        )
     });
     Ok(())
 }
@@ -151,6 +167,7 @@ pub async fn act(session: &Session, args: ActArgs) -> Result<(), Failure> {
     if files.is_empty() {
         return Err(Failure::Broken("no erased record matches, so there is no act".to_owned()));
     }
+    warn_without_operator(session).await?;
     output::line(&match session.format {
         output::Format::Json => format!("{:#}", serde_json::json!({ "files": files })),
         output::Format::Table => files.join("\n"),

@@ -35,7 +35,7 @@ pub enum PrivacyCommand {
     },
     /// List the records that are on hold or blocked
     Holds,
-    /// Erase a case for good, with its complaints and register entries
+    /// Erase a case for good, with its register entries and its only applicant's complaints
     Erase(erase::EraseArgs),
     /// List erased records, oldest first
     Erased(erase::Selection),
@@ -84,6 +84,18 @@ pub async fn run(session: &Session, command: PrivacyCommand) -> Result<(), Failu
             });
         }
         PrivacyCommand::Request(command) => requests::run(session, command).await?,
+    }
+    Ok(())
+}
+
+/// Warns if documents are printed without the operator's name or address.
+async fn warn_without_operator(session: &Session) -> Result<(), Failure> {
+    let settings = session.call(v1::GetPrivacyPolicyRequest { read: session.read() }).await?.settings;
+    if settings.is_none_or(|own| own.operator_name.is_empty() || own.operator_address.is_empty()) {
+        eprintln!(
+            "oknoctl: warning: the operator's name or address is blank in this document; set both with \
+             `oknoctl privacy settings`, and write it again"
+        );
     }
     Ok(())
 }

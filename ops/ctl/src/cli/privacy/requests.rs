@@ -1,6 +1,6 @@
 //! `oknoctl privacy request`: the register of people's requests.
 
-use super::{erase, person_records, records};
+use super::{erase, person_records, records, warn_without_operator};
 use crate::cli::{Failure, Session, complaints::due, forms::OutputArgs, output};
 use clap::Subcommand;
 use okno_client::v1;
@@ -168,6 +168,7 @@ pub async fn run(session: &Session, command: RequestCommand) -> Result<(), Failu
         }
         RequestCommand::Export { request, json, to } => {
             let mut response = session.call(v1::GetPersonExportRequest { read, request }).await?;
+            warn_without_operator(session).await?;
             if json {
                 response.sheet.clear();
                 to.write(session, response, |response| &mut response.json)?;
