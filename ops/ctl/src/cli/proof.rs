@@ -21,7 +21,7 @@ pub enum ProofCommand {
     Verify(VerifyArgs),
     /// Copy the cluster's new checkpoints into a directory, and check that they continue the ones in it
     Deposit {
-        /// An existing directory that the cluster's operator cannot change
+        /// A directory that the cluster's operator cannot change; it is created if its parent exists
         #[arg(value_name = "DIR")]
         directory: PathBuf,
     },
@@ -38,7 +38,10 @@ pub struct VerifyArgs {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        match error {
+        match &error {
+            Error::Io { path, source } if source.kind() == std::io::ErrorKind::NotFound => {
+                Self::Usage(format!("{} does not exist", path.display()))
+            }
             Error::Io { .. } => Self::Usage(error.to_string()),
             _ => Self::Broken(format!("NOT VERIFIED: {error}")),
         }
@@ -177,6 +180,15 @@ async fn checkpoints_after(session: &Session, after: u64) -> Result<Vec<Signed>,
 }
 
 pub async fn deposit(session: &Session, directory: &Path) -> Result<(), Failure> {
+    if !directory.exists() {
+        // A missing parent may be a medium that is not mounted, and a new deposit there would check nothing.
+        std::fs::create_dir(directory).map_err(|source| {
+            let is_orphan = source.kind() == std::io::ErrorKind::NotFound;
+            let path = directory.parent().filter(|_| is_orphan).unwrap_or(directory);
+            Error::Io { path: path.to_owned(), source }
+        })?;
+        eprintln!("oknoctl: {} is a new deposit, so no earlier checkpoint is compared", directory.display());
+    }
     let mut deposit = Deposit::open(directory)?;
     // Go back to a checkpoint that both sides have. A restore gives up the newest ones.
     let (mut after, mut step) = (deposit.newest().saturating_sub(1), 1_u64);

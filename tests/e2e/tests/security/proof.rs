@@ -56,7 +56,8 @@ async fn a_history_is_proved_to_an_outsider() {
     assert!(!history.to_string().contains(&other), "another case shows through: {history}");
 
     let deposit = cluster.scratch().join("deposit");
-    fs::create_dir(&deposit).expect("a folder");
+    let unmounted = oknoctl(&cluster, &["proof", "deposit", text(&deposit.join("2026"))]).await;
+    assert!(unmounted.code == 2 && unmounted.error.contains("deposit does not exist"), "{unmounted:?}");
     let pull = ["--as", "auditor", "proof", "deposit", text(&deposit)];
     let first = oknoctl(&cluster, &pull).await.done();
     assert!(first["added"].as_u64() >= Some(3) && first["added"] == first["newest"], "{first}");
