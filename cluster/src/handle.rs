@@ -321,6 +321,11 @@ impl ClusterHandle {
         self.hub.archived.store(index, Release);
     }
 
+    /// Returns the index of [`Self::set_archived`], or `u64::MAX` if no archive needs the log.
+    pub fn archived(&self) -> u64 {
+        self.hub.archived.load(Acquire)
+    }
+
     /// Asks for the log to be truncated through `index`, because it holds erased data. Entries that a recently seen
     /// member or the archiver still needs are retained. Returns true once the log starts after `index`.
     pub fn purge_log(&self, index: u64) -> bool {

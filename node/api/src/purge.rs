@@ -1,6 +1,7 @@
 //! Removes what remains of erased records from the journal and from this node's disk (ADR 0024).
 
 use crate::{failure::Failure, features::files::store::sweep_now, node_backend::NodeBackend};
+use okno_domain::entity::RefusalClass;
 use okno_runtime::SystemResult;
 use okno_storage::error::StorageError;
 use std::{
@@ -8,7 +9,7 @@ use std::{
     os::unix::fs::MetadataExt,
     path::Path,
     sync::Arc,
-    time::{Duration, Instant, UNIX_EPOCH},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -16,13 +17,33 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a purge waits for the other members and the archiver to stop needing the log.
 const LOG_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a purge waits for this node's running backup.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(1_800);
+/// The directories in which a backup keeps the database's files of its moment, with or without an extension.
+const CHECKPOINTS: [&str; 2] = ["checkpoint", "checkpoint-bucket"];
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The age at which the files of an incoming snapshot count as abandoned.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3_600);
 const RECOVERY_COPY_KEPT: Duration = Duration::from_secs(24 * 3_600);
 
-fn unfinished(detail: impl Into<String>) -> Failure {
-    Failure::not_applied("PURGE_UNFINISHED", Duration::from_secs(10), detail)
+/// Returns the refusal of a purge that leaves erased data. A client must not retry it at once, because each attempt
+/// rewrites the database.
+pub(crate) fn unfinished(russian: &str, english: &str) -> Failure {
+    Failure::refused(
+        RefusalClass::FailedPrecondition,
+        "PURGE_UNFINISHED",
+        &format!("Очистка не закончена: {russian}"),
+        &format!("the purge is not finished: {english}"),
+    )
+}
+
+fn disk_failed(error: &(dyn std::error::Error + 'static)) -> Failure {
+    let cause = okno_infra::error_chain(error);
+    unfinished(&format!("ошибка диска ({cause})"), &format!("the disk failed ({cause})"))
+}
+
+fn no_leader(cause: impl std::fmt::Display) -> Failure {
+    Failure::not_applied("NO_LEADER", Duration::from_secs(1), cause.to_string())
 }
 
 impl NodeBackend {
@@ -34,15 +55,12 @@ impl NodeBackend {
         let deadline = Instant::now() + CALL_TIMEOUT;
         match self.internal_system(op, deadline).await {
             SystemResult::Done { index } => {
-                self.cluster
-                    .wait_applied(index, deadline)
-                    .await
-                    .map_err(|error| unfinished(error.to_string()))?;
+                self.cluster.wait_applied(index, deadline).await.map_err(no_leader)?;
                 Ok(true)
             }
             SystemResult::Refused(refusal) => Err(Failure::Refused(refusal)),
             SystemResult::NotApplied { reason, .. } | SystemResult::Unknown { reason } => {
-                Err(unfinished(format!("the journal is not redacted yet: {reason}")))
+                Err(no_leader(reason))
             }
         }
     }
@@ -57,7 +75,7 @@ impl NodeBackend {
     /// Purges like [`Self::purge`], but keeps only those set-aside databases that are younger than `kept`.
     pub(crate) async fn purge_keeping(self: &Arc<Self>, kept: Duration) -> Result<(), Failure> {
         let caught_up = self.cluster.read_index(Instant::now() + CALL_TIMEOUT).await;
-        caught_up.map_err(|error| unfinished(error.to_string()))?;
+        caught_up.map_err(no_leader)?;
         let Some(last) = self.blocking_read(|| self.query.snapshot()?.last_erasure())? else { return Ok(()) };
         let began = Instant::now();
         while began.elapsed() < SETTLE_TIMEOUT
@@ -75,45 +93,79 @@ impl NodeBackend {
         let truncated = self.truncate_log().await;
         let (sender, purged) = tokio::sync::oneshot::channel();
         let (reader, data_dir) = (self.cluster.state(), self.files.data_dir().to_owned());
+        let started = self.started_at;
         // A task of the runtime would keep a stopping node alive until the compaction ends.
         let work = move || {
-            let copies =
-                remove_copies(&data_dir, kept).map_err(|source| StorageError::Io { path: data_dir, source });
+            let copies = remove_copies(&data_dir, kept, started)
+                .map_err(|source| StorageError::Io { path: data_dir, source });
             drop(sender.send(reader.purge().and(copies)));
         };
         std::thread::Builder::new()
             .name("purge".to_owned())
             .spawn(work)
-            .map_err(|error| unfinished(error.to_string()))?;
-        let purged = purged.await.map_err(|error| unfinished(error.to_string()))?;
-        purged.map_err(|error| unfinished(okno_infra::error_chain(&error)))?;
+            .map_err(|error| disk_failed(&error))?;
+        purged.await.map_err(|error| disk_failed(&error))?.map_err(|error| disk_failed(&error))?;
         sweep_now(self).await?;
-        if !truncated {
-            return Err(unfinished(
-                "the log still holds erased data, because a member or the log archive is behind",
-            ));
-        }
+        truncated?;
+        self.wait_for_backup().await?;
         tracing::info!(took = ?began.elapsed(), "the remains of erased records were purged");
         Ok(())
     }
 
-    /// Truncates the log through the applied index. Returns false if somebody needs it for too long.
-    async fn truncate_log(&self) -> bool {
-        let (index, began) = (self.query.applied().0, Instant::now());
-        while !self.cluster.purge_log(index) {
-            if began.elapsed() > LOG_TIMEOUT {
-                // Index 0 withdraws the request.
-                self.cluster.purge_log(0);
-                return false;
+    /// Waits until no backup of this node holds the database's old files.
+    async fn wait_for_backup(&self) -> Result<(), Failure> {
+        let began = Instant::now();
+        while is_backing_up(self.files.data_dir(), self.started_at) {
+            if began.elapsed() > BACKUP_TIMEOUT {
+                return Err(unfinished(
+                    "идёт резервное копирование, и оно удерживает прежние файлы базы; повторите после него",
+                    "a running backup holds the database's old files; try again after it",
+                ));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        true
+        Ok(())
+    }
+
+    /// Truncates the log through the applied index. Fails if somebody needs it for too long.
+    async fn truncate_log(&self) -> Result<(), Failure> {
+        let (index, began) = (self.query.applied().0, Instant::now());
+        let mut until = began + LOG_TIMEOUT;
+        while !self.cluster.purge_log(index) {
+            // The archive of a new or restored cluster begins only when its first backup ends.
+            if began.elapsed() < BACKUP_TIMEOUT && is_backing_up(self.files.data_dir(), self.started_at) {
+                until = Instant::now() + LOG_TIMEOUT;
+            }
+            if Instant::now() > until {
+                // Index 0 withdraws the request.
+                self.cluster.purge_log(0);
+                return Err(if self.cluster.archived() < index {
+                    unfinished(
+                        "журнал ещё не записан в архив: первая резервная копия не готова или архив отстаёт",
+                        "the log is not archived yet: the first backup is not complete, or the archive is behind",
+                    )
+                } else {
+                    unfinished(
+                        "журнал нужен отстающему или недоступному узлу",
+                        "a member that is behind or down still needs the log",
+                    )
+                });
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
     }
 }
 
-/// Removes the databases that a forced recovery set aside, and the files of an abandoned snapshot transfer.
-fn remove_copies(data_dir: &Path, kept: Duration) -> io::Result<()> {
+/// Returns true if the process that `started` has a backup's checkpoint in the data directory.
+fn is_backing_up(data_dir: &Path, started: SystemTime) -> bool {
+    let made = |name: &&str| fs::metadata(data_dir.join(name)).and_then(|found| found.modified()).ok();
+    CHECKPOINTS.iter().filter_map(made).any(|made| made >= started)
+}
+
+/// Removes the databases that a forced recovery set aside, the files of an abandoned snapshot transfer, and the
+/// checkpoint of a backup that was interrupted before this process `started`.
+fn remove_copies(data_dir: &Path, kept: Duration, started: SystemTime) -> io::Result<()> {
     let is_old = |entry: fs::DirEntry| -> io::Result<bool> {
         Ok(entry.metadata()?.modified()?.elapsed().is_ok_and(|age| age > ABANDONED_AFTER))
     };
@@ -122,6 +174,9 @@ fn remove_copies(data_dir: &Path, kept: Duration) -> io::Result<()> {
         let remove = if name == "incoming" {
             let mut files = fs::read_dir(&path)?.peekable();
             files.peek().is_some() && files.all(|file| file.and_then(is_old).unwrap_or(false))
+        } else if CHECKPOINTS.iter().any(|own| path.file_stem().is_some_and(|stem| stem == *own)) {
+            // A running backup may remove its checkpoint at any moment.
+            fs::metadata(&path).and_then(|found| found.modified()).is_ok_and(|made| made < started)
         } else {
             name.to_string_lossy().starts_with("before-recovery-") && {
                 // A rename sets only the status change time.
@@ -135,4 +190,27 @@ fn remove_copies(data_dir: &Path, kept: Duration) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_running_backup_is_waited_for_and_an_interrupted_ones_checkpoint_is_removed() {
+        let minute = Duration::from_secs(60);
+        let (earlier, later) = (SystemTime::now() - minute, SystemTime::now() + minute);
+        for name in okno_ops::backup::take::CHECKPOINTS {
+            let data = tempfile::tempdir().unwrap();
+            let paths =
+                [name.to_owned(), format!("{name}.tmp"), "db".to_owned()].map(|one| data.path().join(one));
+            assert!(!is_backing_up(data.path(), earlier));
+            paths.iter().try_for_each(fs::create_dir).unwrap();
+            for (started, is_running) in [(earlier, true), (later, false)] {
+                assert_eq!(is_backing_up(data.path(), started), is_running);
+                remove_copies(data.path(), Duration::ZERO, started).unwrap();
+                assert_eq!(paths.each_ref().map(|path| path.exists()), [is_running, is_running, true]);
+            }
+        }
+    }
 }

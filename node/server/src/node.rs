@@ -340,7 +340,7 @@ impl Node {
 
         self.serve_peers(sockets.peers, peer_service, &backend, peers_state, &peers_metrics);
         let listeners = [("clients", Arc::clone(&clients_metrics)), ("peers", peers_metrics)];
-        self.start_data_tasks(&mut metrics, &backend);
+        self.start_data_tasks(&mut metrics, &backend, clients_phase.clone());
         let ops = self.ops(metrics, &backend, listeners, clients_phase.clone());
         let services = self
             .serve_clients(sockets.clients, &backend, &ops, clients_state.clone(), &clients_metrics)
@@ -430,7 +430,12 @@ impl Node {
     }
 
     /// Starts the disk, scrub, file and report tasks, unless the node started in quarantine.
-    fn start_data_tasks(&self, metrics: &mut Metrics, backend: &Arc<NodeBackend>) {
+    fn start_data_tasks(
+        &self,
+        metrics: &mut Metrics,
+        backend: &Arc<NodeBackend>,
+        clients_phase: tokio::sync::watch::Receiver<NodePhase>,
+    ) {
         let Some(home) = self.home.clone() else { return };
         let (disk, scrub): (Arc<disk::DiskMetrics>, Arc<scrub::ScrubMetrics>) = Default::default();
         let source = disk.clone();
@@ -442,6 +447,7 @@ impl Node {
         self.tasks.spawn(files::store::run(
             backend.clone(),
             backups::retained(self.backups.clone(), &self.settings),
+            clients_phase,
         ));
         self.tasks.spawn(trail::run(backend.clone(), self.settings.security.commit_interval));
         self.stats.start(self.cluster.state(), self.stop.clone());

@@ -178,7 +178,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "FAILED_PRECONDITION",
         "the node cannot sign, because its certificate is not valid now",
     ),
-    ("PURGE_UNFINISHED", "UNAVAILABLE", "erased data is still on the node's disk; the message says why"),
+    (
+        "PURGE_UNFINISHED",
+        "FAILED_PRECONDITION",
+        "erased data is still on the node's disk or in the bucket; the message says why",
+    ),
     (
         "QUORUM_WOULD_BE_LOST",
         "FAILED_PRECONDITION",

@@ -31,18 +31,18 @@ async fn wait_archived(cluster: &Cluster, target: [&str; 4]) {
     .await;
 }
 
-/// Opens a case with one scan, and returns the case's id and the scan.
-async fn case_with_scan(cluster: &Cluster) -> (String, TestFile) {
-    let (officer, name) = (cluster.officer(), "page.jpg".to_owned());
+/// Opens a case with one scan, and returns the case's id and the scan. `number` makes the scan unique.
+async fn case_with_scan(cluster: &Cluster, number: u8) -> (String, TestFile) {
+    let (officer, name, bytes) = (cluster.officer(), "page.jpg".to_owned(), [SCAN, &[number]].concat());
     let case_id = erased::open(&officer).await;
     let document = officer.add(&case_id, "passport").await.expect("added");
-    let id = officer.client.upload_file(QUIET_OFFICE, &name, SCAN).await.expect("uploaded").id;
+    let id = officer.client.upload_file(QUIET_OFFICE, &name, &bytes).await.expect("uploaded").id;
     let files = vec![proto::NamedFile { id: id.clone(), name }];
     officer
         .call(proto::AddScanRequest { meta: None, case_id: case_id.clone(), document, files })
         .await
         .expect("added");
-    (case_id, TestFile { id, bytes: SCAN.to_vec() })
+    (case_id, TestFile { id, bytes })
 }
 
 #[tokio::test]
@@ -71,7 +71,8 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
     cluster.fill().await;
     wait_archived(&cluster, target).await;
     let files = [cluster.test_file(1, 700_000).await, cluster.test_file(2, 100).await];
-    let (case, scan) = case_with_scan(&cluster).await;
+    let (case, scan) = case_with_scan(&cluster, 1).await;
+    let (later_case, later_scan) = case_with_scan(&cluster, 2).await;
     cluster.wait_alarm_cause("BUCKET_FAILS", Some("is full"), WITHIN).await.expect("raised");
     cluster.assert_files(&files).await;
 
@@ -84,8 +85,12 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
     }
 
     // An erasure deletes its file from the bucket at once, although a backup names it.
-    cluster.wait_evicted(std::slice::from_ref(&scan), WITHIN).await;
-    assert!(has_object(&scans, &scan));
+    for one in [&scan, &later_scan] {
+        cluster.wait_evicted(std::slice::from_ref(one), WITHIN).await;
+        assert!(has_object(&scans, one));
+    }
+    let before_erasure =
+        cluster.status(cluster.leader().await).await.expect("it runs").applied_index.to_string();
     erased::erase(&cluster, &case).await;
     eventually("the object is deleted", WITHIN, async || {
         (!has_object(&scans, &scan)).then_some(()).ok_or("not yet")
@@ -101,7 +106,7 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
         cluster.check_download(4, file).await.expect("it is served");
     }
 
-    // A restore from the other bucket needs no files either.
+    // A restore from the other bucket needs no files either. Its state still names the erased scan.
     wait_archived(&cluster, target).await;
     cluster.kill_all();
     cluster.retire(4);
@@ -111,17 +116,29 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
         cluster.file.nodes.iter().map(|node| format!("--to={}={}", node.id, node.data.display())).collect();
     let mut restore =
         [&["restore", "--members", cluster.founders(), "--new-cluster", &id][..], &from].concat();
+    restore.extend(["--until", before_erasure.as_str()]);
     restore.extend(to.iter().map(String::as_str));
     // A killed node may have held the lease for a backup, which then has to expire.
     let restored = eventually("a restore", WITHIN, async || oknoctl(&cluster, &restore).await.result()).await;
-    assert_eq!((&restored["blobs"], &restored["blobs_in_bucket"]), (&json!(0), &json!(2)), "{restored}");
+    assert_eq!((&restored["blobs"], &restored["blobs_in_bucket"]), (&json!(0), &json!(4)), "{restored}");
     cluster.set("cluster", "id", id.as_str());
     // A backup of the new cluster would only take time.
     cluster.set("backup.bucket", "url", "");
+    // The old cluster then owns the bucket for an hour.
+    cluster.set("files", "orphans_kept", "7d");
     cluster.start_all();
     cluster.wait_ready().await;
     assert_eq!(oknoctl(&cluster, &["backup", "missing-files"]).await.done()["missing"], json!([]));
     cluster.check_download(2, &files[1]).await.expect("it is served");
+
+    // A purge does not report success while an erased scan has to stay in the bucket.
+    erased::erase(&cluster, &later_case).await;
+    let purge = oknoctl(&cluster, &["--node", "1", "privacy", "purge"]).await;
+    assert!(purge.code == 3 && purge.error.contains("прежний кластер"), "{purge:?}");
+    assert!(has_object(&scans, &later_scan) && !has_object(&scans, &scan));
+    for node in cluster.ids() {
+        assert!(!cluster.log(node).contains("BUCKET_DAMAGED"), "node {node} missed the erased scan");
+    }
 
     // The bucket loses a file that no node has. The copy that the backups kept refills it.
     scans.lose(&format!("scans/files/{}/{}", &files[0].id[..2], files[0].id));

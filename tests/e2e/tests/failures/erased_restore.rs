@@ -1,8 +1,8 @@
 //! Neither a restore to an earlier moment nor the recovery of a lagging node brings an erased person back, and the
 //! history of another case stays provable (R-R7, R-S7, R-I21).
 
-use okno_client::v1 as proto;
-use okno_e2e::{cluster::Cluster, erased, eventually, members::oknoctl, queue};
+use okno_client::{Class, v1 as proto};
+use okno_e2e::{cluster::Cluster, desk, erased, eventually, members::oknoctl, people, queue};
 use serde_json::Value;
 use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 use uuid::Uuid;
@@ -41,7 +41,12 @@ async fn assert_erased_again(cluster: &Cluster, cases: &[&str]) {
             erased::check_absent(cluster, node, case).await.unwrap();
         }
     }
-    let listed = cluster.admin().call(proto::ListErasuresRequest::default()).await.expect("listed");
+    let request = proto::ListErasuresRequest { sheets: true, ..Default::default() };
+    let listed = cluster.admin().call(request).await.expect("listed");
+    let reason = "Повторно после восстановления: прежде уничтожено ";
+    let days: Vec<_> =
+        listed.log_extract.split(reason).skip(1).filter_map(|rest| rest.split('<').next()).collect();
+    assert!(days.len() == cases.len() && days.iter().all(|day| day.len() == "02.03.2026".len()), "{days:?}");
     let found: BTreeSet<_> = listed
         .records
         .iter()
@@ -130,7 +135,20 @@ async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     );
     cluster.refound(survivor, recovered["cluster"].as_str().expect("an id").parse().expect("a UUID"));
     cluster.set("backup", "target", text(&target));
+    // The node only reads the ledger. The purge below would wait for a first backup, which copies the programs again.
+    cluster.set("backup", "same_medium", false);
+    cluster.set("backup", "archive", false);
+    // The survivor's data has no erasure, but without the ledger it cannot know that there was none.
+    fs::rename(&target, &unmounted).expect("moved");
     cluster.start_node(survivor);
+    eventually("the node waits for the ledger", WITHIN, async || {
+        cluster.log(survivor).contains("the ledger cannot be read").then_some(()).ok_or("it does not")
+    })
+    .await;
+    let read = proto::GetCaseRequest { read: desk::local(), case_id: early.clone() };
+    let closed = cluster.desk_at(survivor, "operator", people::OFFICER).once(read).await.unwrap_err();
+    assert_eq!(closed.class(), Class::NotApplied, "{closed}");
+    fs::rename(&unmounted, &target).expect("moved");
     erased::check_hidden(&cluster, survivor, &early).await.unwrap();
     // The database that the recovery set aside stays for a day, unless an operator purges the node.
     let kept_aside = survivors_data.join(format!("before-recovery-{}", recovered["last_index"]));

@@ -1,7 +1,10 @@
-//! Purges this node's disk on request. A purge may take hours, so it runs apart from the calls that wait for it.
+//! Purges this node's disk and the bucket on request. A purge may take hours, so it runs apart from the calls that wait for it.
 
 use super::scan_deadline;
-use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    failure::Failure, features::files::store::purge_bucket, middleware::CallContext,
+    node_backend::NodeBackend,
+};
 use okno_proto::v1;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
@@ -51,9 +54,13 @@ pub(super) async fn purge_node(
 }
 
 async fn run(backend: Arc<NodeBackend>, state: watch::Sender<State>) {
+    let purge = async {
+        backend.purge_keeping(Duration::ZERO).await?;
+        purge_bucket(&backend).await
+    };
     let failure = tokio::select! {
         () = backend.stop.cancelled() => return,
-        purged = backend.purge_keeping(Duration::ZERO) => purged.err(),
+        purged = purge => purged.err(),
     };
     state.send_modify(|state| (state.finished, state.failure) = (state.started, failure));
 }

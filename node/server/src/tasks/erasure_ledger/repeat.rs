@@ -8,20 +8,24 @@
 
 use crate::tasks::after_restore::{self, Withdrawal};
 use futures::{StreamExt, TryStreamExt, stream};
-use okno_api::{failure::Failure, node_backend::NodeBackend};
+use okno_api::{
+    failure::{Failure, Language},
+    node_backend::NodeBackend,
+};
 use okno_cluster::api::Proposer;
 use okno_domain::{
     case::Case,
+    directory::Directory,
     entity::{EntityRef, Kind, Principal},
     erasure::{Ground, Order, Tombstone},
-    level,
+    level, privacy,
 };
 use okno_infra::{
     alarms::{Alarms, kinds},
     error_chain,
 };
 use okno_ops::backup::{
-    BackupError, format_time,
+    BackupError,
     ledger::{Erased, Ledger, Pending},
     target::{Place, Target},
 };
@@ -43,11 +47,12 @@ const CONCURRENT: usize = 32;
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a target may take to respond before the node goes on without it.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the purge waits for other entities to act on the erasures.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long an attempt waits for other entities to act on the erasures, and how many quarantined ones it then releases.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
+const RELEASES_MAX: usize = 100;
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// The interval at which a promoted standby looks for new erasures of the old site.
-const OLD_SITE_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval at which a serving node looks for erasures that it could not read before.
+const LATE_INTERVAL: Duration = Duration::from_secs(10);
 /// The number of failed purges after which the node serves anyway. It then tries again every [`PURGE_RETRY_AFTER`].
 const PURGES_MAX: u32 = 2;
 const PURGE_RETRY_AFTER: Duration = Duration::from_secs(3_600);
@@ -59,6 +64,7 @@ struct Source {
     place: Place,
     /// An attempt to open the target that has not ended. A hung target thus occupies only one thread.
     opening: Option<JoinHandle<Result<Target, BackupError>>>,
+    is_read: bool,
 }
 
 pub struct Repeat {
@@ -67,6 +73,8 @@ pub struct Repeat {
     sources: Vec<Source>,
     /// True once any ledger has been read.
     has_ledger: bool,
+    /// True while the pending erasures are all repeated and purged.
+    is_clean: bool,
     failed_purges: u32,
     /// True once access is withdrawn again, and (`asked`) once no channel has to ask again.
     withdrawn: bool,
@@ -76,7 +84,7 @@ pub struct Repeat {
 }
 
 fn text(failure: &Failure) -> String {
-    format!("{failure:?}")
+    failure.status(Language::English).message().to_owned()
 }
 
 async fn blocking<T: Send + 'static>(
@@ -85,8 +93,8 @@ async fn blocking<T: Send + 'static>(
     spawn_blocking(work).await.map_err(|error| error.to_string())?.map_err(|error| error_chain(&error))
 }
 
-/// Builds the order that repeats an erasure. The ledger has no reason, so the order gives the first erasure's time.
-fn order(erased: Erased) -> Order {
+/// Builds the order that repeats an erasure. The ledger has no reason, so the order gives the first erasure's day.
+fn order(erased: Erased, directory: &Directory) -> Order {
     Order::repeat(Tombstone {
         record: serde_json::from_value(erased.summary).unwrap_or_default(),
         act: erased.act,
@@ -94,7 +102,10 @@ fn order(erased: Erased) -> Order {
             .into_iter()
             .find(|ground| ground.name() == erased.ground)
             .unwrap_or(Ground::Restore),
-        reason: format!("Повторно после восстановления; прежде уничтожено {}", format_time(erased.at_ms)),
+        reason: format!(
+            "прежде уничтожено {}",
+            privacy::day_of(erased.at_ms, directory).strftime("%d.%m.%Y")
+        ),
         at_ms: erased.at_ms,
         by: Principal { kind: "node".to_owned(), id: String::new() },
     })
@@ -126,10 +137,21 @@ impl Repeat {
         places: Vec<Place>,
         done: CancellationToken,
     ) -> Self {
-        let sources: Vec<_> = places.into_iter().map(|place| Source { place, opening: None }).collect();
+        let sources: Vec<_> =
+            places.into_iter().map(|place| Source { place, opening: None, is_read: false }).collect();
         // A node without a target has no ledger to wait for.
         let has_ledger = pending.origin.has_ledger || sources.is_empty();
-        Self { backend, pending, sources, has_ledger, failed_purges: 0, withdrawn: false, asked: false, done }
+        Self {
+            backend,
+            pending,
+            sources,
+            has_ledger,
+            is_clean: false,
+            failed_purges: 0,
+            withdrawn: false,
+            asked: false,
+            done,
+        }
     }
 
     /// Spares the authorities repeated requests if the data lacks none of their answers, as after a switchover.
@@ -146,7 +168,11 @@ impl Repeat {
                 if std::mem::replace(&mut *state.lock(), reason.clone()) != reason {
                     tracing::warn!(reason, "the erasures from before the restore are not repeated yet");
                 }
-                let pause = if self.failed_purges >= PURGES_MAX { PURGE_RETRY_AFTER } else { RETRY_AFTER };
+                let pause = match (self.is_clean, self.failed_purges >= PURGES_MAX) {
+                    (true, _) => LATE_INTERVAL,
+                    (false, true) => PURGE_RETRY_AFTER,
+                    (false, false) => RETRY_AFTER,
+                };
                 tokio::time::sleep(pause).await;
             }
         };
@@ -215,45 +241,57 @@ impl Repeat {
     }
 
     async fn attempt(&mut self) -> Result<(), String> {
-        let mut unavailable = Vec::new();
+        let (mut unavailable, serves) = (Vec::new(), self.done.is_cancelled());
+        // Once the node serves, a ledger grows by its own erasures, which need no repetition.
         for source in &mut self.sources {
+            if serves && source.is_read {
+                continue;
+            }
             match source.read(&self.pending, self.backend.cluster.origin().1).await? {
-                Ok(()) => self.has_ledger = true,
+                Ok(()) => (source.is_read, self.has_ledger, self.is_clean) = (true, true, false),
                 Err(reason) => unavailable.push(reason),
             }
         }
         let unread = || format!("the ledger cannot be read: {}", unavailable.join("; "));
-        // A region that has never erased anything does not wait for its target. It looks for the ledger while it serves.
-        if !self.has_ledger && self.has_erased()? {
+        // Data without an erasure proves nothing, because the region's first one may be among the lost entries.
+        if !self.has_ledger {
             return Err(unread());
         }
+        if !self.is_clean {
+            self.repeat().await?;
+        }
+        self.ask_again().await?;
+        // The node serves with the ledger that it has, but another target may have a newer one. A promoted standby
+        // reads on by `follow_old_site`.
+        if !unavailable.is_empty() && !self.pending.is_warm() {
+            return Err(unread());
+        }
+        if self.asked { self.finish().await } else { Ok(()) }
+    }
+
+    /// Repeats what is pending, and then lets the node serve.
+    async fn repeat(&mut self) -> Result<(), String> {
         // First erasures go before earlier repetitions of them, because only they have the ground.
         self.erase_all(false).await?;
         self.erase_all(true).await?;
         self.withdraw_again().await?;
         self.ask_again().await?;
-        if self.pending.is_warm() {
-            self.done.cancel();
-            return if self.asked { self.finish().await } else { Ok(()) };
-        }
-        self.redact().await?;
-        // A backup also holds the bytes of records that were erased before it, until the purge after it.
-        if let Err(reason) = self.purge().await {
-            // A fault of the disk or of the files' key must not keep the node closed. No call can read those bytes.
-            self.failed_purges += 1;
-            if self.failed_purges >= PURGES_MAX {
-                self.done.cancel();
+        self.settle().await?;
+        if !self.pending.is_warm() {
+            self.redact().await?;
+            // A backup also holds the bytes of records that were erased before it, until the purge after it.
+            if let Err(reason) = self.purge().await {
+                // A fault of the disk or of the files' key must not keep the node closed. No call can read those bytes.
+                self.failed_purges += 1;
+                if self.failed_purges >= PURGES_MAX {
+                    self.done.cancel();
+                }
+                return Err(reason);
             }
-            return Err(reason);
         }
+        self.is_clean = true;
         self.done.cancel();
-        if !self.has_ledger {
-            return Err(unread());
-        }
-        if !unavailable.is_empty() {
-            tracing::warn!(reason = unread(), "a backup target's erasures were not compared");
-        }
-        if self.asked { self.finish().await } else { Ok(()) }
+        Ok(())
     }
 
     fn read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, String> {
@@ -281,16 +319,30 @@ impl Repeat {
         Ok(())
     }
 
-    /// Waits until the other entities have acted on the erasures, and redacts the journal.
-    async fn redact(&self) -> Result<(), String> {
+    /// Waits until queues, channels and files have acted on the erasures, because calls still read their copies.
+    async fn settle(&self) -> Result<(), String> {
         if !self.has_erased()? {
             return Ok(());
         }
         let began = Instant::now();
         self.backend.platform.read_index(began + CALL_TIMEOUT).await.map_err(|error| error.to_string())?;
-        while began.elapsed() < SETTLE_TIMEOUT && self.read(|| self.backend.query.snapshot()?.is_erasing())? {
+        while self.read(|| self.backend.query.snapshot()?.is_erasing())? {
+            if began.elapsed() > SETTLE_TIMEOUT {
+                // A quarantined entity takes no message, and the node serves no administrator who could release it.
+                for (entity, _) in self.read(|| self.backend.query.quarantines(RELEASES_MAX))? {
+                    self.backend
+                        .internal_system(SystemOp::Release { entity }, Instant::now() + CALL_TIMEOUT)
+                        .await;
+                }
+                return Err("queues, channels or files still hold data of erased records".to_owned());
+            }
             tokio::time::sleep(RETRY_AFTER / 10).await;
         }
+        Ok(())
+    }
+
+    /// Redacts the journal through the latest erasure.
+    async fn redact(&self) -> Result<(), String> {
         let last = self.read(|| self.backend.query.snapshot()?.last_erasure())?.unwrap_or_default();
         loop {
             let progress = self.read(|| self.backend.query.snapshot()?.redaction_progress())?;
@@ -328,7 +380,7 @@ impl Eraser<'_> {
         if self.read(|| snapshot()?.tombstone(&entity))?.is_some() {
             return Ok(());
         }
-        let order = order(erased);
+        let order = order(erased, &self.backend.query.world().directory);
         if entity.kind == Kind::Case {
             let office = order.earlier.as_ref().map_or("", |earlier| &earlier.record.office);
             let drafts = self.read(|| match snapshot()?.entity::<Case>(&entity.id)? {
@@ -401,10 +453,10 @@ pub async fn follow_old_site(backend: Arc<NodeBackend>, place: Place, promoted: 
         };
         match next.await {
             Ok(Some(through)) if through > after => after = through,
-            Ok(_) => tokio::time::sleep(OLD_SITE_INTERVAL).await,
+            Ok(_) => tokio::time::sleep(LATE_INTERVAL).await,
             Err(reason) => {
                 tracing::warn!(reason, "the old site's latest erasures are not repeated yet");
-                tokio::time::sleep(OLD_SITE_INTERVAL).await;
+                tokio::time::sleep(LATE_INTERVAL).await;
             }
         }
     }

@@ -51,8 +51,12 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
     match first_error {
         // An endpoint of a removed member does not matter.
         _ if missed.is_empty() && !purged.is_empty() => Ok(()),
-        Some(error) if purged.is_empty() => Err(error.into()),
-        _ => Err(Failure::NotDone(format!(
+        Some(error) if purged.is_empty() && error.reason() != "PURGE_UNFINISHED" => Err(error.into()),
+        _ if missed.is_empty() => Err(Failure::NotDone("the node is not purged".to_owned())),
+        Some(_) => Err(Failure::NotDone(format!(
+            "nodes {missed:?} are not purged: remove the cause above, and run the command again"
+        ))),
+        None => Err(Failure::NotDone(format!(
             "nodes {missed:?} are not purged: run the command again when they answer at one of the endpoints"
         ))),
     }

@@ -24,6 +24,7 @@ mod sweep;
 mod upload;
 mod virus_check;
 
+pub(crate) use cold::purge_bucket;
 pub(crate) use sweep::sweep as sweep_now;
 
 use crate::{failure::Failure, node_backend::NodeBackend};
@@ -374,7 +375,11 @@ impl BlobStore {
 }
 
 /// Runs the store's background tasks until the node stops. It must not run on a quarantined node.
-pub async fn run(backend: Arc<NodeBackend>, backups: Backups) {
+pub async fn run(
+    backend: Arc<NodeBackend>,
+    backups: Backups,
+    phase: tokio::sync::watch::Receiver<okno_cluster::NodePhase>,
+) {
     let (blobs, stop) = (backend.files.clone(), backend.stop.clone());
     let node = backend.clone();
     let own = async move {
@@ -392,7 +397,7 @@ pub async fn run(backend: Arc<NodeBackend>, backups: Backups) {
             tokio::time::sleep(Duration::from_secs(2)).await;
         }
         backend.files.alarms.clear(kinds::FILES_CLOSED);
-        tokio::join!(repair::run(&backend), sweep::run(&backend), cold::run(&backend, backups));
+        tokio::join!(repair::run(&backend), sweep::run(&backend), cold::run(&backend, backups, phase));
     };
     let work = async move { tokio::join!(own, members::poll_learners(&node), node.files.watch_scanner()) };
     if blobs.threads.handle.spawn(stop.run_until_cancelled_owned(work)).await.is_err() {

@@ -5,7 +5,7 @@ use super::{
     super::{DAY, disk_failure, known::is_of_blanks, unavailable},
     Activity, Backups, IDLE, Retained, catch_up, interval, with_state,
 };
-use crate::{failure::Failure, node_backend::NodeBackend};
+use crate::{failure::Failure, node_backend::NodeBackend, purge::unfinished};
 use futures::{StreamExt as _, stream};
 use okno_bucket::{
     BucketError,
@@ -268,9 +268,40 @@ async fn delete_unneeded(
         Ok(objects)
     });
     let unneeded = unneeded.await?;
-    let count = unneeded.len() as u64;
-    blobs.with_bucket(move |store| store.delete(&unneeded)).await?;
-    blobs.cold.deleted.fetch_add(count, Relaxed);
+    let (count, takeover) = (unneeded.len() as u64, blobs.pin_duration());
+    if count > 0 {
+        let deleted = blobs.with_bucket(move |store| {
+            // A purge's claim may lose against the leader's renewal of it.
+            store.claim(cluster, takeover).or_else(|_| store.claim(cluster, takeover))?;
+            store.delete(&unneeded)
+        });
+        deleted.await?;
+        blobs.cold.deleted.fetch_add(count, Relaxed);
+    }
+    Ok(())
+}
+
+/// Deletes the objects of all erased files now, on any node. Fails if one of them stays in the bucket.
+pub(crate) async fn purge_bucket(backend: &Arc<NodeBackend>) -> Result<(), Failure> {
+    let mut cursor = backend.files.cold.is_set().then(String::new);
+    while let Some(after) = cursor {
+        let turn = async {
+            let (objects, next) = backend.files.with_bucket(move |store| store.page(&after)).await?;
+            delete_unneeded(backend, objects, None).await?;
+            Ok::<_, Stop>(next)
+        };
+        cursor = turn.await.map_err(|stop| match stop {
+            Stop::Node(failure) => failure,
+            Stop::Bucket(error) => {
+                let russian = if matches!(error, BucketError::Held(_)) {
+                    "уничтоженные файлы остаются в бакете, пока им владеет прежний кластер: ещё час после его остановки"
+                } else {
+                    "бакет неисправен, и в нём могут оставаться уничтоженные файлы; причину покажет oknoctl file status"
+                };
+                unfinished(russian, &format!("erased files may remain in the bucket: {error}"))
+            }
+        })?;
+    }
     Ok(())
 }
 

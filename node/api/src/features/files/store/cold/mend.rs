@@ -50,6 +50,13 @@ impl Suspects {
         true
     }
 
+    /// Has a suspect checked at once, because its file has changed and may need no object any more.
+    pub(super) fn check_again(&self, id: &Id) {
+        if let Some(suspect) = self.files.lock().get_mut(id) {
+            suspect.due = Instant::now();
+        }
+    }
+
     pub(super) fn contains(&self, id: &Id) -> bool {
         self.files.lock().contains_key(id)
     }

@@ -10,6 +10,8 @@ mod cache;
 mod leader;
 mod mend;
 
+pub(crate) use leader::purge_bucket;
+
 use super::{BlobStore, FilesSection, disk_failure, unavailable};
 use crate::{failure::Failure, node_backend::NodeBackend};
 pub use okno_bucket::cold::Retained;
@@ -17,6 +19,7 @@ use okno_bucket::{
     Bucket, BucketError,
     cold::{Cache, ColdFile, ColdStore},
 };
+use okno_cluster::NodePhase;
 use okno_domain::{
     entity::Kind,
     file::{Cold, FileId},
@@ -36,7 +39,7 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::sync::{Semaphore, broadcast::error::RecvError};
+use tokio::sync::{Semaphore, broadcast::error::RecvError, watch};
 
 /// The maximum number of concurrent downloads for readers. It keeps a slow bucket from occupying the file threads.
 const DOWNLOADS_MAX: usize = 16;
@@ -294,18 +297,19 @@ fn no_bucket() -> BucketError {
     BucketError::Settings("this node has no files.bucket in its settings".into())
 }
 
-/// Runs the cold tier's tasks. The blob store must be open.
-pub(super) async fn run(backend: &Arc<NodeBackend>, backups: Backups) {
+/// Runs the cold tier's tasks. The blob store must be open. `phase` is the node's phase as its clients see it.
+pub(super) async fn run(backend: &Arc<NodeBackend>, backups: Backups, mut phase: watch::Receiver<NodePhase>) {
     if !backend.files.cold.is_set() {
         return expect_no_cold_files(backend).await;
     }
-    tokio::join!(
-        check(backend),
-        follow(backend),
-        cache::run(backend),
-        mend::run(backend),
-        leader::run(backend, backups)
-    );
+    // A restored state names erased files until the node serves. They must be neither missed nor uploaded again.
+    let write = async {
+        let serves = phase.wait_for(NodePhase::is_serving).await.is_ok();
+        if serves {
+            tokio::join!(mend::run(backend), leader::run(backend, backups));
+        }
+    };
+    tokio::join!(check(backend), follow(backend), cache::run(backend), write);
 }
 
 /// Raises the alarm on a node without a bucket if other nodes have moved files to one.
@@ -367,6 +371,7 @@ async fn follow(backend: &Arc<NodeBackend>) {
         let noted = with_state(backend, move |state| {
             for id in ids {
                 cache::track(&blobs, state, &id.0)?;
+                blobs.cold.suspects.check_again(&id.0);
                 if leads && leader::is_erased(state, id)? {
                     let mut erased = blobs.cold.erased.lock();
                     if erased.len() < ERASED_MAX {
