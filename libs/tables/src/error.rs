@@ -14,6 +14,10 @@ pub enum Error {
     TooManyCells,
     #[error("cell {0} is beyond the limit of {ROWS_MAX} rows and {COLUMNS_MAX} columns: delete it")]
     CellOutOfRange(String),
+    #[error(
+        "the formula in cell {0} has no saved result: open the file in a spreadsheet program, recalculate and save it"
+    )]
+    Uncalculated(String),
     #[error("the workbook is protected by a password: save it without one")]
     Encrypted,
     #[error("the file's format is {0}: save the table as XLSX, ODS or CSV")]
@@ -49,6 +53,9 @@ impl Error {
                     "ячейка {cell} лежит за пределом в {ROWS_MAX} строк и {COLUMNS_MAX} столбцов: удалите её"
                 )
             }
+            Self::Uncalculated(cell) => format!(
+                "у формулы в ячейке {cell} не сохранён результат: откройте файл в редакторе таблиц, пересчитайте и сохраните"
+            ),
             Self::Encrypted => "книга защищена паролем: сохраните её без пароля".to_owned(),
             Self::NotATable(format) => {
                 format!("формат файла — {format}: сохраните таблицу как XLSX, ODS или CSV")

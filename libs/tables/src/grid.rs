@@ -3,6 +3,9 @@
 use crate::{CELLS_MAX, COLUMNS_MAX, Error, ROWS_MAX, UNPACKED_MAX};
 use std::collections::BTreeMap;
 
+/// The size from which a spreadsheet loses the last digits of a whole number.
+pub(crate) const EXACT_MAX: f64 = 1e15;
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sheet {
     pub name: String,
@@ -18,6 +21,16 @@ pub struct Row {
     pub cells: Vec<String>,
     /// True if a value in the row is merged across several columns.
     pub merged_across: bool,
+    /// What the cells display, where it is not their value.
+    shown: BTreeMap<usize, Option<String>>,
+}
+
+impl Row {
+    /// Returns what a cell displays, such as `000123` or `50%`, or `None` if that is not known.
+    pub fn shown(&self, position: usize) -> Option<&str> {
+        let value = self.cells.get(position).map_or("", String::as_str);
+        self.shown.get(&position).map_or(Some(value), Option::as_deref)
+    }
 }
 
 /// The sheets of a file while it is read. Rows and columns are counted from 0.
@@ -55,6 +68,25 @@ impl Grid {
         Ok(())
     }
 
+    /// Like [`Self::put`], for a value that may be displayed as another text.
+    pub fn put_shown(
+        &mut self,
+        (row, column): (u32, u32),
+        text: &str,
+        shown: Option<&str>,
+    ) -> Result<(), Error> {
+        let shown = shown.map(str::trim).filter(|shown| !shown.is_empty());
+        if text.trim().is_empty() || shown == Some(text.trim()) {
+            return self.put(row, column, text);
+        }
+        self.bytes += shown.map_or(0, str::len);
+        self.put(row, column, text)?;
+        if let Some(row) = self.rows.get_mut(&row) {
+            row.shown.insert(column as usize, shown.map(str::to_owned));
+        }
+        Ok(())
+    }
+
     /// Applies a merged area, given by its first and last cell. Call it after the sheet's last `put`.
     pub fn merge(&mut self, (top, left): (u32, u32), (bottom, right): (u32, u32)) -> Result<(), Error> {
         let last = self.rows.last_key_value().map_or(0, |(last, _)| *last);
@@ -63,9 +95,13 @@ impl Grid {
             return Ok(());
         };
         first.merged_across |= right > left;
+        let shown = first.shown(left as usize).map(str::to_owned);
         // A row that has nothing of its own stays empty.
         let below = self.rows.range(top..=bottom.clamp(top, last)).skip(1).map(|(row, _)| *row);
-        below.collect::<Vec<_>>().into_iter().try_for_each(|row| self.put(row, left, &text))
+        below
+            .collect::<Vec<_>>()
+            .into_iter()
+            .try_for_each(|row| self.put_shown((row, left), &text, shown.as_deref()))
     }
 
     pub fn end_sheet(&mut self, name: &str) {
@@ -81,7 +117,7 @@ impl Grid {
 }
 
 /// Returns a cell's name as spreadsheet programs display it, such as `B7`.
-fn cell_name(row: u32, column: u32) -> String {
+pub(crate) fn cell_name(row: u32, column: u32) -> String {
     let (mut letters, mut rest) = (String::new(), u64::from(column) + 1);
     while rest > 0 {
         letters.insert(0, char::from(b'A' + ((rest - 1) % 26) as u8));
@@ -93,7 +129,7 @@ fn cell_name(row: u32, column: u32) -> String {
 /// Formats a number with the 15 significant digits that spreadsheets keep. A longer whole number has lost its
 /// last digits, so it gets an exponent and cannot pass for an identifier.
 pub(crate) fn number_text(number: f64) -> String {
-    if number.abs() >= 1e15 {
+    if number.abs() >= EXACT_MAX {
         return format!("{number:E}");
     }
     format!("{number:.14e}").parse().unwrap_or(number).to_string()

@@ -2,7 +2,7 @@
 
 use crate::{
     Row, Sheet,
-    values::{clean, fold},
+    values::{clean, date, fold},
 };
 
 /// The number of rows with values among which the header is looked for.
@@ -182,21 +182,43 @@ fn classify<K>(row: &Row, header: &Row, columns: &[(K, usize)]) -> Option<Skippe
     if repeated.count() * 2 > columns.len() || numbers_columns {
         return Some(Skipped::Header);
     }
-    if filled(row).map(|(_, text)| text).find(|text| text.contains(char::is_alphabetic)).is_some_and(is_total)
-    {
+    if is_total_row(row) {
         return Some(Skipped::Total);
     }
     (count == 1 && row.merged_across && !header.merged_across).then_some(Skipped::Title)
 }
 
+/// Returns true if a row's first words are the label of a total. A label that could also be a name, such as «Всего
+/// понемногу», counts only if the row has nothing else but numbers.
+fn is_total_row(row: &Row) -> bool {
+    let cells = || filled(row).map(|(_, text)| text);
+    let has_words = |text: &&str| text.contains(char::is_alphabetic) && date(text).is_none();
+    let Some(rest) = cells().find(has_words).and_then(after_total) else { return false };
+    is_scope(&rest) || (cells().filter(has_words).count() == 1 && !cells().any(|text| date(text).is_some()))
+}
+
 /// Returns true if a cell is the label of a total, such as «Итого за январь».
 pub fn is_total(text: &str) -> bool {
+    after_total(text).is_some()
+}
+
+/// Returns true if the folded words after «Итого» are absent, or say what is added up.
+fn is_scope(rest: &str) -> bool {
+    let first = rest.split(' ').next().unwrap_or_default();
+    !first.contains(char::is_alphabetic) || ["по", "за", "for", "by"].iter().any(|word| fold(word) == first)
+}
+
+/// Returns the folded words that follow «Итого» or a similar word, unless the text is an organisation's name.
+fn after_total(text: &str) -> Option<String> {
     if text.chars().count() > TOTAL_LENGTH_MAX {
-        return false;
+        return None;
     }
     let label = fold(text);
     let totals = ["итого", "итог", "всего", "общий итог", "total", "subtotal", "grand total"].map(fold);
-    totals
-        .iter()
-        .any(|total| label.strip_prefix(total).is_some_and(|rest| rest.is_empty() || rest.starts_with(' ')))
+    let mut rests = totals.iter().filter_map(|total| label.strip_prefix(total.as_str()));
+    let rest = rests.find(|rest| rest.is_empty() || rest.starts_with(' '))?.trim_start();
+    let legal_forms = ["ооо", "оао", "зао", "пао", "ао", "ип", "ано", "llc", "ltd", "inc"].map(fold);
+    let is_name = text.starts_with(['«', '"'])
+        || rest.split(' ').any(|word| legal_forms.iter().any(|form| form == word));
+    (is_scope(rest) || !is_name).then(|| rest.to_owned())
 }

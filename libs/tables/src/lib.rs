@@ -1,12 +1,13 @@
 //! Reads tables as people save them: XLSX, XLS, ODS and CSV.
 //!
 //! [`read`] recognises the format by the content and returns every cell as text. A number has a decimal point,
-//! and a date is written as `2026-03-01`. [`Sheet::table`] then finds the header among the rows and separates
-//! the records from titles and totals. The functions of [`values`] read what people type into a cell.
+//! and a date is written as `2026-03-01`; [`Row::shown`] has what the cell displays. [`Sheet::table`] then finds the
+//! header among the rows and separates the records from titles and totals. The functions of [`values`] read what people type into a cell.
 
 mod csv;
 mod error;
 mod excel;
+mod format;
 mod grid;
 mod header;
 mod ods;
@@ -102,7 +103,11 @@ fn read_zip(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
         [("word/document.xml", "DOCX"), ("ppt/presentation.xml", "PPTX"), ("xl/workbook.bin", "XLSB")];
     match others.iter().find(|(name, _)| has(&zip, name)) {
         Some((_, format)) => Err(Error::NotATable(format)),
-        None if has(&zip, "[Content_Types].xml") => excel::read_xlsx(bytes),
+        None if has(&zip, "[Content_Types].xml") => {
+            let book = entry(&mut zip, "xl/workbook.xml").unwrap_or_default();
+            let flags = ["fullCalcOnLoad=\"1\"", "fullCalcOnLoad=\"true\""];
+            excel::read_xlsx(bytes, flags.iter().any(|flag| book.contains(flag)))
+        }
         None => Err(Error::NotATable("ZIP")),
     }
 }

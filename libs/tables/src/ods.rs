@@ -5,7 +5,7 @@
 
 use crate::{
     Error, Sheet,
-    grid::{Grid, number_text},
+    grid::{Grid, cell_name, number_text},
 };
 use quick_xml::{
     Reader,
@@ -20,9 +20,28 @@ struct Cell {
     repeats: u32,
     /// The numbers of rows and columns that the cell covers.
     span: (u32, u32),
-    /// The number, date or boolean. It takes precedence over the displayed text.
+    /// The number, date or boolean.
     value: Option<String>,
+    /// The displayed text. Each paragraph begins with a line break.
     text: String,
+    /// True if the cell has a formula and no type of a result.
+    lacks_result: bool,
+}
+
+impl Cell {
+    fn value(&self) -> &str {
+        self.value.as_deref().unwrap_or(&self.text)
+    }
+
+    fn shown(&self) -> Option<&str> {
+        match &self.value {
+            // The number has lost its last digits.
+            Some(value) if value.contains('E') => None,
+            // The standard format displays a long number with an exponent.
+            Some(value) if self.text.trim().is_empty() || self.text.contains("E+") => Some(value.as_str()),
+            _ => Some(self.text.as_str()),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -96,8 +115,10 @@ impl Parser {
                 let repeats = count(tag, "table:number-columns-repeated");
                 let span =
                     (count(tag, "table:number-rows-spanned"), count(tag, "table:number-columns-spanned"));
-                self.cell =
-                    Some(Cell { column: self.column, repeats, span, value: value(tag), text: String::new() });
+                let lacks_result = attribute(tag, "table:formula").is_some()
+                    && attribute(tag, "office:value-type").is_none();
+                let (column, text) = (self.column, String::new());
+                self.cell = Some(Cell { column, repeats, span, value: value(tag), text, lacks_result });
                 self.column = self.column.saturating_add(repeats);
             }
             "text:p" => {
@@ -114,9 +135,11 @@ impl Parser {
         match name {
             "text:p" => self.in_paragraph = false,
             "table:table-cell" => {
-                let Some(mut cell) = self.cell.take() else { return Ok(()) };
-                cell.text = cell.value.take().unwrap_or(cell.text);
-                if !cell.text.trim().is_empty() {
+                let Some(cell) = self.cell.take() else { return Ok(()) };
+                if cell.lacks_result && cell.text.is_empty() {
+                    return Err(Error::Uncalculated(cell_name(self.row, cell.column)));
+                }
+                if !cell.value().trim().is_empty() {
                     // The first row is stored at once, so the limits also bound the list of cells.
                     self.put(self.row, &cell)?;
                     if cell.span != (1, 1) {
@@ -148,6 +171,7 @@ impl Parser {
     }
 
     fn put(&mut self, row: u32, cell: &Cell) -> Result<(), Error> {
-        (0..cell.repeats).try_for_each(|n| self.grid.put(row, cell.column.saturating_add(n), &cell.text))
+        let mut columns = (0..cell.repeats).map(|n| cell.column.saturating_add(n));
+        columns.try_for_each(|column| self.grid.put_shown((row, column), cell.value(), cell.shown()))
     }
 }

@@ -59,6 +59,14 @@ pub fn date(text: &str) -> Option<Date> {
     Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok()
 }
 
+/// Returns a date cell's text without the time of day that follows the date.
+pub fn without_time(text: &str) -> &str {
+    let is_time =
+        |time: &str| time.contains(':') && time.chars().all(|one| matches!(one, '0'..='9' | ':' | '.'));
+    let split = text.trim_end().rsplit_once([' ', 'T']).filter(|(_, time)| is_time(time));
+    split.map_or(text, |(day, _)| day.trim_end_matches([' ', ',']))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

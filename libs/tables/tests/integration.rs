@@ -141,3 +141,55 @@ fn limits_apply_before_memory_is_spent() {
     assert_eq!(read(&ods(&row(1, 16_384, "a"))), Err(Error::CellOutOfRange("GS1".to_owned())));
     assert_eq!(read(&ods(&row(1_048_576, 200, "a"))), Err(Error::TooManyCells));
 }
+
+#[test]
+fn a_cell_keeps_what_it_displays_beside_its_value() {
+    let format = |code: &str| rust_xlsxwriter::Format::new().set_num_format(code);
+    let mut book = rust_xlsxwriter::Workbook::new();
+    let sheet = book.add_worksheet();
+    let cells =
+        [(123.0, "\"№ \"000000"), (0.5, "0%"), (46_082.0, "dd/mm/yy"), (46_082.0, "d-mmm"), (1e19, "0")];
+    for (column, (number, code)) in (0..).zip(cells) {
+        sheet.write_number_with_format(0, column, number, &format(code)).unwrap();
+    }
+    let sheets = read(&book.save_to_buffer().unwrap()).unwrap();
+    let row = &sheets[0].rows[0];
+    assert_eq!(row.cells[..3], ["123", "0.5", "2026-03-01"]);
+    let shown = [0, 1, 2, 3, 4, 5].map(|position| row.shown(position));
+    assert_eq!(shown, [Some("№ 000123"), Some("50%"), Some("01.03.2026"), None, None, Some("")]);
+
+    let cell = "<table:table-cell office:value-type=\"float\" office:value=\"123\"><text:p>000123</text:p>";
+    let sheets =
+        read(&ods(&format!("<table:table-row>{cell}</table:table-cell></table:table-row>"))).unwrap();
+    assert_eq!((sheets[0].rows[0].cells[0].as_str(), sheets[0].rows[0].shown(0)), ("123", Some("000123")));
+}
+
+#[test]
+fn a_formula_needs_its_result() {
+    let xlsx = |formula: rust_xlsxwriter::Formula| {
+        let mut book = rust_xlsxwriter::Workbook::new();
+        book.add_worksheet().write(0, 0, 100).unwrap().write(0, 1, formula).unwrap();
+        read(&book.save_to_buffer().unwrap())
+    };
+    let (formula, uncalculated) =
+        (rust_xlsxwriter::Formula::new("=A1*2"), Err(Error::Uncalculated("B1".to_owned())));
+    assert_eq!(xlsx(formula.clone()), uncalculated);
+    assert_eq!(xlsx(formula.set_result("200")).unwrap()[0].rows[0].cells, ["100", "200"]);
+    let row = "<table:table-row><table:table-cell/><table:table-cell table:formula=\"of:=[.A1]*2\"/></table:table-row>";
+    assert_eq!(read(&ods(row)), uncalculated);
+}
+
+#[test]
+fn a_name_that_begins_like_a_total_is_a_record() {
+    for (row, is_total) in [
+        ("Итого;;5", true),
+        ("Всего услуг;;5", true),
+        ("Итого по ООО «Образец»;31.12.2026;5 руб.", true),
+        ("Всего понемногу (ООО);;5", false),
+        ("Всего понемногу;01.03.2026;5", false),
+        ("Итог аттестации;;бесплатно", false),
+    ] {
+        let sheets = read(format!("Услуга;Дата;Пошлина\n{row}").as_bytes()).unwrap();
+        assert_eq!(sheets[0].table(&COLUMNS, &["name"]).unwrap().records.is_empty(), is_total, "{row}");
+    }
+}

@@ -6,7 +6,11 @@ use crate::error::invalid_file;
 use jiff::civil::Date;
 use okno_application::typed::{decimal, month};
 use okno_domain::{catalogue::Catalogue, directory::Directory, entity::Refusal, typed};
-use okno_tables::{Column, Row, Sheet, is_total, values::fold};
+use okno_tables::{
+    Column, Row, Sheet, is_total,
+    values::{clean, fold, without_time},
+};
+use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Key {
@@ -34,7 +38,15 @@ const COLUMNS: [Column<Key>; 4] = [
         ],
     },
     Column {
-        key: Key::Service, headers: &["услуга", "код услуги", "наименование услуги", "service"]
+        key: Key::Service,
+        headers: &[
+            "услуга",
+            "код услуги",
+            "наименование услуг*",
+            "название услуг*",
+            "вид* услуг*",
+            "service",
+        ],
     },
     Column {
         key: Key::Cases, headers: &["план*", "количество", "кол во", "число", "дел", "plan", "cases"]
@@ -42,6 +54,26 @@ const COLUMNS: [Column<Key>; 4] = [
 ];
 /// The order of the columns in a table without a header.
 const PLAIN: [(Key, usize); 4] = [(Key::Month, 0), (Key::Office, 1), (Key::Service, 2), (Key::Cases, 3)];
+
+/// The beginnings of the words that head a column of numbers which are no part of the plan.
+const UNPLANNED: [&str; 12] = [
+    "код",
+    "номер",
+    "факт",
+    "примеч",
+    "коммент",
+    "телефон",
+    "code",
+    "actual",
+    "note",
+    "comment",
+    "итог",
+    "всего",
+];
+/// The beginnings of the words that head a sum of several months.
+const PERIODS: [&str; 6] = ["год", "кварт", "полугод", "year", "quarter", "half"];
+/// The number of similar names that an error suggests.
+const SUGGESTIONS_MAX: usize = 3;
 
 /// The codes and names of offices or of services.
 type Known<'a> = Vec<(&'a str, &'a str)>;
@@ -70,6 +102,7 @@ fn read(text: &str, offices: &Known<'_>, services: &Known<'_>) -> Result<Plan, R
     let sheet = sheets.map_err(|error| invalid_file("file", &error.russian(), &error.to_string()))?.remove(0);
     let layout = Layout::of(&sheet);
     let mut lines = Vec::new();
+    layout.expect_nothing_unused(services)?;
     for row in &layout.rows {
         let number = row.number as usize;
         let cell = |position: usize| row.cells.get(position).map_or("", String::as_str);
@@ -89,7 +122,7 @@ fn read(text: &str, offices: &Known<'_>, services: &Known<'_>) -> Result<Plan, R
             return Err(line_error(number, russian, english));
         } else {
             let text = value(Key::Month);
-            let month = month(text, layout.year).ok_or_else(|| {
+            let month = month(without_time(text), layout.year).ok_or_else(|| {
                 let russian = format!("нужен месяц с годом, например 2026-01 или янв.26, а стоит «{text}»");
                 line_error(
                     number,
@@ -123,7 +156,7 @@ struct Layout<'a> {
     months: Vec<(Date, usize)>,
     /// The year that the title names.
     year: Option<i16>,
-    has_header: bool,
+    header: Option<&'a Row>,
     rows: Vec<&'a Row>,
 }
 
@@ -138,18 +171,76 @@ impl<'a> Layout<'a> {
                 |row: &&Row| row.cells.iter().filter(|cell| !cell.is_empty()).count() == 1 || !has_digit(row);
             let rows: Vec<&Row> = sheet.rows.iter().skip_while(is_title).collect();
             let year = title_year(sheet, rows.first().map_or(0, |row| row.number));
-            return Self { columns: PLAIN.to_vec(), months: Vec::new(), year, has_header: false, rows };
+            return Self { columns: PLAIN.to_vec(), months: Vec::new(), year, header: None, rows };
         };
         let year = title_year(sheet, table.header.number);
         let headers = table.header.cells.iter().enumerate();
         let months = headers.filter_map(|(position, text)| Some((month(text, year)?, position))).collect();
         let rows = table.records.iter().map(|record| record.row).collect();
-        Self { columns: table.columns, months, year, has_header: true, rows }
+        Self { columns: table.columns, months, year, header: Some(table.header), rows }
     }
 
     fn fits(&self, row: &Row) -> bool {
-        self.has_header || row.cells.len() == PLAIN.len()
+        self.header.is_some() || row.cells.len() == PLAIN.len()
     }
+
+    /// Refuses a column that would be left out although it seems to hold a month's plan or the services.
+    fn expect_nothing_unused(&self, services: &Known<'_>) -> Result<(), Refusal> {
+        let Some(header) = self.header else { return Ok(()) };
+        let has = |key: Key| self.columns.iter().any(|(one, _)| *one == key);
+        let is_wide = !self.months.is_empty();
+        if !(is_wide || (has(Key::Month) && has(Key::Cases))) {
+            return Ok(());
+        }
+        let is_used = |position: usize| {
+            let is_read = |key: Key| !is_wide || matches!(key, Key::Office | Key::Service);
+            self.months.iter().any(|(_, at)| *at == position)
+                || self.columns.iter().any(|(key, at)| *at == position && is_read(*key))
+        };
+        let names: BTreeSet<String> =
+            services.iter().flat_map(|(code, name)| [fold(code), fold(name)]).collect();
+        let width = self.rows.iter().map(|row| row.cells.len()).max().unwrap_or_default();
+        for position in (0..width).filter(|position| !is_used(*position)) {
+            let title = clean(header.cells.get(position).map_or("", String::as_str));
+            let values = || self.rows.iter().filter_map(|row| row.cells.get(position));
+            let is_first = (0..position).all(|earlier| !is_used(earlier));
+            let has_plan =
+                values().any(|text| decimal(text).is_some()) && !is_unplanned(&title, is_first, is_wide);
+            let has_services =
+                !has(Key::Service) && values().any(|text| !text.is_empty() && names.contains(&fold(text)));
+            if has_plan || has_services {
+                let (number, what) = (header.number as usize, position + 1);
+                let russian = format!(
+                    "столбец {what} «{title}» не распознан: назовите его месяцем («Декабрь», 2026-12), «План» или \
+                     «Услуга» либо удалите. Заголовок должен занимать одну строку"
+                );
+                let english = format!(
+                    "column {what} «{title}» is not recognised: name it as a month (December, 2026-12), «Plan» or \
+                     «Service», or delete it. The header must be one row"
+                );
+                return Err(line_error(number, &russian, &english));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns true if the header says that a column's numbers are row numbers, codes, sums or actual figures. `is_first`
+/// is true left of the plan's columns, and `is_wide` if each month has a column.
+fn is_unplanned(title: &str, is_first: bool, is_wide: bool) -> bool {
+    let title = title.to_lowercase();
+    let words = || title.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+    let has = |stems: &[&str]| words().any(|word| stems.iter().any(|stem| word.starts_with(*stem)));
+    let names_month =
+        words().any(|word| word.starts_with(char::is_alphabetic) && month(word, Some(2_000)).is_some());
+    let is_year = |word: &str| word.len() == 4 && word.starts_with("20");
+    let is_sum =
+        has(&PERIODS) || words().any(|word| word == "кв") || (!title.is_empty() && words().all(is_year));
+    is_total(&title)
+        || has(&UNPLANNED)
+        || title.starts_with(['№', '#'])
+        || (is_first && words().all(|word| ["n", "no", "п", "пп", "id"].contains(&word)))
+        || (!names_month && is_sum && (is_wide || !has(&["план", "plan"])))
 }
 
 fn has_digit(row: &Row) -> bool {
@@ -179,11 +270,19 @@ fn resolve<'a>(
     let name = fold(text);
     match known.iter().filter(|(_, one)| fold(one) == name).collect::<Vec<_>>()[..] {
         [(code, _)] => Ok(code),
-        [] => Err(line_error(
-            number,
-            &format!("нет {of_ru} «{text}»"),
-            &format!("there is no {what_en} «{text}»"),
-        )),
+        [] => {
+            let similar = known.iter().filter(|(_, one)| !name.is_empty() && fold(one).contains(&name));
+            let similar: Vec<_> =
+                similar.take(SUGGESTIONS_MAX).map(|(code, one)| format!("{code} («{one}»)")).collect();
+            let hint = |words: &str| {
+                if similar.is_empty() { String::new() } else { format!("; {words}: {}", similar.join(", ")) }
+            };
+            Err(line_error(
+                number,
+                &format!("нет {of_ru} с кодом или полным названием «{text}»{}", hint("похожие")),
+                &format!("no {what_en} has the code or the full name «{text}»{}", hint("similar")),
+            ))
+        }
         _ => Err(line_error(
             number,
             &format!("название «{text}» повторяется: укажите код {of_ru}"),
@@ -233,6 +332,8 @@ mod tests {
             "План 2026\n01.01.26;МФЦ на Тихой;все услуги;1200\nянв.26;Итого;;1200",
             "Office,Month,Plan\nTIKHAYA,Jan-26,\"1,200.00\"",
             "План на 2026 г.\nОфис;Январь;Февраль;Итого\ntikhaya;1200;–;1200\nВсего;1200;;1200",
+            "План на 2026 год\n№ п/п;Офис;Январь;I квартал;План на год;Факт 2025\n1;tikhaya;1200;1200;1200;7",
+            "Месяц;Офис;План;Год\n2026-01-15T10:30:00;tikhaya;1200;2026",
             "Офис;Услуга;2026-01-01;2026-02-01\ntikhaya;;1200;\nc2;;;",
         ] {
             assert_eq!(stored(text).as_deref(), Ok("2026-01;tikhaya;;1200\n"), "{text}");
@@ -249,9 +350,10 @@ mod tests {
             ("янв.26;tikhaya;;1,000", "line 3: the plan is a whole number"),
             ("янв.26;tikhaya;;12,5", "found «12,5»"),
             ("январь;tikhaya;;1", "expected a month such as 2026-01 or Jan-26, found «январь»"),
-            ("янв.26;Лесной;;1", "there is no office «Лесной»"),
+            ("янв.26;Лесной;;1", "no office has the code or the full name «Лесной»"),
             ("янв.26;Двойник;;1", "not unique"),
-            ("янв.26;c2;Паспорт;1", "there is no service «Паспорт»"),
+            ("янв.26;c2;Паспорт;1", "no service has the code or the full name «Паспорт»"),
+            ("янв.26;c2;ИНН;1", "«ИНН»; similar: fns.inn («Выдача ИНН»)"),
             ("янв.26;c2;;1\n01.2026;c2;;2", "line 4: an earlier line"),
             ("дек.26;c2;;1\nянв.27;c2;;2", "line 4: one file holds one year"),
         ] {
@@ -259,5 +361,22 @@ mod tests {
             assert!(found.contains(error), "{rows}: {found}");
         }
         assert!(stored("2026-01;c2;5").unwrap_err().contains("four columns"));
+    }
+
+    #[test]
+    fn no_column_of_the_plan_is_left_out() {
+        for (table, column) in [
+            ("Офис;Ноябрь;Декабрь (прогноз);Итого\nc2;1;2;3", "column 3 «Декабрь (прогноз)»"),
+            ("Офис;Октябрь;Нояюрь\nc2;1;2", "column 3 «Нояюрь»"),
+            ("Офис;Ноябрь;План на декабрь 2026 года\nc2;1;2", "column 3 «План на"),
+            ("Офис;Ноябрь;\n;Факт;План\nc2;1;2", "column 3 «»"),
+            ("Месяц;Офис;План;План уточнённый\nдек.26;c2;1;2", "column 4 «План уточнённый»"),
+            ("Месяц;Офис;Направление;План\nдек.26;c2;fns.inn;1", "column 3 «Направление»"),
+        ] {
+            let found = stored(&format!("План на 2026 год\n{table}")).unwrap_err();
+            assert!(found.contains(&format!("line 2: {column}")), "{table}: {found}");
+        }
+        let named = stored("Месяц;Офис;Вид услуги;План\nдек.26;c2;fns.inn;1");
+        assert_eq!(named.as_deref(), Ok("2026-12;c2;fns.inn;1\n"));
     }
 }

@@ -9,7 +9,10 @@ use super::{
 use clap::Args;
 use okno_application::typed::{decimal, line, short_date};
 use okno_client::v1::{self, ColumnKind};
-use okno_tables::{Sheet, Skipped};
+use okno_tables::{
+    Sheet, Skipped,
+    values::{clean, without_time},
+};
 use std::{collections::BTreeMap, path::PathBuf};
 
 /// The cluster's limit for a value, in characters.
@@ -53,9 +56,9 @@ fn headers(register: &v1::Register) -> Vec<(usize, &str)> {
 /// Returns the form in which a value is sent and compared, or what the column expects.
 fn normalise(kind: ColumnKind, text: &str) -> Result<String, String> {
     match kind {
-        ColumnKind::Date => {
-            short_date(text).map(|day| day.to_string()).ok_or("a date such as 21.11.2026".into())
-        }
+        ColumnKind::Date => short_date(without_time(text))
+            .map(|day| day.to_string())
+            .ok_or("a date such as 21.11.2026".into()),
         ColumnKind::Number => decimal(text).ok_or("a number such as 1 234,5".into()),
         _ if text.chars().count() > VALUE_MAX => Err(format!("at most {VALUE_MAX} characters")),
         _ => Ok(text.to_owned()),
@@ -87,6 +90,20 @@ fn read(register: &v1::Register, sheet: &Sheet) -> Result<Rows, String> {
                 errors.extend(column.required.then(|| format!("row {row}: «{name}» is required")));
                 continue;
             }
+            let position = table.columns.iter().find(|(key, _)| *key == at);
+            let text = match (column.kind(), position.and_then(|(_, position)| record.row.shown(*position))) {
+                (ColumnKind::Date, _) => text,
+                // A cell of 50% may mean 50 as well as 0.5.
+                (ColumnKind::Number, shown) => shown.filter(|shown| shown.ends_with('%')).map_or(text, clean),
+                (_, Some(shown)) => clean(shown),
+                (_, None) => {
+                    errors.push(format!(
+                        "row {row}: «{name}»: the cell holds {text} as a number or a date, and may display something \
+                         else: retype it as text, or save the table as CSV"
+                    ));
+                    continue;
+                }
+            };
             match normalise(column.kind(), &text) {
                 Ok(value) => drop(values.insert(column.code.clone(), value)),
                 Err(expected) => {
@@ -107,11 +124,15 @@ fn read(register: &v1::Register, sheet: &Sheet) -> Result<Rows, String> {
         return Err(format!("nothing was added; errors: {count}\n{}", errors.join("\n")));
     }
     let columns = table.unknown.iter().map(|name| format!("column «{name}» is not in the register"));
-    let totals = table.skipped.iter().filter(|(_, kind)| *kind == Skipped::Total);
-    Ok(Rows {
-        entries,
-        ignored: columns.chain(totals.map(|(row, _)| format!("row {row} is a total"))).collect(),
-    })
+    let skipped = table.skipped.iter().filter(|(row, _)| *row > table.header.number).map(|(number, kind)| {
+        let row = sheet.rows.binary_search_by_key(number, |row| row.number).ok().map(|at| &sheet.rows[at]);
+        let text = row.map(|row| clean(&row.cells.join(" "))).unwrap_or_default();
+        format!(
+            "row {number} is {}: «{text:.40}»",
+            if *kind == Skipped::Total { "a total" } else { "a heading" }
+        )
+    });
+    Ok(Rows { entries, ignored: columns.chain(skipped).collect() })
 }
 
 pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
@@ -198,7 +219,10 @@ mod tests {
         let csv = "Реестр разрешений;;;\n№;кому;Площадь, м²;day\n1;ООО «Образец»;1\u{a0}254,20;21.11.26\nИтого;;1254,2;";
         let values = [("area", "1254.2"), ("day", "2026-11-21"), ("holder", "ООО «Образец»")];
         let values: Values = values.into_iter().map(|(code, text)| (code.into(), text.into())).collect();
-        let ignored = vec!["column «№» is not in the register".to_owned(), "row 4 is a total".to_owned()];
+        let ignored = vec![
+            "column «№» is not in the register".to_owned(),
+            "row 4 is a total: «Итого 1254,2»".to_owned(),
+        ];
         assert_eq!(rows(csv), Ok(Rows { entries: vec![(3, values.clone())], ignored }));
 
         let mut typed_by_hand = values.clone();
@@ -220,5 +244,28 @@ mod tests {
             assert!(errors.contains(error), "{error} in {errors}");
         }
         assert!(rows("Имя;Число\nОбразцов;1").unwrap_err().contains("Выдано; Кому"));
+    }
+
+    #[test]
+    fn text_is_taken_as_displayed_and_a_date_without_its_time() {
+        let mut book = rust_xlsxwriter::Workbook::new();
+        let cells = book.add_worksheet().write_row(0, 0, ["day", "holder", "area"]).unwrap();
+        for (column, (number, code)) in
+            (0..).zip([(46_024.437_5, "dd/mm/yy hh:mm"), (123.0, "000000"), (0.5, "0%")])
+        {
+            let format = rust_xlsxwriter::Format::new().set_num_format(code);
+            cells.write_number_with_format(1, column, number, &format).unwrap();
+        }
+        let sheet = &okno_tables::read(&book.save_to_buffer().unwrap()).unwrap()[0];
+        let mut register = register();
+        assert!(
+            read(&register, sheet).unwrap_err().contains("expected a number such as 1 234,5, found «50%»")
+        );
+        register.columns[2].kind = ColumnKind::Text.into();
+        let values = &read(&register, sheet).unwrap().entries[0].1;
+        assert_eq!(values.values().collect::<Vec<_>>(), ["50%", "2026-01-02", "000123"]);
+
+        let typed = rows("Выдано;Кому\n02.01.26 10:30;Всего понемногу (ООО)").unwrap();
+        assert_eq!(typed.entries[0].1.values().collect::<Vec<_>>(), ["2026-01-02", "Всего понемногу (ООО)"]);
     }
 }

@@ -112,10 +112,25 @@ struct RegisterFile {
 struct Column {
     code: String,
     name: String,
-    kind: String,
-    source: String,
+    #[serde(deserialize_with = "column_kind")]
+    kind: i32,
+    #[serde(deserialize_with = "column_source")]
+    source: i32,
     required: bool,
     publish_personal: bool,
+}
+
+// These are parsed together with the file, so that an error has its line.
+fn column_kind<'de, D: serde::Deserializer<'de>>(value: D) -> Result<i32, D::Error> {
+    let text = String::deserialize(value)?;
+    parse_enum(&text, "COLUMN_KIND_", |n| Some(ColumnKind::try_from(n).ok()?.as_str_name()))
+        .map_err(serde::de::Error::custom)
+}
+
+fn column_source<'de, D: serde::Deserializer<'de>>(value: D) -> Result<i32, D::Error> {
+    let text = String::deserialize(value)?;
+    parse_enum(&text, "COLUMN_SOURCE_", |n| Some(ColumnSource::try_from(n).ok()?.as_str_name()))
+        .map_err(serde::de::Error::custom)
 }
 
 /// Parses the command-line form of a protobuf enum value into its number. An empty text gives 0. `name` maps
@@ -141,21 +156,15 @@ pub(super) fn parse_enum(
 fn definition(text: &str) -> Result<v1::Register, String> {
     let RegisterFile { code, name, public, closed, services, column } =
         okno_settings::from_toml(text).map_err(|error| error.to_string())?;
-    let columns = column.into_iter().map(|column| {
-        Ok(v1::RegisterColumn {
-            kind: parse_enum(&column.kind, "COLUMN_KIND_", |n| {
-                Some(ColumnKind::try_from(n).ok()?.as_str_name())
-            })?,
-            source: parse_enum(&column.source, "COLUMN_SOURCE_", |n| {
-                Some(ColumnSource::try_from(n).ok()?.as_str_name())
-            })?,
-            code: column.code,
-            name: column.name,
-            required: column.required,
-            publish_personal: column.publish_personal,
-        })
+    let columns = column.into_iter().map(|column| v1::RegisterColumn {
+        kind: column.kind,
+        source: column.source,
+        code: column.code,
+        name: column.name,
+        required: column.required,
+        publish_personal: column.publish_personal,
     });
-    let columns = columns.collect::<Result<_, String>>()?;
+    let columns = columns.collect();
     Ok(v1::Register { code, name, public, closed, columns, services, revision: 0, entries: 0 })
 }
 
@@ -350,5 +359,14 @@ mod tests {
         let rendered = definition(&text.replace("result-date", "result-day")).expect_err("misspelt");
         assert!(rendered.contains("result-day") && rendered.contains("applicant-name"), "{rendered}");
         assert!(definition(&text.replace("public =", "pubilc =")).expect_err("misspelt").contains("pubilc"));
+    }
+
+    #[test]
+    fn an_unknown_kind_or_source_is_reported_with_its_line() {
+        for key in ["kind", "source"] {
+            let error =
+                definition(&format!("code = 'a'\nname = 'b'\n[[column]]\n{key} = 'data'\n")).unwrap_err();
+            assert!(error.starts_with("line 4: \"data\": expected one of"), "{error}");
+        }
     }
 }
