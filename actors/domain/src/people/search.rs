@@ -6,6 +6,8 @@ use crate::typed::{NAME_KEY_MAX, name_key, phone_key};
 
 /// The maximum number of words used from a typed name. The longest real names have fewer.
 const WORDS_MAX: usize = 8;
+/// The length from which a typed word is also looked for inside words. A shorter one is an initial.
+const INSIDE_MIN: usize = 3;
 
 /// A name's search key: last, first and middle name. An organisation's whole name is in the first element.
 pub type NameKey = [String; 3];
@@ -88,7 +90,7 @@ fn of_organisation(name: &str) -> impl Iterator<Item = [&str; 3]> {
 }
 
 /// A name search query: a prefix of the last name, optionally followed by prefixes of the first and middle
-/// names. With [`Self::in_any_part`], its words may also begin any words of a name, in any order.
+/// names. With [`Self::in_any_part`], its words may also be parts of any words of a name, in any order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NameQuery {
     /// The normalised words, none of which is empty.
@@ -137,18 +139,44 @@ impl NameQuery {
             || key.iter().any(|part| part.len() >= NAME_KEY_MAX && part.chars().count() == NAME_KEY_MAX)
     }
 
-    /// Returns true if each word of the query begins another word of one of the applicant's names.
+    /// Returns true if each word of the query begins, or is inside, another word of one of the applicant's names.
     pub fn finds_in_any_part(&self, applicant: &Applicant) -> bool {
-        // The longer of two words has fewer places to choose from, so it chooses first.
-        let mut words: Vec<&str> = self.words.iter().map(String::as_str).collect();
-        words.sort_by_key(|word| std::cmp::Reverse(word.len()));
         applicant.names().into_iter().any(|name| {
-            let mut places: Vec<String> = name.into_iter().flat_map(word_starts).map(name_key).collect();
-            words.iter().all(|word| {
-                places.iter().position(|place| place.starts_with(word)).map(|at| places.remove(at)).is_some()
-            })
+            // Each place has the key of its own word, and that of the text from the word on.
+            let own = |text: &str| {
+                name_key(text.split(|letter: char| !letter.is_alphanumeric()).next().unwrap_or(text))
+            };
+            let places: Vec<_> =
+                name.into_iter().flat_map(word_starts).map(|text| (own(text), name_key(text))).collect();
+            let matches = |word: usize, place: usize| {
+                let (word, (own, onward)) = (self.words[word].as_str(), &places[place]);
+                onward.starts_with(word) || (word.chars().count() >= INSIDE_MIN && own.contains(word))
+            };
+            let mut holders = vec![None; places.len()];
+            (0..self.words.len())
+                .all(|word| assign(word, &matches, &mut holders, &mut vec![false; places.len()]))
         })
     }
+}
+
+/// Gives a word a place that it matches, moving earlier words to other places if necessary (Kuhn's algorithm).
+fn assign(
+    word: usize,
+    matches: &dyn Fn(usize, usize) -> bool,
+    holders: &mut [Option<usize>],
+    tried: &mut [bool],
+) -> bool {
+    (0..holders.len()).any(|place| {
+        if !matches(word, place) || std::mem::replace(&mut tried[place], true) {
+            return false;
+        }
+        let holder = holders[place];
+        let is_free = holder.is_none_or(|other| assign(other, matches, holders, tried));
+        if is_free {
+            holders[place] = Some(word);
+        }
+        is_free
+    })
 }
 
 /// Returns the text from the start of each of its words on.
@@ -219,7 +247,10 @@ mod tests {
             ("алена примерова", true),
             ("мария ПРОБИНА-ПРИМЕРОВА", true),
             ("пример примерова кызы", true),
-            ("мерова", false),
+            ("мерова", true),
+            ("пример мерова", true),
+            ("ва", false),
+            ("нама", false),
             ("примерова примерова", false),
             ("примерова вера", false),
         ] {

@@ -113,7 +113,13 @@ async fn cases_are_found_by_name_telephone_and_officer() {
     // A correction moves the case in its lists, which invalidates a cursor that pointed to it.
     let first = world.runtime.query.list_cases(&by_name("обр"), None, 1).expect("readable");
     let applicants = vec![Arc::new(person("Правильный Пётр"))];
-    give(&world, &anna(), &pyotr, Command::CorrectApplicants { applicants, reason: String::new() }).await;
+    give(
+        &world,
+        &anna(),
+        &pyotr,
+        Command::CorrectApplicants { applicants, reason: String::new(), refilled: None },
+    )
+    .await;
     let next = world.runtime.query.list_cases(&by_name("обр"), first.next.as_ref(), 1).expect("readable");
     assert!(next.cursor_lost && next.cases.is_empty());
     assert_eq!(found(&world, &by_name("прав"), 1), std::slice::from_ref(&pyotr));
@@ -133,17 +139,22 @@ async fn cases_are_found_by_any_part_of_a_name() {
     let double = open(&world, vec![person("Пробина-Примерова Алёна"), person("Яшина-Примерова Вера")]).await;
     let plain = open(&world, vec![person("Примерова Анна"), person("Авдеева-Примерова Ольга")]).await;
     let other = open(&world, vec![person("Образцова-Примерова Анна")]).await;
-    open(&world, vec![person("Непримерова Анна")]).await;
+    let inside = open(&world, vec![person("Непримерова Анна")]).await;
     let single = open(&world, vec![person(" Примеркумар")]).await;
     for size in [1, 2, 50] {
         let any = |text: &str| {
             let name = NameQuery::parse(text).expect("letters").in_any_part();
             found(&world, &CaseFilter::Name { office: "tikhaya".into(), name }, size)
         };
-        assert_eq!(any("Примерова"), [&plain, &other, &double].map(String::clone), "last names come first");
+        assert_eq!(
+            any("Примерова"),
+            [&plain, &inside, &other, &double].map(String::clone),
+            "last names come first"
+        );
         assert_eq!(any("алена примерова"), std::slice::from_ref(&double));
         assert_eq!(any("примеркумар"), std::slice::from_ref(&single));
-        assert_eq!(any("мерова"), Vec::<String>::new());
+        assert_eq!(any("кумар"), std::slice::from_ref(&single));
+        assert_eq!(any("ва"), Vec::<String>::new());
     }
     world.stop().await;
 }

@@ -17,8 +17,8 @@ pub struct ListArgs {
     /// An applicant's СНИЛС, ИНН, or identity document series and number
     #[arg(long, conflicts_with_all = ["officer", "office", "state", "due_from", "due_to"])]
     applicant: Option<String>,
-    /// Beginnings of any parts of an applicant's name, in any order; requires
-    /// --office
+    /// Any parts of an applicant's name, in any order; one or two letters must
+    /// begin a word; requires --office
     #[arg(long, requires = "office", conflicts_with_all = ["state", "due_from", "due_to"])]
     name: Option<String>,
     /// An applicant's telephone number; requires --office
