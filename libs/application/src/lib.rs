@@ -38,6 +38,6 @@ pub use limits::{
 };
 pub use lines::{Line, lines};
 pub use model::{Choice, Condition, Field, FieldType, Form};
-pub use prefill::{FILL_SOURCES, prefill};
+pub use prefill::{FILL_SOURCES, prefill, refill};
 pub use problem::Problem;
 pub use typed::kopecks;

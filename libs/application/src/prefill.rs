@@ -1,4 +1,5 @@
-//! Builds the initial answers from the applicant's data, an earlier case and the form's defaults.
+//! Builds the initial answers from the applicant's data, an earlier case and the form's defaults, and
+//! updates them when that data is corrected.
 
 use crate::{
     Answers, Field, FieldType, Form, address,
@@ -41,6 +42,44 @@ pub const FILL_SOURCES: &[(&str, &str, &str)] = &[
 /// whole line. Defaults alone never fill in an optional group, because its required members would then apply.
 pub fn prefill(form: &Form, source: &dyn Fn(&str) -> Option<String>, earlier: &Answers) -> Answers {
     Filler { source, validator: Validator::default(), found: 0 }.members(&form.fields, Some(earlier))
+}
+
+/// Returns the answers after a correction of their source. An answer that equals what `before` gave becomes what `now`
+/// gives, or is removed. Other answers were typed by hand, and stay.
+pub fn refill(
+    form: &Form,
+    mut answers: Answers,
+    before: &dyn Fn(&str) -> Option<String>,
+    now: &dyn Fn(&str) -> Option<String>,
+) -> Answers {
+    let mut before = Filler { source: before, validator: Validator::default(), found: 0 };
+    let mut now = Filler { source: now, validator: Validator::default(), found: 0 };
+    refill_members(&form.fields, &mut answers, &mut before, &mut now);
+    answers
+}
+
+fn refill_members(fields: &[Field], answers: &mut Answers, before: &mut Filler<'_>, now: &mut Filler<'_>) {
+    for field in fields {
+        let Some(answer) = answers.get_mut(&field.name) else { continue };
+        if matches!(field.kind, FieldType::Group | FieldType::List) {
+            // The applicant's data belongs in the first row only.
+            let members = if field.kind == FieldType::List { answer.get_mut(0) } else { Some(answer) };
+            if let Some(Value::Object(members)) = members {
+                refill_members(&field.fields, members, before, now);
+            }
+            continue;
+        }
+        let (Some(old), new) = (before.sourced(field), now.sourced(field)) else { continue };
+        let mut normal =
+            |value: &Value| before.validator.fitting(field, value).unwrap_or_else(|| value.clone());
+        if new.as_ref() == Some(&old) || normal(answer) != normal(&old) {
+            continue;
+        }
+        match new {
+            Some(new) => *answer = new,
+            None => drop(answers.remove(&field.name)),
+        }
+    }
 }
 
 struct Filler<'a> {

@@ -2,7 +2,7 @@
 
 use crate::{
     Answers, Field, FieldType, Form, MAX_ANSWERS_BYTES, MAX_DEPTH, MAX_FIELDS, MAX_ROWS, example, from_flat,
-    lines, parse_answers, prefill, to_flat, validate,
+    lines, parse_answers, prefill, refill, to_flat, validate,
 };
 use serde_json::{Value, json};
 
@@ -166,6 +166,20 @@ fn posted_paths_keep_their_row_numbers() {
     ];
     let expected = json!({"loan": true, "objects": [{}, {"uses": ["home"]}, {"address": {"house": "5"}}]});
     assert_eq!(from_flat(&form, posted), answers(&expected));
+}
+
+#[test]
+fn a_correction_reaches_only_the_answers_that_repeat_the_applicant() {
+    let living = |house: &'static str| {
+        move |fill: &str| (fill == "applicant.address").then(|| format!("д. Примерово, д. {house}"))
+    };
+    let objects = |houses: [&str; 2]| {
+        let rows = houses.map(|house| json!({"address": {"locality": "д. Примерово", "house": house}}));
+        answers(&json!({ "objects": rows }))
+    };
+    assert_eq!(refill(&sale(), objects(["5", "5"]), &living("5"), &living("6")), objects(["6", "5"]));
+    assert_eq!(refill(&sale(), objects(["7", "5"]), &living("5"), &living("6")), objects(["7", "5"]));
+    assert_eq!(refill(&sale(), objects(["5", "5"]), &living("5"), &|_| None)["objects"][0], json!({}));
 }
 
 #[test]

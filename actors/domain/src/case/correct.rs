@@ -1,5 +1,5 @@
 //! Corrects mistakes in the applicants' details, which is possible until the hand-out. The list of documents
-//! follows a corrected passport. The previous values remain in the case's history.
+//! follows a corrected passport, and `edition` stores the answers that follow. The previous values remain in the case's history.
 
 use super::{
     Case, Corrected, Correction, Document, Event, Replaced, Reply, State, check, decide::done,

@@ -49,6 +49,14 @@ pub struct FormAnswers {
     pub json: Content,
 }
 
+/// A case's answers after a correction of the applicant's details that they repeat.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Refilled {
+    /// The SHA-256 of the answers from which these were derived.
+    pub replaces: [u8; 32],
+    pub answers: FormAnswers,
+}
+
 /// A reference to a case's answers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredAnswers {
@@ -107,6 +115,25 @@ impl Case {
             .is_some_and(|own| own.edition == stored.edition && own.body.sha256 == stored.body.sha256);
         let event = (!same).then(|| Event::AnswersPut(Box::new(stored)));
         Ok(done(event.into_iter().collect(), Reply::None))
+    }
+
+    /// Adds the refilled answers to a correction that changes an applicant, also after the acceptance. Answers that were
+    /// replaced in the meantime stay.
+    pub(super) fn with_refilled(
+        &self,
+        mut decision: Decision<Self>,
+        refilled: Option<&Refilled>,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        if let (Some(refilled), Some(own)) = (refilled, self.answers())
+            && refilled.replaces == own.body.sha256
+            && !decision.events.is_empty()
+            && let Some(service) = context.catalogue.edition(&self.root.service, own.edition.number)
+        {
+            let stored = self.stored_answers(&refilled.answers, service, context)?;
+            decision.events.push(Event::AnswersPut(Box::new(stored)));
+        }
+        Ok(decision)
     }
 
     /// Checks that the answers belong to the form of `service`, and assigns their body number.

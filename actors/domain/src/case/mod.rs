@@ -71,7 +71,7 @@ pub mod types;
 
 pub use callers::Reach;
 pub(crate) use decide::stamp;
-pub use edition::{Edition, FormAnswers, StoredAnswers};
+pub use edition::{Edition, FormAnswers, Refilled, StoredAnswers};
 pub use exchanges::{
     CaseInbound, Exchange, ExchangeState, ExchangeUpdate, GroupState, INBOUND_MAX, RequestBody, RequestGroup,
 };
@@ -221,7 +221,9 @@ impl Case {
             Command::Review(verdict) => self.decide_review(verdict, context),
             Command::GiveUpAsk { asking } => self.decide_give_up(*asking, context),
             Command::BringUpToDate => Ok(self.with_upgrade(decide::done(Vec::new(), Reply::None), context)),
-            Command::CorrectApplicants { applicants, reason } => self.correct(applicants, reason, context),
+            Command::CorrectApplicants { applicants, reason, refilled } => self
+                .correct(applicants, reason, context)
+                .and_then(|decision| self.with_refilled(decision, refilled.as_deref(), context)),
             Command::Recount => self.recount(context),
             Command::RecordPrint { sheet, once } => self.record_print(sheet, *once, context),
             Command::AttachSigned { print, scan } => self.attach_signed(*print, scan),

@@ -35,7 +35,10 @@ impl Case {
     ) -> Result<(), Refusal> {
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let mut case = self.clone();
+        let corrects = events.iter().any(|event| matches!(event, Event::ApplicantsCorrected(_)));
         for event in events {
+            let is_fixed = !(case.takes_answers() || (corrects && case.answers().is_some()));
+            expect(!(is_fixed && matches!(event, Event::AnswersPut(_))), "events")?;
             let opens = matches!(event, Event::Opened(_));
             expect(opens != case.exists() && case.may_follow(event, office, forced, context), "events")?;
             case.evolve(event, &meta);
@@ -110,8 +113,7 @@ impl Case {
             Event::Signed(signed) => up_to(signed.number, self.signed.len(), signatures::SIGNED_MAX),
             Event::OfficerSet(_) => true,
             Event::AnswersPut(stored) => {
-                self.takes_answers()
-                    && (&stored.body.holder, stored.body.number) == (context.this, self.next_answers())
+                (&stored.body.holder, stored.body.number) == (context.this, self.next_answers())
                     && stored.body.bytes as usize <= exchange::BODY_BYTES_MAX
             }
             Event::FeeRecorded(record) => !record.checked,

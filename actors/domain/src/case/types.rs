@@ -89,6 +89,9 @@ pub enum Command {
     CorrectApplicants {
         applicants: Vec<Arc<Applicant>>,
         reason: String,
+        /// The answers with the corrected details, if any of them repeat those details.
+        #[serde(with = "Since::<9>")]
+        refilled: Option<Box<super::Refilled>>,
     },
     /// Recalculates the case's dates under the current production calendars. Issued by nodes.
     Recount,
@@ -204,6 +207,7 @@ impl Command {
         match self {
             Self::Open(opening) => opening.answers.as_ref(),
             Self::PutAnswers(answers) => Some(answers),
+            Self::CorrectApplicants { refilled: Some(refilled), .. } => Some(&refilled.answers),
             _ => None,
         }
     }

@@ -156,7 +156,8 @@ fn known(applicant: &Applicant) -> ApplicantData<'_> {
     }
 }
 
-fn of_applicant(applicant: &Applicant, what: &str) -> Option<String> {
+/// Returns the value of the source `applicant.<what>`. A representative gives the principal's.
+pub fn of_applicant(applicant: &Applicant, what: &str) -> Option<String> {
     let applicant = match applicant {
         Applicant::AuthorisedRepresentative(one) => &one.principal,
         own => own,

@@ -12,7 +12,7 @@ mod fill;
 mod payers;
 mod values;
 
-pub use fill::{FillContext, Offer, not_offered};
+pub use fill::{FillContext, Offer, not_offered, of_applicant};
 pub use payers::shown as payer_shown;
 pub use values::{FieldErrors, Request};
 

@@ -10,7 +10,7 @@ use crate::entities::{
     world::World,
 };
 use okno_domain::{
-    case::{Command, DocumentForm, DocumentHandling, FeeStatus, Opening, Reply, Step, set::Medium},
+    case::{Command, DocumentForm, DocumentHandling, FeeStatus, Opening, Refilled, Reply, Step, set::Medium},
     catalogue::{Route, Term},
     entity::{Entity, Refusal},
     exchange::BODY_BYTES_MAX,
@@ -137,6 +137,20 @@ fn answers_are_one_body_and_never_stand_in_an_event_or_the_root() {
     assert_eq!(refused(world.case(&id, &put(answers(&world, "{}")))), "EDITION_CHANGED");
     world.case(&id, &third).unwrap();
     assert_eq!((stored(&world, &id), case(&world, &id).edition().unwrap().number), ("{}", 1));
+}
+
+#[test]
+fn a_correction_of_the_applicant_refills_the_answers_that_it_was_derived_from() {
+    let mut world = world_with("phone", |_| {});
+    let id = open_with(&mut world, r#"{"phone":"1"}"#);
+    send(&mut world, &id);
+    let replaces = case(&world, &id).answers().unwrap().body.sha256;
+    for (number, json) in [(1, r#"{"phone":"2"}"#), (2, r#"{"phone":"3"}"#)] {
+        let refilled = Some(Box::new(Refilled { replaces, answers: answers(&world, json) }));
+        let applicants = vec![numbered(number).into()];
+        world.case(&id, &Command::CorrectApplicants { applicants, reason: String::new(), refilled }).unwrap();
+        assert_eq!((stored(&world, &id), world.bodies.len()), (r#"{"phone":"2"}"#, 1));
+    }
 }
 
 #[test]

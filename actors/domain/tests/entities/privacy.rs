@@ -204,8 +204,11 @@ fn a_block_lasts_until_every_request_that_began_it_is_closed() {
     assert_eq!(step(&mut world, &case, Step::Accept), "RECORD_BLOCKED");
     let Applicant::Person(own) = person() else { unreachable!() };
     let corrected = Applicant::Person(people::Person { birth_place: "Примерск".into(), ..own });
-    let correct =
-        Command::CorrectApplicants { applicants: vec![corrected.into()], reason: "спор".into() };
+    let correct = Command::CorrectApplicants {
+        applicants: vec![corrected.into()],
+        reason: "спор".into(),
+        refilled: None,
+    };
     world.case(&case, &correct).unwrap();
     put(security(&mut world), RecordClass::Draft, "", Some(Period::Days(0)), true);
     assert_eq!(by_term(&mut world, &case), "RETENTION_RUNNING");

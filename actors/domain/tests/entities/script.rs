@@ -202,6 +202,7 @@ impl Runner {
             "update" => case::Command::BringUpToDate,
             "recount" => case::Command::Recount,
             "correct" => case::Command::CorrectApplicants {
+                refilled: None,
                 reason: args.take("reason").into(),
                 applicants: applicants(args)?.into_iter().map(Arc::new).collect(),
             },

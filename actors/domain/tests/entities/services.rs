@@ -105,6 +105,7 @@ pub fn correct(applicants: impl IntoIterator<Item = Applicant>) -> Command {
     Command::CorrectApplicants {
         applicants: applicants.into_iter().map(Into::into).collect(),
         reason: String::new(),
+        refilled: None,
     }
 }
 

@@ -12,13 +12,14 @@ use crate::{
     failure::Failure,
     middleware::CallContext,
 };
-use okno_application::{Answers, MAX_ANSWERS_BYTES, Problem, parse_answers, validate};
+use okno_application::{Answers, MAX_ANSWERS_BYTES, Problem, countries, parse_answers, refill, validate};
 use okno_domain::{
-    case::{Case, Command, Edition, FormAnswers, Reply, State},
+    case::{Case, Command, Edition, FormAnswers, Refilled, Reply, State},
     catalogue::Service,
     entity::{EntityRef, Refusal},
     exchange::Content,
-    level,
+    kinds, level,
+    people::Applicant,
     refusal::{ANSWERS_INVALID, BODY_TOO_LARGE, EDITION_CHANGED, refuse},
     time::local_date,
 };
@@ -68,7 +69,47 @@ fn expect_edition(service: &Service, named: u32) -> Result<(), Refusal> {
     }
 }
 
+/// Returns what the reception prefills from a party for a source such as `applicant.phone`.
+fn party_value(party: &Applicant, source: &str) -> Option<String> {
+    let what = source.strip_prefix("applicant.")?;
+    let own = kinds::of_applicant(party, what).filter(|text| !text.is_empty());
+    let text = match what {
+        // A child is reached through the parent.
+        "phone" => own.unwrap_or_else(|| party.contact().phone.clone()),
+        "email" => own.unwrap_or_else(|| party.contact().email.clone()),
+        "citizenship" => countries::name(&own?).to_owned(),
+        _ => own?,
+    };
+    (!text.is_empty()).then_some(text)
+}
+
 impl Backend {
+    /// Returns a case's answers as they must be once its first party is `after`, or `None` if they need no change.
+    pub(super) fn refilled(&self, case: &Case, after: &Applicant) -> Result<Option<Box<Refilled>>, Failure> {
+        let (Some(before), Some(stored)) = (case.applicants().next(), case.answers()) else {
+            return Ok(None);
+        };
+        let world = self.query.world();
+        let service = world.catalogue.edition(&case.head().service, stored.edition.number);
+        let (Some(service), Some((_, answers))) = (service, self.case_answers(case)?) else {
+            return Ok(None);
+        };
+        let form = self.service_form(service)?;
+        let (old, new) = (|fill: &str| party_value(before, fill), |fill: &str| party_value(after, fill));
+        let mut refilled = validate(&form, &refill(&form, answers.clone(), &old, &new));
+        if !refilled.problems.is_empty() {
+            // A required answer outlives the detail that was removed.
+            let kept = |fill: &str| new(fill).or_else(|| old(fill));
+            refilled = validate(&form, &refill(&form, answers.clone(), &old, &kept));
+        }
+        if refilled.answers == answers {
+            return Ok(None);
+        }
+        let json = serde_json::Value::Object(refilled.answers).to_string();
+        let judged = self.judge(Some(service), &json, 0)?.ok().flatten();
+        Ok(judged.map(|answers| Box::new(Refilled { replaces: stored.body.sha256, answers })))
+    }
+
     /// Judges the answers with which a case is opened. A request that names neither answers nor an edition needs
     /// no verdict, and so does not wait for the catalogue.
     pub(super) async fn judge_opening(

@@ -240,7 +240,14 @@ async fn correct_applicants(
 ) -> Result<v1::CorrectApplicantsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let applicants = people::applicants_from(message.applicants)?;
-    let command = Command::CorrectApplicants { applicants: applicants.clone(), reason: message.reason };
+    backend.read_barrier(&context, None).await?;
+    let case = backend.query.case(&target.id).map_err(|error| backend.storage_failure(error))?;
+    let refilled = match (case, applicants.first()) {
+        (Some(case), Some(first)) => backend.refilled(&case.value, first)?,
+        _ => None,
+    };
+    let command =
+        Command::CorrectApplicants { applicants: applicants.clone(), reason: message.reason, refilled };
     match backend.command_to::<Case>(&context, request, target, command).await? {
         (Reply::Corrected { mut warnings }, meta) => {
             warnings.extend(people::doubts(&applicants));

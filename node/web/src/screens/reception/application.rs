@@ -2,7 +2,7 @@
 //!
 //! The draft holds the answers as typed (`answers`, in JSON), with the service (`answers_of`) and the edition
 //! (`edition`) whose form was shown. If another edition is in force, the answers are carried over to its form.
-//! `answers_filled` holds what the applicant's details gave then, so that a corrected detail reaches its answer.
+//! `answers_filled` holds the applicant's details at that time, so that a corrected detail reaches its answer.
 
 use super::{
     draft::{Fields, Reception, StepForm},
@@ -26,25 +26,20 @@ fn typed(draft: &Fields, service: &v1::Service) -> Option<Answers> {
         .then(|| serde_json::from_str(draft.get("answers")).unwrap_or_default())
 }
 
-/// Returns the answers that follow from the first party's details, by path.
-fn from_applicant(draft: &Fields, form: &Form) -> BTreeMap<String, String> {
-    let answers = okno_application::prefill(form, &|fill| people::fill(draft, fill), &Answers::new());
-    to_flat(&validate(form, &answers).answers)
+/// Returns the first party's details that can prefill answers, by source.
+fn from_applicant(draft: &Fields) -> BTreeMap<String, String> {
+    let whole = okno_application::FILL_SOURCES.iter().map(|(source, ..)| (*source).to_owned());
+    let parts = people::ADDRESS_PARTS.iter().map(|part| format!("applicant.address.{part}"));
+    whole.chain(parts).filter_map(|source| people::fill(draft, &source).map(|text| (source, text))).collect()
 }
 
 /// Applies corrections of the applicant to the answers that were prefilled and have not been edited.
 fn corrected(draft: &Fields, form: &Form, answers: Answers) -> Answers {
     let before: BTreeMap<String, String> =
         serde_json::from_str(draft.get("answers_filled")).unwrap_or_default();
-    let now = from_applicant(draft, form);
-    if before.is_empty() || before == now {
-        return answers;
-    }
-    let (mut values, normal) = (to_flat(&answers), to_flat(&validate(form, &answers).answers));
-    for (path, _) in before.iter().filter(|(path, old)| normal.get(*path) == Some(*old)) {
-        values.insert(path.clone(), now.get(path).cloned().unwrap_or_default());
-    }
-    from_flat(form, values.iter().map(|(path, text)| (path.as_str(), text.as_str())))
+    okno_application::refill(form, answers, &|fill| before.get(fill).cloned(), &|fill| {
+        people::fill(draft, fill)
+    })
 }
 
 fn edition(fields: &Fields) -> u32 {
@@ -77,10 +72,8 @@ pub async fn changes(reception: &Reception, posted: &Fields) -> PageResult<(Fiel
     let mut changes = posted.clone();
     changes.retain(|name, _| !application::is_control(name));
     changes.set("answers", Value::Object(answers).to_string());
-    changes.set(
-        "answers_filled",
-        serde_json::to_string(&from_applicant(&reception.fields, &form)).unwrap_or_default(),
-    );
+    changes
+        .set("answers_filled", serde_json::to_string(&from_applicant(&reception.fields)).unwrap_or_default());
     Ok((changes, pressed))
 }
 

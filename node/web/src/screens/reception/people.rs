@@ -77,7 +77,7 @@ pub const SEXES: [(&str, &str, &str, Sex); 3] = [
 const NAME: [&str; 3] = ["last_name", "first_name", "middle_name"];
 
 /// The parts of an address in their written order. Each has the form field `address_<part>`.
-const ADDRESS_PARTS: [&str; 8] =
+pub const ADDRESS_PARTS: [&str; 8] =
     ["postcode", "region", "district", "locality", "street", "house", "building", "flat"];
 
 /// Returns a party's address on one line.
