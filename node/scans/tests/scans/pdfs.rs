@@ -139,3 +139,35 @@ fn a_file_whose_pages_cannot_all_be_shown_is_refused() {
     assert_eq!(refused("a.pdf", &samples::saved(portfolio)), Refusal::Portfolio);
     assert_eq!(taken("a.pdf", &signed), (Kind::Pdf, 1));
 }
+
+#[test]
+fn a_picture_that_is_cut_inside_a_whole_file_is_refused() {
+    let pdf = |filter: &str, data: &[u8]| {
+        let mut image = dictionary! {
+            "Subtype" => "Image",
+            "Width" => samples::WIDTH,
+            "Height" => samples::HEIGHT,
+            "ColorSpace" => "DeviceRGB",
+            "BitsPerComponent" => 8,
+        };
+        if !filter.is_empty() {
+            image.set("Filter", filter);
+        }
+        changed(|document| {
+            let images = dictionary! { "I" => document.add_object(Stream::new(image, data.to_vec())) };
+            (dictionary! { "Resources" => dictionary! { "XObject" => images } }, dictionary! {})
+        })
+    };
+    let jpeg = samples::picture(image::ImageFormat::Jpeg);
+    let raw = image::load_from_memory(&jpeg).expect("a JPEG").to_rgb8().into_raw();
+    let mut packed = Stream::new(dictionary! {}, raw.clone());
+    packed.compress().expect("compressed");
+    for (filter, data) in [("DCTDecode", &jpeg), ("FlateDecode", &packed.content), ("", &raw)] {
+        assert_eq!(taken("a.pdf", &pdf(filter, data)), (Kind::Pdf, 1), "{filter}");
+        for length in [data.len() / 2, data.len() / 50] {
+            let cut = pdf(filter, &data[..length]);
+            assert_eq!(refused("a.pdf", &cut), Refusal::Damaged { is: Content::Pdf }, "{filter}, {length}");
+        }
+    }
+    assert_eq!(taken("a.pdf", &pdf("DCTDecode", &jpeg[..jpeg.len() - 2])), (Kind::Pdf, 1), "no end marker");
+}

@@ -5,6 +5,7 @@ mod annotations;
 mod attachments;
 mod compose;
 mod copier;
+mod images;
 
 pub use compose::Composed;
 
@@ -215,14 +216,14 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Fault> {
         } else {
             STREAM_BYTES_MAX.min(left)
         };
-        if !stream.dict.has(b"Filter") {
-            continue;
-        }
-        match stream.decompressed_content_with_limit(limit) {
-            Ok(content) if !is_picture => left = left.saturating_sub(content.len()),
-            Err(error) if inflates(&error) => return Err(Refusal::Inflates.into()),
-            // Ignore other errors: formats such as JPEG and CCITT are decoded only when the page is rendered.
-            _ => {}
+        if is_picture {
+            images::check(document, stream, limit)?;
+        } else if stream.dict.has(b"Filter") {
+            match stream.decompressed_content_with_limit(limit) {
+                Ok(content) => left = left.saturating_sub(content.len()),
+                Err(error) if inflates(&error) => return Err(Refusal::Inflates.into()),
+                Err(_) => {}
+            }
         }
     }
     // The only page of a portfolio or a dynamic form is a notice that asks for Adobe's viewer.

@@ -39,7 +39,7 @@ pub struct Jpeg {
     /// The size of a minimum coded unit (MCU), in blocks of 8 by 8 pixels.
     unit: (usize, usize),
     has_tables: bool,
-    has_end: bool,
+    pub has_end: bool,
 }
 
 /// Returns the offset of the next marker. Restart markers belong to the data of a scan and are skipped.

@@ -228,6 +228,19 @@ impl<'a> Pictures<'a> {
     }
 }
 
+/// Returns false if a JPEG inside a PDF is cut short. Only one without its end marker is decoded, because a PDF may
+/// have a thousand.
+pub fn is_whole_jpeg(bytes: &[u8]) -> Result<bool, Fault> {
+    let Ok(jpeg) = Jpeg::read(bytes) else { return Ok(false) };
+    if jpeg.has_end {
+        return Ok(true);
+    }
+    match jpeg.check(&MemoryFile::of(&jpeg.bytes)?) {
+        Err(Fault::Refused(Refusal::Damaged { .. } | Refusal::Unsupported { .. })) => Ok(false),
+        checked => checked.map(|()| true),
+    }
+}
+
 fn unsupported(is: Content) -> Refusal {
     Refusal::Unsupported { what: format!("{is:?}").to_uppercase() }
 }
