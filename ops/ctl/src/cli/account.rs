@@ -4,13 +4,13 @@
 use super::{
     Failure, Session,
     directory::{self, PersonArgs},
-    edit::SeenArgs,
+    edit::{self, SeenArgs},
     output::{self, Format, table},
 };
 use clap::{Subcommand, ValueEnum};
 use okno_client::v1::{
-    AccountKind, CloseAccountRequest, ListAccountsRequest, PutAccountRequest, SetEsiaLinkRequest,
-    UnlockAccountRequest,
+    AccountKind, CloseAccountRequest, GetPersonRequest, ListAccountsRequest, OfficePerson, PutAccountRequest,
+    SetEsiaLinkRequest, UnlockAccountRequest,
 };
 
 #[derive(Debug, Subcommand)]
@@ -68,7 +68,45 @@ impl From<Device> for AccountKind {
     }
 }
 
-async fn put(session: &Session, kind: AccountKind, id: &str) -> Result<(), Failure> {
+/// Describes the directory entry that the arguments replace, unless they leave it as it is.
+fn replaced_entry(before: &OfficePerson, args: &PersonArgs) -> Option<String> {
+    let OfficePerson { person_id, name, role, offices, .. } = before;
+    let differs = |given: &Option<String>, own: &String| given.as_ref().is_some_and(|given| given != own);
+    let is_changed = differs(&args.name, name)
+        || differs(&args.role, role)
+        || edit::list(args.offices.clone(), offices.clone()) != *offices;
+    is_changed.then(|| {
+        format!(
+            "{person_id} was already in the directory, and the entry was changed; it had the name «{name}», the role \
+             {role} and the offices [{}]",
+            offices.join(", ")
+        )
+    })
+}
+
+async fn has_account(session: &Session, id: &str) -> Result<bool, Failure> {
+    let request =
+        ListAccountsRequest { kind: AccountKind::Operator.into(), page_size: 500, ..Default::default() };
+    Ok(every_page!(session, request, accounts).accounts.iter().any(|account| account.id == id))
+}
+
+async fn add(session: &Session, args: &PersonArgs) -> Result<(), Failure> {
+    let (earlier, mut replaced) = (session.preliminary(), Vec::new());
+    let had_account = has_account(&earlier, &args.id).await?;
+    if args.name.is_some() || args.role.is_some() || args.offices.is_some() {
+        let read = GetPersonRequest { read: None, person_id: args.id.clone() };
+        let before = edit::find(&earlier, read).await?.ok().and_then(|found| found.person);
+        directory::put_person(&earlier, args, SeenArgs::default()).await?;
+        replaced.extend(before.and_then(|before| replaced_entry(&before, args)));
+    }
+    replaced.extend(had_account.then(|| {
+        format!("{} already had an account: its password, second factor and sessions were removed", args.id)
+    }));
+    put(session, AccountKind::Operator, &args.id, &replaced).await
+}
+
+/// Sets a new secret and prints it. `replaced` describes what existed before.
+async fn put(session: &Session, kind: AccountKind, id: &str, replaced: &[String]) -> Result<(), Failure> {
     let password = okno_client::new_code(12);
     let request = PutAccountRequest {
         meta: session.meta(),
@@ -96,8 +134,12 @@ async fn put(session: &Session, kind: AccountKind, id: &str) -> Result<(), Failu
         let mut json = output::to_json(&response);
         json["id"] = id.into();
         json[field] = secret.as_str().into();
+        if !replaced.is_empty() {
+            json["replaced"] = replaced.into();
+        }
         output::line(&format!("{json:#}"));
     } else {
+        replaced.iter().for_each(|what| eprintln!("oknoctl: warning: {what}"));
         output::line(&text);
     }
     Ok(())
@@ -105,16 +147,11 @@ async fn put(session: &Session, kind: AccountKind, id: &str) -> Result<(), Failu
 
 pub async fn run(session: &Session, command: AccountCommand) -> Result<(), Failure> {
     match command {
-        AccountCommand::Add(args) => {
-            if args.name.is_some() || args.role.is_some() || args.offices.is_some() {
-                directory::put_person(&session.preliminary(), &args, SeenArgs::default()).await?;
-            }
-            put(session, AccountKind::Operator, &args.id).await
-        }
+        AccountCommand::Add(args) => add(session, &args).await,
         AccountCommand::Device { kind: Device::Person, .. } => {
             Err(Failure::Usage("expected workstation, kiosk or board: people get `account add`".into()))
         }
-        AccountCommand::Device { kind, id } => put(session, kind.into(), &id).await,
+        AccountCommand::Device { kind, id } => put(session, kind.into(), &id, &[]).await,
         AccountCommand::Close { id, kind } => {
             let kind = AccountKind::from(kind).into();
             let response = session.call(CloseAccountRequest { meta: session.meta(), kind, id }).await?;

@@ -60,6 +60,14 @@ async fn secrets_are_printed_in_json(cluster: &Cluster) {
     let password = person["password"].as_str().unwrap();
     let own = accounts::sign_in(&server, AccountKind::Operator, "obraztsova", password).await.unwrap();
     assert_eq!(own.call(okno_client::v1::GetSessionRequest {}).await.unwrap().name, "Образцова Анна");
+    assert_eq!(person["replaced"], Value::Null);
+    let replaced =
+        run(cluster, &["account", "add", "obraztsova", "--name", "Другова Вера"]).await["replaced"]
+            .to_string();
+    assert!(
+        replaced.contains("«Образцова Анна»") && replaced.contains("already had an account"),
+        "{replaced}"
+    );
 
     run(cluster, &["directory", "window", "put", QUIET_OFFICE, "77", "--stands", "desk-77"]).await;
     let device = run(cluster, &["account", "device", "workstation", "desk-77"]).await;
