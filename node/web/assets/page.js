@@ -465,6 +465,7 @@ async function lay(frame) {
     }
     numberSheets(frame);
     fit();
+    frame.classList.toggle('fits', fitsOneSheet(paper));
     return true;
   }
   return false;

@@ -31,6 +31,11 @@ function numberSheets(frame) {
   paper.body.append(Object.assign(paper.createElement('style'), { textContent: SHEET_STYLE }));
 }
 
+/** Returns true if a frame's document is one sheet, and no higher than the 250 mm that any page prints. */
+function fitsOneSheet(paper) {
+  return paper.querySelectorAll('.okno-sheet').length < 2 && paper.documentElement.offsetHeight <= 250 * 96 / 25.4;
+}
+
 /** Returns the CSS width and height within the margins, or null if a template asks for other paper than A4. */
 function printArea(paper) {
   const rules = [...paper.styleSheets].flatMap((styles) => [...styles.cssRules]);

@@ -44,6 +44,14 @@ pub async fn print_paper_copy(browser: &Browser) -> String {
     let drawn = "const all = [...document.querySelector('[data-sheet]').contentDocument.images];
         return all.length > 0 && all.every((picture) => picture.naturalWidth > 0)";
     assert_eq!(eval(browser, drawn).await, json!(true), "its pages were there when it was printed");
+    // The browser's menu would cut the sheets, so it prints advice instead.
+    let from_menu = "const rules = [...document.styleSheets].flatMap((styles) => [...styles.cssRules]);
+        const print = rules.filter((rule) => rule.media?.mediaText === 'print');
+        print.forEach((rule) => { rule.media.mediaText = 'all'; });
+        const shown = ['.sheet', '.sheet-advice'].map((css) => document.querySelector(css).offsetHeight > 0);
+        print.forEach((rule) => { rule.media.mediaText = 'print'; });
+        return shown";
+    assert_eq!(eval(browser, from_menu).await, json!([false, true]));
     screenshot(browser, "paper-copy").await;
     browser.click("#back").await;
     browser.see("[name=paper]:checked", "").await;

@@ -169,10 +169,15 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     see_pages(&clerk, &arranged).await;
 
     clerk.press("Готово: к документам").await;
+    // A scan in the row that has no name yet becomes a document too.
+    choose(&clerk, "#documents tbody tr:last-child td.scan [type=file]", &[sample(png)]).await;
+    clerk.see("#documents tbody tr:last-child .glance", "1 страница").await;
     clerk.press("Дальше: проверка").await;
     clerk.see(".brought .glance", "3 страницы").await;
+    clerk.see(".check .note", "нет названия").await;
     clerk.click("#accept button").await;
     clerk.press("Открыть дело").await;
+    clerk.see("#documents", "Иной документ").await;
     clerk.see("#scan-1", "3 страницы").await;
     let case = clerk.path().await.trim_start_matches("/cases/").to_owned();
 
@@ -193,7 +198,18 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
 
     clerk.press("Готово: к делу").await;
     add_result(&clerk).await;
-    clerk.press("Готово: к делу").await;
+    choose(
+        &clerk,
+        "#add",
+        &[sample("../../../node/scans/tests/data/inputs/c2-xml-attached.pdf")
+            .canonicalize()
+            .expect("a sample")],
+    )
+    .await;
+    clerk.see("#scan-files", "c2-xml-attached.pdf").await;
+    clerk.go(&format!("{home}/cases/{case}/copy")).await;
+    clerk.see("form .note", "в файле есть вложения").await;
+    clerk.go(&format!("{home}/cases/{case}")).await;
     clerk.see("#documents", "Результат услуги").await;
     clerk.see("#scan-1", "соответствует бумаге").await;
     check_page(&clerk, "case").await;

@@ -5,6 +5,7 @@ use super::{CASE_ROLES, local_path, print_url};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    screens::scans::notes,
     server::App,
     ui::{
         labels, page,
@@ -41,8 +42,9 @@ struct CopyForm {
 }
 
 /// Lists the electronic documents received for a case, most likely first, as pairs of form value and label.
-/// Documents that the applicant submitted at the window are excluded, because they are on paper.
-async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<(String, String)>> {
+/// Documents that the applicant submitted at the window are excluded, because they are on paper. It also returns
+/// notes on what a paper copy of them would not show.
+async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(String, String)>, Markup)> {
     let (l, case_id) = (signed.l, case.case_id.clone());
     let (scans, exchanges) = tokio::try_join!(
         signed.call(v1::ListScansRequest { case_id: case_id.clone(), ..Default::default() }),
@@ -50,7 +52,7 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<(String
     )?;
     let accepted = case.steps.iter().find(|step| step.step == "accept").and_then(|step| step.time);
     let order = |time: Option<prost_types::Timestamp>| time.map(|time| (time.seconds, time.nanos));
-    let mut found = Vec::new();
+    let (mut found, mut all_files) = (Vec::new(), Vec::new());
     for document in case.documents.iter().rev().filter(|one| order(one.added_at) > order(accepted)) {
         let Some(scan) =
             scans.scans.iter().find(|scan| scan.document == document.number && !scan.pages.is_empty())
@@ -66,6 +68,7 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<(String
         let pages = format!("{} {}", l.t("страниц:", "pages:"), scan.pages.len());
         let label = format!("{kind} {}: {}, {pages}", document.reference, files.join(", "));
         found.push((format!("document:{}", document.number), label));
+        all_files.extend_from_slice(&scan.files);
     }
     for one in exchanges.exchanges.iter().rev().filter(|one| one.received.is_some() && !one.forgotten) {
         let outbound = case.interagency_requests.iter().find(|outbound| outbound.number == one.number);
@@ -79,7 +82,7 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<(String
         let label = format!("{}: {}", l.t("Сообщение ведомства", "Letter"), one.subject);
         found.push((format!("letter:{}", one.number), label));
     }
-    Ok(found)
+    Ok((found, notes::extras(signed, &all_files).await))
 }
 
 async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyForm>) -> PageResult<Markup> {
@@ -87,7 +90,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyF
     let l = signed.l;
     let case =
         signed.call(v1::GetCaseRequest { case_id: id.clone(), read: None }).await?.case.unwrap_or_default();
-    let originals = originals(&signed, &case).await?;
+    let (originals, extras) = originals(&signed, &case).await?;
     let page = format!("/cases/{id}");
     let title = l.t("Бумажный экземпляр", "Paper copy");
     let content = html! {
@@ -108,6 +111,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyF
                         label.one { input type="radio" name="original" value=(value) checked[n == 0] autofocus[n == 0]; (words) }
                     }
                 }
+                (extras)
                 label.one { input type="checkbox" name="extract" value="1"; (l.t("Это выписка из информационной системы ведомства", "It is an extract from an authority's information system")) }
                 p { (l.t(
                     "«Окно» подпись не проверяет. Проверьте её и перенесите сюда сведения сертификата; пустые строки заполняют от руки.",

@@ -55,6 +55,10 @@ pub fn sheet(l: Language, html: &str, print: bool) -> Markup {
         // because scripts do not run there.
         iframe.sheet title=(l.t("Бланк", "The form")) sandbox="allow-same-origin allow-modals" tabindex="-1"
             data-frame=(assets::frame()) data-sheet=(html) data-print[print] {}
+        p.sheet-advice { (l.t(
+            "Из меню браузера этот бланк печатается неверно. Закройте это окно и нажмите Ctrl+P или кнопку печати на странице.",
+            "The browser's menu cannot print this form correctly. Close this dialog and press Ctrl+P or the page's print button.",
+        )) }
     }
 }
 

@@ -46,8 +46,8 @@ pub async fn show(reception: Reception) -> PageResult {
     };
     let first = parties.first().cloned().unwrap_or_default();
     let answers = application::valid(draft, &service, &form);
-    let rows = documents::rows(&service, draft);
     let scans = Scans::of(&reception).await?;
+    let rows = documents::rows(&service, draft, &scans);
     // Skip the search once the acceptance has begun, because it would find this reception's own case.
     let others =
         if reception.is_sealed() { Vec::new() } else { other_cases(&reception, &service, &first).await? };
@@ -251,6 +251,18 @@ fn list(reception: &Reception, scans: &Scans, rows: &[documents::Row]) -> Markup
         }
         @for row in rows.iter().filter(|row| !row.taken && scans.has(&row.field)) {
             p.note role="status" { (l.t("Отсканирован, но не отмечен и в дело не попадёт: ", "Scanned and not ticked, so left out: ")) (row.label(l)) }
+        }
+        @if rows.iter().any(documents::Row::is_unnamed) {
+            p.note role="status" { (l.t(
+                "У отсканированного документа нет названия. Впишите его, иначе в расписке будет «Иной документ».",
+                "A scanned document has no name. Type one, or the receipt will say “Other document”.",
+            )) }
+        }
+        @for field in scans.without_row(rows) {
+            p.note role="status" {
+                (l.t("Отсканирован для другой услуги и в дело не попадёт: ", "Scanned for another service, so left out: "))
+                (scans.summary(reception, field))
+            }
         }
         @if rows.iter().any(documents::Row::is_missing) {
             p.note role="status" {

@@ -75,7 +75,15 @@ pub struct Row {
 
 impl Row {
     pub fn label(&self, l: Language) -> &str {
-        self.kind.as_ref().map_or(&self.name, |kind| service::document(l, kind))
+        match &self.kind {
+            Some(kind) => service::document(l, kind),
+            None if self.is_unnamed() => l.t("Иной документ", "Other document"),
+            None => &self.name,
+        }
+    }
+
+    pub fn is_unnamed(&self) -> bool {
+        self.kind.is_none() && self.name.is_empty()
     }
 
     /// Formats the row's details, e.g. `оригинал, 2 листа, 4512 123456`.
@@ -92,8 +100,8 @@ impl Row {
 }
 
 /// Returns the checklist as saved in the draft, or the service's default if the draft has none for this
-/// service.
-pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
+/// service. An added row that has a scan is taken even without a name.
+pub fn rows(service: &v1::Service, fields: &Fields, scans: &Scans) -> Vec<Row> {
     let saved = fields.get("documents_of") == service.code;
     let parties = parties::all(fields);
     let listed = service.documents.iter().map(|kind| {
@@ -123,7 +131,10 @@ pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
         let reference = cited.clone();
         Row { field, kind: Some(kind.clone()), name, taken, way, sheets: "1".to_owned(), reference, cited }
     });
-    let added = (0..ADDED_MAX).filter(|_| saved).map(|n| added(fields, n)).filter(|row| row.taken);
+    let added = (0..ADDED_MAX).map(|n| added(fields, n));
+    let added = added
+        .filter(|row| (saved && row.taken) || scans.has(&row.field))
+        .map(|row| Row { taken: true, ..row });
     listed.chain(added).collect()
 }
 
@@ -133,7 +144,9 @@ pub fn with_sheets(service: &v1::Service, fields: &Fields, row: &str, sheets: u3
     let mut changes = Fields::default();
     if fields.get("documents_of") != service.code {
         changes.set("documents_of", service.code.as_str());
-        for Row { field, taken, way, sheets, reference, cited, .. } in rows(service, fields) {
+        for Row { field, taken, way, sheets, reference, cited, .. } in
+            rows(service, fields, &Scans::default())
+        {
             let taken = if taken { "1" } else { "" };
             for (name, text) in [
                 ("taken", taken),
@@ -272,9 +285,12 @@ pub async fn show(reception: Reception) -> PageResult {
 
 fn form(reception: &Reception, service: &v1::Service, scans: &Scans) -> Markup {
     let l = reception.l;
-    let mut rows = rows(service, &reception.fields);
-    let last = (0..ADDED_MAX).rev().find(|n| added(&reception.fields, *n).taken);
-    rows.push(added(&Fields::default(), last.map_or(0, |last| last + 1)));
+    let mut rows = rows(service, &reception.fields, scans);
+    let last = (0..ADDED_MAX)
+        .rev()
+        .map(|n| (n, added(&reception.fields, n)))
+        .find(|(_, row)| row.taken || scans.has(&row.field));
+    rows.push(added(&Fields::default(), last.map_or(0, |(last, _)| last + 1)));
     // An officer who has just added a document is likely to add another, so focus the blank row.
     let adding = reception.fields.has("more");
     html! {
@@ -305,7 +321,7 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
     let l = reception.l;
     let name = |field: &str| format!("{}{field}", row.field);
     let other = l.t("Другой документ", "Another document");
-    let of = if row.kind.is_none() && row.name.is_empty() { other } else { row.label(l) };
+    let of = if row.is_unnamed() { other } else { row.label(l) };
     let label = |words: &str| format!("{words}: {of}");
     let need = row.kind.as_ref().map(v1::DocumentKind::need);
     html! {
@@ -355,10 +371,10 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
 
 pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageResult {
     reception.check_base(&sent.base)?;
-    let service = service::chosen(&reception).await?;
+    let (service, scans) = tokio::try_join!(service::chosen(&reception), Scans::of(&reception))?;
     let mut draft = reception.fields.clone();
     draft.merge(sent.fields.clone());
-    let checked = taken(reception.l, &rows(&service, &draft));
+    let checked = taken(reception.l, &rows(&service, &draft, &scans));
     let more = sent.fields.has("more");
     let next = match (sent.go.as_str(), &checked) {
         ("", Ok(_)) if !more => "check",
@@ -403,7 +419,7 @@ mod tests {
     fn the_list_begins_as_the_service_requires_it() {
         let mut fields = Fields::default();
         fields.set("document", "4512 123456");
-        let rows = rows(&service(), &fields);
+        let rows = rows(&service(), &fields, &Scans::default());
         let taken = taken(Language::Russian, &rows).expect("nothing is wrong");
         assert_eq!(taken.len(), 1);
         assert_eq!(
@@ -417,7 +433,8 @@ mod tests {
         let mut fields = Fields::default();
         let changes = with_sheets(&service(), &fields, "doc.fee.", 4);
         fields.merge(changes);
-        let taken = taken(Language::Russian, &rows(&service(), &fields)).expect("nothing is wrong");
+        let taken = taken(Language::Russian, &rows(&service(), &fields, &Scans::default()))
+            .expect("nothing is wrong");
         let taken: Vec<_> = taken.iter().map(|one| (one.kind.as_str(), one.sheets)).collect();
         assert_eq!(taken, [("passport", 1), ("fee", 4)]);
     }
@@ -439,7 +456,7 @@ mod tests {
             ] {
                 fields.set(name, text);
             }
-            assert_eq!(rows(&service(), &fields)[0].reference, corrected);
+            assert_eq!(rows(&service(), &fields, &Scans::default())[0].reference, corrected);
         }
     }
 
@@ -451,7 +468,11 @@ mod tests {
         let mut fields = Fields::default();
         fields.set("rep_basis", "parent");
         fields.set("rep_poa_number", "IV-АИ 123456");
-        let rows = rows(&v1::Service { code: "a".to_owned(), documents, ..Default::default() }, &fields);
+        let rows = rows(
+            &v1::Service { code: "a".to_owned(), documents, ..Default::default() },
+            &fields,
+            &Scans::default(),
+        );
         let taken = taken(Language::Russian, &rows).expect("nothing is wrong");
         let taken: Vec<_> = taken.iter().map(|one| (one.kind.as_str(), one.handling())).collect();
         assert_eq!(taken, [("birth-certificate", DocumentHandling::Shown)]);
@@ -468,7 +489,7 @@ mod tests {
         ] {
             fields.set(name, text);
         }
-        let found = rows(&service(), &fields);
+        let found = rows(&service(), &fields, &Scans::default());
         assert_eq!(found.iter().filter(|row| row.is_missing()).count(), 1);
         let all = taken(Language::Russian, &found).expect("nothing is wrong");
         assert_eq!(
@@ -476,7 +497,18 @@ mod tests {
             (1, "other", "=1+1", 2)
         );
         fields.set("own.0.sheets", "много");
-        let errors = taken(Language::Russian, &rows(&service(), &fields)).expect_err("no number");
+        let errors =
+            taken(Language::Russian, &rows(&service(), &fields, &Scans::default())).expect_err("no number");
         assert!(errors.contains_key("own.0.sheets"));
+    }
+
+    #[test]
+    fn a_scan_without_a_name_is_taken_and_one_without_a_row_is_noticed() {
+        let scans = Scans::with_rows(&["own.1.", "doc.of-another-service."]);
+        let found = rows(&service(), &Fields::default(), &scans);
+        let all = taken(Language::Russian, &found).expect("nothing is wrong");
+        assert_eq!(all.iter().map(|one| one.kind.as_str()).collect::<Vec<_>>(), ["passport", "other"]);
+        assert_eq!((found[2].field.as_str(), found[2].label(Language::Russian)), ("own.1.", "Иной документ"));
+        assert_eq!(scans.without_row(&found).collect::<Vec<_>>(), ["doc.of-another-service."]);
     }
 }

@@ -9,7 +9,9 @@
 use super::{
     application, documents,
     draft::{Fields, Reception},
-    fee, parties, people, service, visits,
+    fee, parties, people,
+    scans::Scans,
+    service, visits,
 };
 use crate::{
     error::{PageError, PageResult},
@@ -55,7 +57,7 @@ impl Contents {
             )
         };
         let applicants = parties::read(l, &service, fields, reception.today()).map_err(|_| incomplete())?;
-        let rows = documents::rows(&service, fields);
+        let rows = documents::rows(&service, fields, &Scans::of(reception).await?);
         let documents = documents::taken(l, &rows).map_err(|_| incomplete())?;
         Ok(Self {
             applicants,

@@ -77,6 +77,16 @@ impl Scans {
         self.of.contains_key(row)
     }
 
+    /// Returns the field prefixes of the scans whose row is not in the checklist, because the service was changed.
+    pub fn without_row<'a>(&'a self, rows: &'a [documents::Row]) -> impl Iterator<Item = &'a str> {
+        self.of.keys().map(String::as_str).filter(move |field| rows.iter().all(|row| row.field != *field))
+    }
+
+    #[cfg(test)]
+    pub fn with_rows(rows: &[&str]) -> Self {
+        Self { of: rows.iter().map(|row| ((*row).to_owned(), Scan::default())).collect(), ..Self::default() }
+    }
+
     /// Renders a link to a row's scanned pages, if it has any.
     pub fn summary(&self, reception: &Reception, row: &str) -> Markup {
         html! {
@@ -160,8 +170,8 @@ pub async fn show(reception: Reception, Query(query): Query<ScanQuery>) -> PageR
         return Ok(Redirect::to(&reception.path("documents")).into_response());
     }
     let (service, mut scans) = tokio::try_join!(service::chosen(&reception), Scans::of(&reception))?;
-    let rows = documents::rows(&service, &reception.fields);
-    let label = rows.iter().find(|row| row.field == query.row).map(|row| row.label(l));
+    let rows = documents::rows(&service, &reception.fields, &scans);
+    let label = rows.iter().find(|row| row.field == query.row && !row.is_unnamed()).map(|row| row.label(l));
     let title =
         format!("{}: {}", l.t("Скан", "Scan"), label.unwrap_or(l.t("Другой документ", "Another document")));
     let scan = scans.of.remove(&query.row).unwrap_or_default();

@@ -138,7 +138,7 @@ async fn show(
         }
         None => String::new(),
     };
-    let extras = notes::extras(&signed, &scan).await;
+    let extras = notes::extras(&signed, &scan.files).await;
     let content = html! {
         p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) " " (labels::number(&case.number)) } }
         h1 { (title) }

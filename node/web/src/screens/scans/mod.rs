@@ -12,7 +12,7 @@
 
 pub mod case;
 pub mod edit;
-mod notes;
+pub mod notes;
 pub mod view;
 
 pub use case::routes;

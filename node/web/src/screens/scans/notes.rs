@@ -1,4 +1,4 @@
-//! Tells the officer, before a document is certified, what its pages do not show: files that cannot be drawn, and the
+//! Tells the officer, before a document is certified or copied, what its pages do not show: files that cannot be drawn, and the
 //! signatures and attachments inside PDFs.
 
 use super::view::download;
@@ -28,8 +28,8 @@ pub fn undrawn(l: Language, scan: &v1::Scan) -> Markup {
     }
 }
 
-/// Renders a note on each PDF of a scan that has an embedded signature or attachments.
-pub async fn extras(signed: &SignedIn, scan: &v1::Scan) -> Markup {
+/// Renders a note on each of the files that is a PDF and has an embedded signature or attachments.
+pub async fn extras(signed: &SignedIn, files: &[v1::FileRef]) -> Markup {
     let (l, began) = (signed.l, Instant::now());
     let read = |file: v1::FileRef| async move {
         let Some(left) = READ_TIMEOUT.checked_sub(began.elapsed()) else { return (file, None) };
@@ -38,7 +38,7 @@ pub async fn extras(signed: &SignedIn, scan: &v1::Scan) -> Markup {
         let answer = signed.client.call_with(request, options).await;
         (file, answer.ok().and_then(|answer| answer.response.extras))
     };
-    let pdfs = scan.files.iter().filter(|file| file.media_type == "application/pdf");
+    let pdfs = files.iter().filter(|file| file.media_type == "application/pdf");
     let reads: Vec<_> = pdfs.cloned().map(read).collect();
     let found: Vec<_> = stream::iter(reads).buffered(READS_MAX).collect().await;
     let unread = found.iter().filter(|(_, extras)| extras.is_none()).count();
