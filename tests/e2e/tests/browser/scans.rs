@@ -177,7 +177,7 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     clerk.see(".check .note", "нет названия").await;
     clerk.click("#accept button").await;
     clerk.press("Открыть дело").await;
-    clerk.see("#documents", "Иной документ").await;
+    clerk.see("#documents .glance", "1 страница").await;
     clerk.see("#scan-1", "3 страницы").await;
     let case = clerk.path().await.trim_start_matches("/cases/").to_owned();
 

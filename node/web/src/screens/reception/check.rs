@@ -249,19 +249,22 @@ fn list(reception: &Reception, scans: &Scans, rows: &[documents::Row]) -> Markup
         ul.brought {
             @for row in rows.iter().filter(|row| row.taken) { li { (row.label(l)) " " small { (row.details(l)) } " " (scans.summary(reception, &row.field)) } }
         }
-        @for row in rows.iter().filter(|row| !row.taken && scans.has(&row.field)) {
-            p.note role="status" { (l.t("Отсканирован, но не отмечен и в дело не попадёт: ", "Scanned and not ticked, so left out: ")) (row.label(l)) }
-        }
-        @if rows.iter().any(documents::Row::is_unnamed) {
-            p.note role="status" { (l.t(
-                "У отсканированного документа нет названия. Впишите его, иначе в расписке будет «Иной документ».",
-                "A scanned document has no name. Type one, or the receipt will say “Other document”.",
-            )) }
-        }
-        @for field in scans.without_row(rows) {
-            p.note role="status" {
-                (l.t("Отсканирован для другой услуги и в дело не попадёт: ", "Scanned for another service, so left out: "))
-                (scans.summary(reception, field))
+        // An upload may finish while this page is open.
+        div #scan-notes data-uploaded {
+            @for row in rows.iter().filter(|row| !row.taken && scans.has(&row.field)) {
+                p.note role="status" { (l.t("Отсканирован, но не отмечен и в дело не попадёт: ", "Scanned and not ticked, so left out: ")) (row.label(l)) }
+            }
+            @if rows.iter().any(documents::Row::is_unnamed) {
+                p.note role="status" { (l.t(
+                    "У отсканированного документа нет названия. Впишите его, иначе в расписке будет «Иной документ».",
+                    "A scanned document has no name. Type one, or the receipt will say “Other document”.",
+                )) }
+            }
+            @for field in scans.without_row(rows) {
+                p.note role="status" {
+                    (l.t("Отсканирован для другой услуги и в дело не попадёт: ", "Scanned for another service, so left out: "))
+                    (scans.summary(reception, field))
+                }
             }
         }
         @if rows.iter().any(documents::Row::is_missing) {
