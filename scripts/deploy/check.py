@@ -37,6 +37,9 @@ balancers = ["192.0.2.5"]
 
 [backup]
 target = "/mnt/backup"
+
+[settings]
+encryption.trusted = ["/"]
 """
 REST = """
 [signer]
@@ -98,6 +101,16 @@ class Story:
 
     def members(self) -> list[int]:
         return [int(one["node_id"]) for one in json.loads(self.operator.sh(f"{OKNOCTL} -o json member list"))["members"]]
+
+    def expect_healthy(self, *checks: str) -> None:
+        """Waits until `oknoctl doctor` finds these parts present and well."""
+        deadline = time.monotonic() + 180
+        while True:
+            report = json.loads(self.operator.sh(f"{OKNOCTL} -o json doctor 2>/dev/null || true"))
+            if set(checks) <= {check["name"] for check in report["checks"] if check["state"] == "ok"}:
+                return
+            assert time.monotonic() < deadline, report
+            time.sleep(2)
 
     def sign_in(self) -> None:
         self.operator.sh(f"python3 clerk.py sign-in '{PASSWORD}'")
@@ -192,7 +205,7 @@ class Story:
         self.refuse("oknoctl deploy check", "connectors.mail.smtp.form", "did you mean `from`?")
 
         # Only the host can tell that this folder is missing.
-        self.topology.write_text(good + '[settings]\nsecurity.archive = "/mnt/archive"\n')
+        self.topology.write_text(good.replace("[settings]", '[settings]\nsecurity.archive = "/mnt/archive"'))
         self.render()
         before = self.process_ids("n1", "n2", "n3")
         self.refuse(f"{PLAYBOOK}/install.yml", "refuses its settings", "/mnt/archive")
@@ -210,6 +223,7 @@ class Story:
         self.operator.sh(f"{OKNOCTL} channel install /usr/share/okno/notices/mail-channel.toml")
         wait_until("a connector to attach", lambda: "mail-1" in self.operator.sh(f"{OKNOCTL} channel show mail"))
         self.wait_for_standby(standby)
+        self.expect_healthy("members", "certificates", "backups", "standby", "signers", "offices", "security")
         self.check_prometheus()
 
     def wait_for_standby(self, host: Host) -> None:
@@ -262,6 +276,7 @@ class Story:
         for name in ("n1", "n11", "balancer", "office"):
             assert self.hosts[name].attempt("grep -rs n3.okno /etc/okno /etc/okno-office /etc/haproxy").stdout == "", name
         assert "Serial Number" in self.hosts["n4"].sh("openssl crl -noout -text -in /etc/okno/tls/peers.crl")
+        self.expect_healthy("members", "certificates", "backups", "standby", "signers", "offices")
 
     def lose_the_site(self) -> None:
         standby = self.hosts["n11"]

@@ -114,6 +114,7 @@ class Host:
             (work / name / folder).mkdir(parents=True)
         layers = f"lowerdir={base},upperdir={work / name}/upper,workdir={work / name}/work"
         run("mount", "-t", "overlay", "overlay", "-o", layers, self.root)
+        (self.root / "etc/hostname").write_text(f"{name}\n")
         self.cgroups = [parent / f"okno-check-{os.getpid()}-{name}" for parent in own_cgroups()]
         for cgroup in self.cgroups:
             cgroup.mkdir()

@@ -1,5 +1,26 @@
 # Sets up the hosts of the standby, one at a time. They need no `okno init`.
 ---
+- name: Give a new standby a backup
+  hosts: okno_standby
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    # The standby's key does not open the backups from before it was added.
+    - name: Take a backup
+      delegate_to: localhost
+      run_once: true
+      when:
+        - not upgrade | default(false)
+        - ansible_play_hosts | map('extract', hostvars, 'host') | rejectattr('is_active') | list | length > 0
+      ansible.builtin.command:
+        argv: "{{ okno_ctl + ['backup', 'now'] }}"
+      register: backup
+      # The code 3 means that another backup is running.
+      until: backup.rc != 3
+      retries: "{{ (patience | default(180) | int / 3) | round(0, 'ceil') | int }}"
+      delay: 3
+      changed_when: true
+
 - name: Set up the standby
   hosts: okno_standby
   gather_facts: false
@@ -8,6 +29,7 @@
   tasks:
     - name: Set the node up
       ansible.builtin.import_tasks: ../tasks/node.yml
-    - name: Wait until it runs
+    - name: Wait until it follows the archive
       ansible.builtin.include_tasks: ../tasks/wait-url.yml
-      vars: {unit: okno, url: "http://127.0.0.1:7402/livez"}
+      # A problem would stand after the number.
+      vars: {unit: okno, url: "http://127.0.0.1:7402/readyz", expected: "(?m)standby, following at entry [0-9]+$"}

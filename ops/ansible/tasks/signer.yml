@@ -15,3 +15,11 @@
   ansible.builtin.import_tasks: commit.yml
 - name: Start the signer
   ansible.builtin.import_tasks: service.yml
+- name: Wait until the signer listens
+  ansible.builtin.wait_for: {path: /run/okno-signer/signer.sock, timeout: "{{ patience | default(180) }}"}
+  register: listening
+  failed_when: false
+- name: Report a signer that does not listen
+  ansible.builtin.include_tasks: unhealthy.yml
+  vars: {reason: "{{ listening.msg }}"}
+  when: listening.msg is defined
