@@ -115,33 +115,33 @@ fn rendering_again_changes_nothing_and_only_the_owner_reads_the_result() {
 fn a_mistake_is_named_with_its_line_and_nothing_is_written() {
     let region = Region::new();
     for (from, to, expected) in [
-        ("balancers =", "balansers =", ":16: unknown key `balansers`; did you mean `balancers`?"),
-        ("[standby]", "[stanby]", ":24: unknown key `stanby`; did you mean `standby`?"),
-        ("id = 2, host", "id = 2, hots", ":8: unknown key `hots`; did you mean `host`?"),
+        ("balancers =", "balansers =", ":17: unknown key `balansers`; did you mean `balancers`?"),
+        ("[standby]", "[stanby]", ":25: unknown key `stanby`; did you mean `standby`?"),
+        ("id = 2, host", "id = 2, hots", ":9: unknown key `hots`; did you mean `host`?"),
         ("\"region-42\"", "«region-42»", ":3: typographic quotation marks"),
         ("\"region-42\"", "\"Регион\"", ":3: name: required: 1 to 63 of a-z"),
-        ("id = 3", "id = 2", ":9: nodes.id: two nodes have the id 2"),
-        ("id = 11", "id = 1", ":25: standby.nodes.id: two nodes have the id 1"),
-        ("n3.okno", "n2.okno", ":9: nodes.host: two nodes have the host n2.okno.mfc.example"),
+        ("id = 3", "id = 2", ":10: nodes.id: two nodes have the id 2"),
+        ("id = 11", "id = 1", ":26: standby.nodes.id: two nodes have the id 1"),
+        ("n3.okno", "n2.okno", ":10: nodes.host: two nodes have the host n2.okno.mfc.example"),
         ("n3.okno", "n3.\u{43e}kno", "where '\u{43e}' is U+043E"),
-        ("n3.okno.mfc.example", "n3.okno.mfc.example:7400", ":9: nodes.host: expected a host"),
-        ("n3.okno.mfc.example", "n3\\n    bind :1", ":9: nodes.host: expected a host"),
+        ("n3.okno.mfc.example", "n3.okno.mfc.example:7400", ":10: nodes.host: expected a host"),
+        ("n3.okno.mfc.example", "n3\\n    bind :1", ":10: nodes.host: expected a host"),
         ("admin/petrov", "amdin/petrov", ":5: callers: unknown kind `amdin`; did you mean `admin`?"),
-        ("code = \"sosnovaya\"", "code = \"../x\"", ":11: offices.code: expected 1 to 40"),
-        ("status.mfc", "status.okno.mfc", ":15: pages.public: expected a name outside pages.domain"),
-        ("target =", "tagret =", ":19: backup.tagret: unknown key `tagret`; did you mean `target`?"),
-        ("/mnt/backup", "/var/backup", ":19: backup.target: expected a folder under /mnt"),
-        ("[backup]\ntarget", "#", ":23: standby: a standby follows the backups"),
+        ("code = \"sosnovaya\"", "code = \"../x\"", ":12: offices.code: expected 1 to 40"),
+        ("status.mfc", "status.okno.mfc", ":16: pages.public: expected a name outside pages.domain"),
+        ("target =", "tagret =", ":20: backup.tagret: unknown key `tagret`; did you mean `target`?"),
+        ("/mnt/backup", "/var/backup", ":20: backup.target: expected a folder under /mnt"),
+        ("[backup]\ntarget", "#", ":24: standby: a standby follows the backups"),
         (
             "connectors.mail",
             "connectors.mial",
-            ":21: connectors.mial: only smev, mail and sms need no `program`; did",
+            ":22: connectors.mial: only smev, mail and sms need no `program`; did",
         ),
-        ("connectors.mail", "connectors.smev", ":21: connectors.smev: okno-smev signs its messages"),
+        ("connectors.mail", "connectors.smev", ":22: connectors.smev: okno-smev signs its messages"),
         (
             "[standby]",
             "[settings]\nnode.id = 7\n[standby]",
-            ":25: settings.node.id: this follows from the rest",
+            ":26: settings.node.id: this follows from the rest",
         ),
         ("packages = \".\"", "packages = \"debs\"", ":4: packages: there is no folder"),
         ("packages = \".\"", "files = \".\"", "name a folder that holds only files for the hosts"),
@@ -301,7 +301,7 @@ fn the_regions_own_certificate_must_have_every_name_and_its_end_is_announced() {
     region.edit(&[("[pages]", "[pages]\ncertificate = 'pages.pem'\nca = 'own/ca.pem'")]);
     issue(&["okno.mfc.example", "*.okno.mfc.example"]);
     let said = region.refusal();
-    assert!(said.contains(":14: pages.certificate: ") && said.contains("dial status.mfc.example"), "{said}");
+    assert!(said.contains(":15: pages.certificate: ") && said.contains("dial status.mfc.example"), "{said}");
 
     let pair = issue(&["okno.mfc.example", "*.okno.mfc.example", "status.mfc.example"]);
     let first = region.renew(60).expiries.remove(0);

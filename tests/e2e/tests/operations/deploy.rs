@@ -109,19 +109,19 @@ async fn the_shipped_topology_renders_files_that_every_program_accepts() {
         (
             "same_medium",
             "same_meduim",
-            ":19: backup.same_meduim: unknown key `same_meduim`; did you mean `same_medium`?",
+            ":20: backup.same_meduim: unknown key `same_meduim`; did you mean `same_medium`?",
         ),
         (
             "id = 2,",
             "id = 2, settings.web.session_idle = '1s',",
-            ":8: nodes.settings.web.session_idle: expected 1m to",
+            ":9: nodes.settings.web.session_idle: expected 1m to",
         ),
-        ("from =", "form =", ":23: connectors.mail.smtp.form: unknown key `form`; did you mean `from`?"),
-        ("keys.system", "kyes.system", ":31: signer.kyes.system: unknown key `kyes`; did you mean `keys`?"),
+        ("from =", "form =", ":24: connectors.mail.smtp.form: unknown key `form`; did you mean `from`?"),
+        ("keys.system", "kyes.system", ":32: signer.kyes.system: unknown key `kyes`; did you mean `keys`?"),
         (
             "{ code",
             "{ settings.web.sesion_idle = '2h', code",
-            ":11: offices.settings.web.sesion_idle: unknown key",
+            ":12: offices.settings.web.sesion_idle: unknown key",
         ),
     ] {
         fs::write(operator.path("topology.toml"), topology.replacen(from, to, 1)).expect("written");
