@@ -78,7 +78,7 @@ fn the_unit_dumps_no_memory() {
 
 #[test]
 fn the_unit_lets_backups_go_where_the_manual_puts_them() {
-    let manual = include_str!("../../../docs/operator/operations.md");
+    let manual = include_str!("../../../docs/operator/backups.md");
     let target = manual.lines().find_map(|line| line.strip_prefix("target = \"")).expect("an example");
     let target = Path::new(target.split('"').next().expect("a path"));
     let writable = values("ReadWritePaths");
