@@ -330,10 +330,9 @@ mod tests {
         }
         let mut found = BTreeSet::new();
         // Conversions quote the names of protobuf enum values, which are no reason codes. The descriptions of audit
-        // records translate codes that were returned elsewhere.
-        for file in
-            files.iter().filter(|file| !file.ends_with("convert.rs") && !file.ends_with("audit/describe.rs"))
-        {
+        // records translate codes that were returned elsewhere. The reader of connectors' output quotes log levels.
+        let skipped = ["convert.rs", "audit/describe.rs", "connectors/output.rs"];
+        for file in files.iter().filter(|file| !skipped.iter().any(|name| file.ends_with(name))) {
             let text = std::fs::read_to_string(file).expect("read");
             let text = text.split("#[cfg(test)]\nmod ").next().unwrap_or_default();
             for quoted in text.split('"').skip(1).step_by(2) {

@@ -393,6 +393,9 @@ fn an_engine_that_the_system_loads_is_used() {
 fn setup_errors_are_reported() {
     let trial = Trial::new();
     let check = "--config signer.toml --check";
+    assert!(!trial.good(check).contains("warning: key"), "the trial's invalid keys are unwatched");
+    let settings = std::fs::read_to_string(trial.path("signer.toml")).unwrap();
+    std::fs::write(trial.path("signer.toml"), settings.replace(", unwatched = true", "")).unwrap();
     assert!(trial.good(check).contains("warning: key `expired`: expired"));
     let (good, output) = trial.run(Command::new(PROGRAM).env("OPENSSL_ENGINES", trial.folder.path()), check);
     assert!(!good && output.contains("apt install libengine-gost-openssl"), "{output}");
