@@ -91,7 +91,8 @@ async fn doctor_names_each_fault_until_it_is_repaired() {
     cluster.kill_all();
     let nobody = oknoctl(&cluster, &["doctor"]).await;
     assert_eq!(nobody.status.code(), Some(3), "{nobody:?}");
-    assert!(text(&nobody.stdout).contains("unknown") && !text(&nobody.stdout).contains(" ok"), "{nobody:?}");
+    let says = |state: &str| text(&nobody.stdout).split_whitespace().any(|word| word == state);
+    assert!(says("unknown") && !says("ok"), "{nobody:?}");
 }
 
 async fn connectors(cluster: &Cluster, rig: &mut Rig, file: &str) {
