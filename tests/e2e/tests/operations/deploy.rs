@@ -1,6 +1,9 @@
 //! The programs that read the output of `oknoctl deploy render` accept it. `scripts/deploy` runs the playbooks.
 
-use okno_e2e::{cluster::binary_path, eventually};
+use okno_e2e::{
+    cluster::{bare, binary_path},
+    eventually,
+};
 use std::{
     fs,
     os::unix::{fs::PermissionsExt as _, net::UnixStream},
@@ -21,7 +24,7 @@ impl Operator {
     }
 
     fn command(&self, program: &Path, line: &str) -> Command {
-        let mut command = Command::new(program);
+        let mut command = bare(program);
         command.args(line.split(' ')).current_dir(self.folder.path()).stdin(Stdio::null());
         command
     }
