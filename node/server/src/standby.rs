@@ -125,7 +125,10 @@ fn start_helpers(standby: &Arc<Standby>, settings: &Settings) -> Result<()> {
     let (own, checked) = (standby.clone(), settings.clone());
     repeat("standby-check", move || {
         own.set_host_problem(
-            crate::node::check_files(&checked).into_iter().next().map(|finding| finding.text),
+            crate::node::check_files(&checked)
+                .into_iter()
+                .min_by_key(|found| !found.fault)
+                .map(|found| found.text),
         );
         CHECK_INTERVAL
     })?;

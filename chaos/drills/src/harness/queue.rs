@@ -10,7 +10,7 @@ const LEVEL_WITHIN: Duration = Duration::from_secs(30);
 
 /// Waits until a new cluster has automatically raised its feature level to that of its binary.
 pub async fn wait_level(cluster: &Cluster) {
-    for node in cluster.ids() {
+    for node in cluster.ids().into_iter().filter(|node| !cluster.is_standby(*node)) {
         eventually("the level of the program", LEVEL_WITHIN, async || {
             let status = cluster.status(node).await.map_err(|error| error.to_string())?;
             let newest = status.members.iter().map(|member| member.feature_level).max();

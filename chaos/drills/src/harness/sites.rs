@@ -8,6 +8,8 @@ use crate::harness::pki::{self, Leaf};
 use crate::harness::{eventually, http, people, plan};
 use okno_client::{Class, v1 as proto};
 use serde_json::Value;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
@@ -53,6 +55,11 @@ impl Cluster {
                     .issue_into(&entry.server, &Leaf { not_after, ..Leaf::server(&uri, serial) });
                 self.authority("peers")
                     .issue_into(&entry.peer, &Leaf { not_after, ..Leaf::peer(&uri, serial) });
+                // A standby also reports a key that others can read.
+                for key in [&entry.server.key, &entry.peer.key] {
+                    std::fs::set_permissions(key, Permissions::from_mode(0o600))
+                        .expect("the test's own file");
+                }
             }
             self.wipe(*node);
         }
@@ -66,6 +73,15 @@ impl Cluster {
             self.set_of(*node, "standby", "members", members.join(","));
         }
         site
+    }
+
+    /// Returns true if the host belongs to a standby and is not promoted, so that it answers no calls.
+    pub fn is_standby(&self, node: u64) -> bool {
+        let entry = self.entry(node);
+        let settings =
+            std::fs::read_to_string(&entry.settings).ok().and_then(|text| text.parse::<toml::Table>().ok());
+        settings.is_some_and(|all| all.get("standby").is_some_and(|section| section.get("of").is_some()))
+            && !entry.data.join("identity").exists()
     }
 
     pub fn start_site(&mut self, site: &Site) {
