@@ -64,10 +64,11 @@ async fn site_lost(bench: &mut Bench) {
     bench.check(Invariant::Progress, outage <= OUTAGE_MAX, format!("served again after {outage:?}"));
     bench.check(Invariant::Restorable, loss.checked > 0 && loss.window <= LOSS_MAX, format!("{loss:?}"));
 
-    // From here on nothing may be lost, which the final checks of this load's history show.
+    // From here on nothing may be lost, which the final checks of this load's history show. It has no queue,
+    // because each promotion skips ticket numbers, and the history's model expects one unbroken series.
+    let staff = Staff { pause: PAUSE, queue: false, ..Staff::default() };
     let (seed, cluster) = (bench.options.seed, bench.cluster());
-    let (watch, load) =
-        (Watch::start(cluster), Load::start(cluster, &Staff { pause: PAUSE, ..Staff::default() }, seed));
+    let (watch, load) = (Watch::start(cluster), Load::start(cluster, &staff, seed));
     (bench.watch, bench.load) = (Some(watch), Some(load));
     bench.note("the old site comes back");
     bench.cluster().start_site(&first);
