@@ -37,11 +37,11 @@ balancers = ["192.0.2.5"]
 
 [backup]
 target = "/mnt/backup"
-
-[settings]
-encryption.trusted = ["/"]
 """
 REST = """
+[settings]
+encryption.trusted = ["/"]
+
 [signer]
 files = "signer"
 keys.system = { key = "system.key", certificate = "system.pem" }

@@ -11,6 +11,8 @@
     - name: Connect
       ansible.builtin.ping:
       ignore_unreachable: true
+      # Otherwise the play would end before the next task has given its advice.
+      any_errors_fatal: false
       register: connection_test
     - name: Require every host
       when: connection_test is unreachable
