@@ -60,19 +60,23 @@ fn named(node: u64) -> String {
 /// is unusable. `now` is in Unix seconds.
 pub fn all(survey: &Survey, remarks: &[(bool, String)], now: i64) -> Vec<Finding> {
     let mut found = of_members(survey);
-    found.extend(of_alarms(&survey.alarms()));
+    found.extend(of_alarms(survey));
     found.extend(of_caller(survey, remarks, now));
     found.retain(|finding| !finding.places.is_empty());
     found.sort_by_key(|finding| !finding.critical);
     found
 }
 
-fn of_alarms(list: &v1::ListAlarmsResponse) -> Vec<Finding> {
+fn of_alarms(survey: &Survey) -> Vec<Finding> {
+    let list = survey.alarms();
+    // The members notice a lost connection sooner than a missing report.
+    let is_lost = |id: u64| survey.unanswered().any(|member| member.node_id == id && !member.connected);
     let finding = |group: Vec<&v1::Alarm>| {
         let first = group[0];
         let title = (advice::of(&first.runbook).title_en, first.text_ru.as_str());
         let places = group.iter().map(|alarm| {
-            let stale = if list.unheard.contains(&alarm.node_id) { " (its last report)" } else { "" };
+            let is_stale = list.unheard.contains(&alarm.node_id) || is_lost(alarm.node_id);
+            let stale = if is_stale { " (its last report)" } else { "" };
             (named(alarm.node_id), format!("{}{stale}", alarm.reason))
         });
         Finding::new(&first.kind, first.severity() == v1::Severity::Alarm, &first.runbook, title).at(places)
@@ -194,6 +198,16 @@ mod tests {
             found(vec![up(1), up(2), changed(up(4), |node| node.health.ready = false)]),
             ["NODE_NOT_READY node 4"]
         );
+    }
+
+    #[test]
+    fn the_alarm_of_a_lost_member_is_marked_as_its_last_report() {
+        let alarm =
+            v1::Alarm { node_id: 2, kind: "DISK_LOW".into(), reason: "low".into(), ..Default::default() };
+        let probe = changed(node(1, &[1, 2], &[2]), |node| {
+            (node.alarms.alarms, node.alarms.unheard) = (vec![alarm], Vec::new());
+        });
+        assert_eq!(of_alarms(&Survey { probes: vec![probe] })[0].places[0].1, "low (its last report)");
     }
 
     #[test]

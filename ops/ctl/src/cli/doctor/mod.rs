@@ -63,12 +63,18 @@ pub async fn run(session: &Session, args: DoctorArgs) -> Result<(), Failure> {
 fn checks(survey: &Survey, findings: &[Finding], now: i64) -> Vec<Check> {
     let facts = facts::Facts::of(survey, now);
     let has_leader = survey.member_nodes().iter().any(|node| node.status.leader != 0);
+    let connected = survey.members().iter().filter(|member| member.connected || member.self_).count();
     let check = |(area, name, ..): (Area, &'static str, &str, &str)| {
         let worst =
             findings.iter().filter(|finding| finding.area == area).map(|finding| finding.critical).max();
-        // Only the leader raises the alarms about channels and offices.
-        let needs_leader = matches!(area, Area::Connectors | Area::Offices);
-        let is_known = survey.authority().is_some() && (has_leader || !needs_leader);
+        let can_tell = match area {
+            // Only the leader raises the alarms about channels and offices.
+            Area::Connectors | Area::Offices => has_leader,
+            // A node that has lost all its peers has no clock to compare with.
+            Area::Clocks => connected > 1 || survey.members().len() == 1,
+            _ => true,
+        };
+        let is_known = survey.authority().is_some() && can_tell;
         let (is_used, facts) = if is_known { facts.about(area) } else { (false, String::new()) };
         let state = match worst {
             Some(critical) => severity(critical),
@@ -166,7 +172,8 @@ mod tests {
         assert!(checks[1..].iter().all(|check| check.state == "unknown"));
         let alone = changed(node(1, &[1, 2, 3], &[2, 3]), |node| node.status.leader = 0);
         let (checks, _) = examine(&Survey { probes: vec![alone] });
-        assert!(checks.iter().any(|check| (check.name, check.state) == ("offices", "unknown")));
+        let unknown = checks.iter().filter(|check| check.state == "unknown").map(|check| check.name);
+        assert_eq!(unknown.collect::<Vec<_>>(), ["clocks", "connectors", "offices"]);
     }
 
     #[test]
