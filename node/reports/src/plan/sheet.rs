@@ -210,12 +210,15 @@ impl<'a> Layout<'a> {
                 !has(Key::Service) && values().any(|text| !text.is_empty() && names.contains(&fold(text)));
             if has_plan || has_services {
                 let (number, what) = (header.number as usize, position + 1);
+                let named =
+                    |none: &str| if title.is_empty() { none.to_owned() } else { format!("«{title}»") };
+                let (title_ru, title_en) = (named("без заголовка"), named("without a header"));
                 let russian = format!(
-                    "столбец {what} «{title}» не распознан: назовите его месяцем («Декабрь», 2026-12), «План» или \
+                    "столбец {what} {title_ru} не распознан: назовите его месяцем («Декабрь», 2026-12), «План» или \
                      «Услуга» либо удалите. Заголовок должен занимать одну строку"
                 );
                 let english = format!(
-                    "column {what} «{title}» is not recognised: name it as a month (December, 2026-12), «Plan» or \
+                    "column {what} {title_en} is not recognised: name it as a month (December, 2026-12), «Plan» or \
                      «Service», or delete it. The header must be one row"
                 );
                 return Err(line_error(number, &russian, &english));
@@ -369,7 +372,7 @@ mod tests {
             ("Офис;Ноябрь;Декабрь (прогноз);Итого\nc2;1;2;3", "column 3 «Декабрь (прогноз)»"),
             ("Офис;Октябрь;Нояюрь\nc2;1;2", "column 3 «Нояюрь»"),
             ("Офис;Ноябрь;План на декабрь 2026 года\nc2;1;2", "column 3 «План на"),
-            ("Офис;Ноябрь;\n;Факт;План\nc2;1;2", "column 3 «»"),
+            ("Офис;Ноябрь;\n;Факт;План\nc2;1;2", "column 3 without a header"),
             ("Месяц;Офис;План;План уточнённый\nдек.26;c2;1;2", "column 4 «План уточнённый»"),
             ("Месяц;Офис;Направление;План\nдек.26;c2;fns.inn;1", "column 3 «Направление»"),
         ] {
