@@ -33,8 +33,14 @@ INSTALLED += ["curl", "rpm", "dnf", "ca-certificates", "libssl3", "poppler-utils
 INSTALLED += ["netpbm", "fonts-dejavu-core"]
 MIRRORED = ["haproxy", "libengine-gost-openssl"]
 ENVIRONMENT = ["/usr/bin/env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "HOME=/root"]
-# By default Ansible polls its workers a thousand times a second, which takes a core from the hosts.
-ANSIBLE_CONFIG = "[defaults]\ninternal_poll_interval = 0.05\n"
+# By default Ansible polls its workers a thousand times a second, which takes a core from the hosts. It also has SSH
+# compress, which takes a minute for a package of development programs.
+ANSIBLE_CONFIG = """\
+[defaults]
+internal_poll_interval = 0.05
+[ssh_connection]
+ssh_args = -o ControlMaster=auto -o ControlPersist=600s
+"""
 
 
 def run(*command: str | Path) -> str:
