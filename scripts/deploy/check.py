@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs a region's life through the playbooks: install, upgrade under load, grow, renew, replace a node, lose the site.
+"""Runs a region's life through the playbooks: install, upgrade under load, grow, drill, renew, replace a node, lose the site.
 
 The hosts are containers with systemd and sshd in a network namespace of their own. This needs root, debootstrap,
 systemd-nspawn, promtool and a Debian mirror. OLD and NEW are output folders of scripts/package.py, with both formats.
@@ -241,6 +241,39 @@ class Story:
         for target in targets:
             assert "okno_" in self.operator.sh(f"curl -fsS http://{target}/metrics"), target
 
+    def drill(self) -> None:
+        """Runs the live drills through the rendered inventory, with the hosts' real ssh, sudo, systemd and firewall."""
+        live = "okno-chaos live --context okno-deploy/oknoctl.toml --inventory okno-deploy/inventory.json --yes region-42"
+        live += " --hold 5s --max-downtime 1m"
+        nodes = [self.hosts[name] for name in ("n1", "n2", "n3")]
+
+        def is_isolated() -> bool:
+            return any("OKNO-DRILL" in host.sh("iptables -S OUTPUT") for host in nodes)
+
+        def assert_undone() -> None:
+            assert not is_isolated()
+            assert all(host.attempt("systemctl is-active okno-drill-undo.timer").returncode != 0 for host in nodes)
+
+        self.operator.sh(f"{live} stop-one-node kill-leader pause-leader isolate-leader --report drills")
+        for report in json.loads(self.operator.sh("cat drills/report.json")):
+            print(f"  {report['name']}: down {report['downtime_ms']} ms, lost {report['lost']} of {report['acknowledged']}", flush=True)
+        assert_undone()
+
+        for host in nodes:
+            host.sh("cp -p /etc/okno/okno.toml . && echo '[mistake]' >>/etc/okno/okno.toml")
+        self.refuse(f"{live} kill-leader", "the drill does not begin", "mistake")
+        for host in nodes:
+            host.sh("cp -p okno.toml /etc/okno")
+
+        # Once the file `lost` exists, the drill cannot reach the host, whose timer must undo the fault.
+        command = self.operator.command(f"{live} isolate-follower --verify-within 10s --ssh 'test ! -e lost && ssh' --report drills")
+        with subprocess.Popen(command, stdin=subprocess.DEVNULL) as drill:
+            wait_until("the isolation", is_isolated)
+            self.operator.sh("touch lost")
+        (report,) = json.loads(self.operator.sh("cat drills/report.json"))
+        assert drill.returncode == 1 and "The undo command failed" in report["explanation"] and report["redundancy_ms"], report
+        assert_undone()
+
     def renew(self) -> None:
         def serial(address: str) -> str:
             return self.operator.sh(f"openssl s_client -connect {address} </dev/null 2>/dev/null | openssl x509 -noout -serial")
@@ -318,7 +351,7 @@ def main() -> None:
         network = Network(arguments.root.resolve(), Path(work), {"old": arguments.old.resolve(), "new": arguments.new.resolve()})
         try:
             story = Story(network)
-            for step in (story.install, story.upgrade, story.grow, story.renew, story.replace, story.lose_the_site):
+            for step in (story.install, story.upgrade, story.grow, story.drill, story.renew, story.replace, story.lose_the_site):
                 began = time.monotonic()
                 step()
                 print(f"check-deploy: {step.__name__} passed in {time.monotonic() - began:.0f} s", flush=True)
