@@ -80,6 +80,7 @@ type Known<'a> = Vec<(&'a str, &'a str)>;
 
 /// Reads and checks a plan that a user sent as CSV. Returns its year and the text to store.
 pub fn import(text: &str, catalogue: &Catalogue, directory: &Directory) -> Result<(i16, String), Refusal> {
+    expect_day_first(text)?;
     if let Some(plan) = Plan::parse(text).ok().filter(|plan| plan.check(catalogue, directory).is_ok()) {
         return Ok((plan.year, text.to_owned()));
     }
@@ -88,6 +89,26 @@ pub fn import(text: &str, catalogue: &Catalogue, directory: &Directory) -> Resul
         catalogue.services().map(|service| (service.code.as_str(), service.name.ru.as_str())).collect();
     let plan = read(text, &offices, &services)?;
     Ok((plan.year, stored_form(&plan)))
+}
+
+/// Refuses `11/1/2026`, as an American spreadsheet writes November. It would be read as a day of January.
+fn expect_day_first(text: &str) -> Result<(), Refusal> {
+    let is_month_first = |word: &&str| match word.split('/').collect::<Vec<_>>()[..] {
+        [month, "1" | "01", year] => {
+            year.len() == 4 && month.parse::<u8>().is_ok_and(|month| (2..=12).contains(&month))
+        }
+        _ => false,
+    };
+    for (number, line) in (1..).zip(text.lines()) {
+        if let Some(date) =
+            line.split(|letter: char| !letter.is_ascii_digit() && letter != '/').find(is_month_first)
+        {
+            let russian = format!("в дате «{date}» неясно, где месяц: пишите месяц как 2026-11");
+            let english = format!("the month of «{date}» is ambiguous: write a month as 2026-11");
+            return Err(line_error(number, &russian, &english));
+        }
+    }
+    Ok(())
 }
 
 fn stored_form(plan: &Plan) -> String {
@@ -364,6 +385,8 @@ mod tests {
             assert!(found.contains(error), "{rows}: {found}");
         }
         assert!(stored("2026-01;c2;5").unwrap_err().contains("four columns"));
+        let american = expect_day_first("1/1/2026,c2,,5\n01/11/2026,c2,,5\n12/1/2026,c2,,5").unwrap_err();
+        assert!(american.text_en.contains("line 3: the month of «12/1/2026»"), "{}", american.text_en);
     }
 
     #[test]
