@@ -8,6 +8,8 @@ use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 use uuid::Uuid;
 
 const WITHIN: Duration = Duration::from_secs(90);
+/// The first backup copies the programs at the lowest priority, so it is slow on a busy host.
+const BACKUP_WITHIN: Duration = Duration::from_secs(300);
 
 fn text(path: &Path) -> &str {
     path.to_str().expect("temporary folders have plain names")
@@ -78,7 +80,8 @@ async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     let moment = cluster.status(cluster.leader().await).await.expect("a status").applied_index;
     cluster.wait_applied(survivor, moment).await;
     let backup = ["--node", &survivor.to_string(), "backup", "now"];
-    let made = eventually("a backup", WITHIN, async || oknoctl(&cluster, &backup).await.result()).await;
+    let made =
+        eventually("a backup", BACKUP_WITHIN, async || oknoctl(&cluster, &backup).await.result()).await;
     let backup = made["backup"]["id"].as_str().expect("an id");
 
     // The survivor and the backup know neither the second case nor any erasure.
