@@ -160,6 +160,8 @@ impl Collector {
             table.iter().map(|(key, value)| (key.as_str(), value)).collect();
         while let Some((key, value)) = values.pop() {
             match value {
+                // Its key `trusted` names whole volumes, unlike the signer's.
+                toml::Value::Table(_) if key == "encryption" => {}
                 toml::Value::Table(table) => {
                     values.extend(table.iter().map(|(key, value)| (key.as_str(), value)))
                 }

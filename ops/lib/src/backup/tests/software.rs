@@ -10,7 +10,8 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 
 const PEM_KEY: &str = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
 const CONNECTOR: &str = "\u{feff}[okno]\r\nca = \"../tls/ca.pem\"\r\nkey = \"../tls/plain\"\r\n[signer]\r\nkey = \"system\"\r\n\
-                         [kinds]\r\nmodules = \"../модули\"\r\n[smtp]\r\npassword_file = \"mail.txt\"\r\n";
+                         [kinds]\r\nmodules = \"../модули\"\r\n[smtp]\r\npassword_file = \"mail.txt\"\r\n\
+                         [encryption]\r\ntrusted = [\"../tls\"]\r\n";
 
 /// Writes an installation, and returns its public files and its secrets.
 fn install(root: &Path) -> (Vec<&'static str>, Vec<&'static str>) {
