@@ -15,8 +15,7 @@
       ansible.builtin.command:
         argv: "{{ okno_ctl + ['backup', 'now'] }}"
       register: backup
-      # The code 3 means that another backup is running.
-      until: backup.rc != 3
+      until: "'BACKUP_BUSY' not in backup.stderr"
       retries: "{{ (patience | default(180) | int / 3) | round(0, 'ceil') | int }}"
       delay: 3
       changed_when: true
