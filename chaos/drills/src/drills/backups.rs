@@ -48,6 +48,8 @@ pub const RESTORED_MEETS_OLD: Drill = Drill {
 
 /// The timeout for a backup under load, or for restoring a small cluster.
 const BACKUP_WITHIN: Duration = Duration::from_secs(60);
+/// A first backup copies the programs at the lowest priority, so it is slow on a busy host.
+const FIRST_BACKUP_WITHIN: Duration = Duration::from_secs(300);
 /// How long a restored node is observed among the old cluster's nodes.
 const WATCHED: Duration = Duration::from_secs(5);
 /// The number of backups to interrupt by killing the node.
@@ -72,7 +74,8 @@ pub(super) async fn begin(bench: &mut Bench, rate: &str) -> String {
 pub(super) async fn take(bench: &mut Bench) -> String {
     let cluster = bench.cluster();
     let made =
-        eventually("a backup", BACKUP_WITHIN, async || oknoctl(cluster, &["backup", "now"]).await).await;
+        eventually("a backup", FIRST_BACKUP_WITHIN, async || oknoctl(cluster, &["backup", "now"]).await)
+            .await;
     made["backup"]["id"].as_str().expect("an id").to_owned()
 }
 
