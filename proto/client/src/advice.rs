@@ -140,7 +140,7 @@ const ALL: &[Advice] = &[
     ),
     advice(
         "backup-overdue",
-        "There is no fresh backup",
+        "Backups are missing, failing or unsafe",
         "Сообщите инженеру сегодня: проверить, включён ли и не заполнен ли диск для копий.",
         "Tell the engineer today: is the disk for backups switched on, and does it have room?",
     )
@@ -173,7 +173,7 @@ const ALL: &[Advice] = &[
     ),
     advice(
         "site-fenced",
-        "This site has closed for the second one",
+        "This site has closed for the second one, or both may be serving",
         "Позвоните инженеру сейчас и ничего не перезапускайте. Офисы со своим сервером продолжают приём без связи.",
         "Call the engineer now and restart nothing. Offices with a server of their own go on offline.",
     )
@@ -283,7 +283,7 @@ const ALL: &[Advice] = &[
     ),
     advice(
         "office-alone",
-        "An office works without its line",
+        "An office works without its line, or is low on case numbers",
         "Позвоните в офис. Если его страницы открываются, приём идёт: сообщите инженеру о линии. Если сервер офиса неисправен, отключите его, и офис продолжит работу на страницах центра.",
         "Call the office. If its pages open, work goes on: tell the engineer of the line. If its machine is broken, give it up, and the office goes on at the centre's pages.",
     )
@@ -393,7 +393,7 @@ const ALL: &[Advice] = &[
     ),
     advice(
         "security-log",
-        "The security log cannot be written",
+        "The security log cannot be written or archived",
         "Позвоните инженеру сейчас: пока журнал не пишется, дела не открываются.",
         "Call the engineer now: cases cannot be opened until the log is written.",
     )
