@@ -6,13 +6,9 @@ mod driver;
 
 pub use driver::is_firefox;
 
-use self::driver::Driver;
+use self::driver::{Driver, Mouse};
 use crate::{cluster::Cluster, eventually};
-use fantoccini::{
-    Client, ClientBuilder, Locator,
-    actions::{InputSource, MOUSE_BUTTON_LEFT, MouseActions, PointerAction},
-    elements::Element,
-};
+use fantoccini::{Client, ClientBuilder, Locator, elements::Element};
 use serde_json::{Value, json};
 use std::{
     path::PathBuf,
@@ -224,14 +220,9 @@ impl Browser {
             return !!hit?.closest(arguments[0])";
         self.until(&format!("{css} that takes clicks"), script, vec![json!(css)]).await;
         let element = self.find_visible(Locator::Css(css)).await.expect("seen a moment ago");
-        let to = PointerAction::MoveToElement { element, duration: None, x: 0.0, y: 0.0 };
-        let (down, up) = (
-            PointerAction::Down { button: MOUSE_BUTTON_LEFT },
-            PointerAction::Up { button: MOUSE_BUTTON_LEFT },
-        );
-        let twice = [to, down.clone(), up.clone(), down, up];
-        let mouse = twice.into_iter().fold(MouseActions::new("mouse".to_owned()), InputSource::then);
-        self.client.perform_actions(mouse).await.expect("two clicks");
+        let to = json!({ "type": "pointerMove", "origin": element, "x": 0, "y": 0 });
+        let [down, up] = ["pointerDown", "pointerUp"].map(|kind| json!({ "type": kind, "button": 0 }));
+        self.client.issue_cmd(Mouse(json!([to, down, up, down, up]))).await.expect("two clicks");
     }
 
     /// Clears the named field and types text into it.

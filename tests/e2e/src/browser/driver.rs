@@ -2,6 +2,7 @@
 //! default (`make setup-test`), or `firefox`, which must be in the `PATH` with geckodriver (`make firefox`).
 
 use crate::process::Process;
+use fantoccini::wd::WebDriverCompatibleCommand;
 use serde_json::{Map, Value, json};
 use std::{
     io::{self, BufRead, BufReader, Read},
@@ -114,4 +115,20 @@ fn launch(program: &str, arguments: &[&str], marker: &str) -> Option<(Process, u
 /// Reads a pipe to its end, so that the browser never blocks on writing to it.
 fn discard(mut pipe: impl Read + Send + 'static) {
     std::thread::spawn(move || io::copy(&mut pipe, &mut io::sink()));
+}
+
+/// A list of mouse actions in WebDriver's JSON. Fantoccini's own actions write coordinates as fractions, which the
+/// geckodriver of old Firefox versions rejects.
+#[derive(Debug)]
+pub(super) struct Mouse(pub Value);
+
+impl WebDriverCompatibleCommand for Mouse {
+    fn endpoint(&self, base: &url::Url, session: Option<&str>) -> Result<url::Url, url::ParseError> {
+        base.join(&format!("session/{}/actions", session.unwrap_or_default()))
+    }
+
+    fn method_and_body(&self, _: &url::Url) -> (http::Method, Option<String>) {
+        let mouse = json!({ "type": "pointer", "id": "mouse", "parameters": { "pointerType": "mouse" }, "actions": self.0 });
+        (http::Method::POST, Some(json!({ "actions": [mouse] }).to_string()))
+    }
 }
