@@ -26,6 +26,8 @@ COMPAT := $(TOOLS)/compat-$(COMPAT_VERSION)-$(TYPESCRIPT_VERSION)-$(CSS_TREE_VER
 FIREFOX_VERSIONS := 102 115
 GECKODRIVER_VERSION := 0.33
 FIREFOX_TESTS := test(/^browser::(day|kiosk|compatibility)::/)
+# These end-to-end tests restore or move whole sites. They do not fit into the hour of continuous integration.
+SITE_TESTS := binary(=e2e) & test(/^(operations::standby|operations::live::a_rehearsal|failures::recovery_kit|documents::bucket)/)
 PORTABLE := $(CARGO_TARGET_DIR)/portable
 newest = $$(ls -t $(CARGO_TARGET_DIR)/$(1) | head -n 1)
 NODE_DEB = $(call newest,debian/okno_*.deb)
@@ -71,7 +73,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e test-extended check-deploy check-bucket measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
+	setup-test check e2e test-extended check-sites check-deploy check-bucket measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
@@ -107,17 +109,20 @@ e2e test: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
 e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
 	$(NEXTEST) nextest run $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
 
-test: setup-test $(NEXTEST) $(AXE) ## all tests, doctests, two minutes of new simulator seeds, and three drills
+test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites, doctests, two minutes of new simulator seeds, and three drills
 	cargo build $(WORKSPACE) --bins --examples --test '*'
-	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*'
+	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not ($(SITE_TESTS))'
 	cargo test $(WORKSPACE) --doc
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
-test-extended: firefox check-bucket check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: firefox, check-bucket, check-packages, check-deploy, check-install, check-released, vectors, real-services
+test-extended: check-sites firefox check-bucket check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root, outside data or much time: check-sites, firefox, check-bucket, check-packages, check-deploy, check-install, check-released, vectors, real-services
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
+
+check-sites: setup-test build $(NEXTEST) ## the end-to-end tests that restore or move whole sites
+	$(NEXTEST) nextest run $(WORKSPACE) --test e2e -E '$(SITE_TESTS)'
 
 firefox: setup-test build $(NEXTEST) $(AXE) $(FIREFOX_VERSIONS:%=$(TOOLS)/firefox-%/installed) ## the main browser tests in old versions of Firefox (needs micromamba)
 	@sh scripts/setup.sh firefox
