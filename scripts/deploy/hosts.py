@@ -30,11 +30,17 @@ NAMES = {
 # The root has Okno's dependencies and the test's tools. The playbooks must install the others from the local mirror.
 INSTALLED = ["systemd", "systemd-sysv", "dbus", "openssh-server", "openssh-client", "sudo", "python3", "ansible-core", "iproute2"]
 INSTALLED += ["curl", "rpm", "dnf", "ca-certificates", "libssl3", "poppler-utils", "qpdf", "libvips-tools", "libtiff-tools"]
-INSTALLED += ["netpbm", "fonts-dejavu-core"]
+INSTALLED += ["netpbm", "fonts-dejavu-core", "iptables"]
 MIRRORED = ["haproxy", "libengine-gost-openssl"]
 ENVIRONMENT = ["/usr/bin/env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "HOME=/root"]
-# By default Ansible polls its workers a thousand times a second, which takes a core from the hosts.
-ANSIBLE_CONFIG = "[defaults]\ninternal_poll_interval = 0.05\n"
+# By default Ansible polls its workers a thousand times a second, which takes a core from the hosts. It also has SSH
+# compress, which takes a minute for a package of development programs.
+ANSIBLE_CONFIG = """\
+[defaults]
+internal_poll_interval = 0.05
+[ssh_connection]
+ssh_args = -o ControlMaster=auto -o ControlPersist=600s
+"""
 
 
 def run(*command: str | Path) -> str:
@@ -114,6 +120,7 @@ class Host:
             (work / name / folder).mkdir(parents=True)
         layers = f"lowerdir={base},upperdir={work / name}/upper,workdir={work / name}/work"
         run("mount", "-t", "overlay", "overlay", "-o", layers, self.root)
+        (self.root / "etc/hostname").write_text(f"{name}\n")
         self.cgroups = [parent / f"okno-check-{os.getpid()}-{name}" for parent in own_cgroups()]
         for cgroup in self.cgroups:
             cgroup.mkdir()
