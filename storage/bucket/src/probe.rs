@@ -5,8 +5,10 @@ use uuid::Uuid;
 
 /// The folder of the test objects.
 pub const PROBES: &str = "probes";
-/// The number of concurrent writers in a race, and (`ROUNDS`) the number of races of each kind.
-const WRITERS: usize = 8;
+/// The number of concurrent writers in a race. SeaweedFS admits one waiting writer about every two seconds, so the last
+/// of many would time out.
+const WRITERS: usize = 3;
+/// The number of races of each kind.
 const ROUNDS: usize = 4;
 
 impl Bucket {
