@@ -322,13 +322,14 @@ check-image: deb ## build the container image, and run the demo in it
 	@sh scripts/setup.sh roots
 	sh scripts/packages/check-image.sh $(NODE_DEB)
 
-check-deploy: setup-test build ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>
+check-deploy: setup-test build ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>, EARLIER=<a released .deb>
 	@sh scripts/setup.sh packages
 	@sh scripts/setup.sh roots
 	rm -rf $(CACHE)/deploy/old $(CACHE)/deploy/new
 	python3 -B scripts/package.py --fast --this-system $(or $(OLD),$(BIN)) $(CACHE)/deploy/old
 	python3 -B scripts/package.py --fast --this-system --release 2 $(BIN) $(CACHE)/deploy/new
 	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root $(CACHE)/deploy/old $(CACHE)/deploy/new
+	$(if $(EARLIER),python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root --released $(dir $(EARLIER)) $(CACHE)/deploy/new)
 
 check-install: setup ## install the last commit with `cargo install --git`, and run the demo without the sources
 	sh scripts/packages/check-install.sh

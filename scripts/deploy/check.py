@@ -14,30 +14,13 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 
-from clerk import PASSWORD
 from hosts import Host, Network, prepare_root, run, wait_until
+from released import Released
+from story import OKNOCTL, PLAYBOOK, TOPOLOGY, Story
 
-TOPOLOGY = """\
-name = "region-42"
-packages = "/srv/old"
-nodes = [
-  { id = 1, host = "n1.okno.mfc.example" },
-  { id = 2, host = "n2.okno.mfc.example" },
-  { id = 3, host = "n3.okno.mfc.example" },
-]
-ssh.user = "deploy"
-
-[pages]
-domain = "okno.mfc.example"
-balancers = ["192.0.2.5"]
-
-[backup]
-target = "/mnt/backup"
-"""
 REST = """
 [settings]
 encryption.trusted = ["/"]
@@ -60,8 +43,6 @@ host = "sosnovaya.office.example"
 [standby]
 nodes = [{ id = 11, host = "n11.okno.mfc.example" }]
 """
-OKNOCTL = "oknoctl --config okno-deploy/oknoctl.toml"
-PLAYBOOK = "ansible-playbook -i okno-deploy/inventory.json /usr/share/okno/ansible"
 # An .rpm host is Debian without its mark, with a package that tells rpm what the system has.
 BECOME_RPM_HOST = """set -e
 apt-get update -qq; apt-get install -y -qq libengine-gost-openssl; rm /etc/debian_version
@@ -72,61 +53,11 @@ rpmbuild -bb system.spec; rpm -i rpmbuild/RPMS/noarch/system-*.rpm
 """
 
 
-class Story:
-    def __init__(self, network: Network) -> None:
-        self.network = network
-        self.hosts = network.hosts
-        (self.operator,) = network.boot("operator")
-        self.topology = self.operator.root / "root/topology.toml"
-        shutil.copy(Path(__file__).with_name("clerk.py"), self.operator.root / "root")
+class Life(Story):
+    """The playbooks install the region themselves."""
 
-    def edit(self, old: str, new: str) -> None:
-        text = self.topology.read_text()
-        assert old in text, f"the topology lacks {old}"
-        self.topology.write_text(text.replace(old, new, 1))
-
-    def render(self) -> None:
-        self.operator.sh("oknoctl deploy render")
-
-    def play(self, arguments: str) -> int:
-        """Runs a playbook, and returns the number of tasks that changed something."""
-        return sum(map(int, re.findall(r"changed=(\d+)", self.operator.sh(f"{PLAYBOOK}/{arguments}"))))
-
-    def refuse(self, script: str, *messages: str) -> None:
-        done = self.operator.attempt(script)
-        assert done.returncode != 0 and all(text in done.stdout for text in messages), f"{script}: {done.stdout[-6000:]}"
-
-    def process_ids(self, *names: str) -> list[str]:
-        return [self.hosts[name].sh("systemctl show --property MainPID --value okno") for name in names]
-
-    def members(self) -> list[int]:
-        return [int(one["node_id"]) for one in json.loads(self.operator.sh(f"{OKNOCTL} -o json member list"))["members"]]
-
-    def expect_healthy(self, *checks: str) -> None:
-        """Waits until `oknoctl doctor` finds these parts present and well."""
-        deadline = time.monotonic() + 180
-        while True:
-            report = json.loads(self.operator.sh(f"{OKNOCTL} -o json doctor 2>/dev/null || true"))
-            if set(checks) <= {check["name"] for check in report["checks"] if check["state"] == "ok"}:
-                return
-            assert time.monotonic() < deadline, report
-            time.sleep(2)
-
-    def sign_in(self) -> None:
-        self.operator.sh(f"python3 clerk.py sign-in '{PASSWORD}'")
-
-    @contextmanager
-    def load(self) -> Iterator[None]:
-        self.operator.sh("rm -f stop")
-        process = subprocess.Popen(self.operator.command("python3 clerk.py load stop"), stdout=subprocess.PIPE)
-        try:
-            yield
-        finally:
-            self.operator.sh("touch stop")
-            output = process.communicate()[0]
-        result = json.loads(output)
-        print(f"  load: {result}", flush=True)
-        assert not result["failures"] and not result["lost"] and min(result[kind] for kind in ("writes", "reads", "pages")) > 10
+    def steps(self) -> list[Callable[[], None]]:
+        return [self.install, self.upgrade, self.grow, self.drill, self.renew, self.replace, self.lose_the_site]
 
     def install(self) -> None:
         n1, n2, n3, _ = self.network.boot("n1", "n2", "n3", "balancer")
@@ -155,9 +86,7 @@ class Story:
         self.operator.sh("systemctl kill --signal KILL first")
         self.play("install.yml")
 
-        self.operator.sh(f"{OKNOCTL} directory office put sosnovaya --name Сосновая --time-zone Asia/Novokuznetsk")
-        account = self.operator.sh(f"{OKNOCTL} -o json account add lipova --name 'Липова Вера' --offices sosnovaya")
-        self.operator.sh(f"python3 clerk.py sign-in {json.loads(account)['password']}")
+        self.add_clerk()
         print(f"  from packages to a sign-in, with a typo, a lost host and an interruption: {time.monotonic() - began:.0f} s")
 
         assert self.play("install.yml") == 0, "a second run changed something"
@@ -342,6 +271,7 @@ def main() -> None:
     parser.add_argument("old", type=Path, help="the packages that are installed first")
     parser.add_argument("new", type=Path, help="the packages of the upgrade and of the operator's host")
     parser.add_argument("--root", type=Path, required=True, help="the hosts' shared root; it is made once")
+    parser.add_argument("--released", action="store_true", help="OLD holds the .deb of a release: install it by hand, and upgrade it")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if not arguments.isolated:
@@ -350,8 +280,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="okno-check.") as work:
         network = Network(arguments.root.resolve(), Path(work), {"old": arguments.old.resolve(), "new": arguments.new.resolve()})
         try:
-            story = Story(network)
-            for step in (story.install, story.upgrade, story.grow, story.drill, story.renew, story.replace, story.lose_the_site):
+            story = Released(network) if arguments.released else Life(network)
+            for step in story.steps():
                 began = time.monotonic()
                 step()
                 print(f"check-deploy: {step.__name__} passed in {time.monotonic() - began:.0f} s", flush=True)

@@ -1,6 +1,6 @@
 """A clerk's browser and a load of calls. The test runs this on the operator's host.
 
-Usage: clerk.py sign-in PASSWORD, or clerk.py load STOP_FILE.
+Usage: clerk.py sign-in PASSWORD, or clerk.py load STOP_FILE OKNOCTL.
 """
 
 import http.cookiejar
@@ -18,7 +18,7 @@ from pathlib import Path
 
 SITE = "https://okno.mfc.example"
 PASSWORD = "сосна у окна 2027 года"
-OKNOCTL = ["oknoctl", "--config", "okno-deploy/oknoctl.toml"]
+CONTEXT = ["--config", "okno-deploy/oknoctl.toml"]
 
 
 class Browser:
@@ -45,7 +45,7 @@ class Browser:
         assert "Липова" in self.open("/account"), "the clerk is not signed in"
 
 
-def load(stop: Path) -> None:
+def load(stop: Path, client: str) -> None:
     """Writes, reads and opens pages until `stop` exists. Prints the counts, the failures, and the writes that are lost."""
     failures: list[str] = []
     written: list[str] = []
@@ -53,7 +53,7 @@ def load(stop: Path) -> None:
     browser.sign_in(PASSWORD)
 
     def oknoctl(*arguments: str) -> str:
-        done = subprocess.run([*OKNOCTL, *arguments], capture_output=True, text=True, check=False)
+        done = subprocess.run([client, *CONTEXT, *arguments], capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -82,7 +82,7 @@ def load(stop: Path) -> None:
 
 if __name__ == "__main__":
     if sys.argv[1] == "load":
-        load(Path(sys.argv[2]))
+        load(Path(sys.argv[2]), sys.argv[3])
     else:
         clerk = Browser()
         clerk.sign_in(sys.argv[2])

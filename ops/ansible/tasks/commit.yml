@@ -19,7 +19,16 @@
     that: refused | length == 0
     fail_msg: >-
       {{ ansible_host }} refuses its settings, so they were not applied and {{ unit }} was not restarted.
+      {{ 'The package has already been replaced, so the service may not survive a restart.' if upgrade | default(false) else '' }}
       Correct the cause and run this playbook again. {{ refused | map(attribute='stderr') | join(' ') }}
+
+- name: Keep the settings of a host that was installed by hand
+  when: host.has_data or host.is_active
+  loop: "{{ stale | selectattr('check') | map(attribute='path') | list }}"
+  ansible.builtin.shell:
+    cmd: test ! -e {{ item | quote }} || cp -p -- {{ item | quote }} {{ (item ~ '.by-hand') | quote }}
+    # prune.yml writes this list after the first run.
+    creates: /var/lib/okno-deploy/{{ unit }}.files
 
 - name: Replace the settings
   loop: "{{ stale | selectattr('check') | map(attribute='path') | list }}"
