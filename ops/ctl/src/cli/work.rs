@@ -218,9 +218,13 @@ async fn assign(session: &Session, args: AssignArgs) -> Result<(), Failure> {
             expected_officer: Some(case.officer.clone()),
             even_if_absent: args.even_if_absent,
         };
-        let Err(error) = session.call(request).await else {
-            assigned.push(&case.case_id);
-            continue;
+        let error = match session.call(request).await {
+            Ok(_) => {
+                assigned.push(&case.case_id);
+                continue;
+            }
+            Err(Failure::Call(error)) => error,
+            Err(other) => return Err(other),
         };
         let reason = error.problem().reason.clone();
         if error.class() != Class::Refused || matches!(reason.as_str(), "OFFICER_ABSENT" | "ACCESS_DENIED") {

@@ -11,7 +11,8 @@ async fn a_sick_colleagues_work_reaches_her_substitute() {
     let cluster = centre().await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, SICK, "Простудина Вера Примеровна", "officer").await;
-    let (desk, second_head) = (cluster.desk("operator", SICK), cluster.desk("operator", people::HEAD));
+    let (pages, second_head) = (cluster.desk("web", "pages"), cluster.desk("operator", people::HEAD));
+    let desk = accounts::sign_in(&pages, proto::AccountKind::Operator, SICK, accounts::PASSWORD).await.expect("signed in");
     let mut cases = Vec::new();
     for visitor in 1..=4 {
         let case = desk.open(visitor).await.expect("a case");

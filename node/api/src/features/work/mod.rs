@@ -99,7 +99,7 @@ async fn list_unread_comments(
     let scope = backend.scope(&context)?;
     let readable = |case: &Case| scope.covers_case(case);
     context.audit.access_granted();
-    let (meta, world, caller) = (backend.read_meta(), backend.query.world(), context.caller().id.as_str());
+    let (meta, world, caller) = (backend.read_meta(), backend.query.world(), &*context.caller().id);
     let directory = &world.directory;
     let office = directory.person(caller).and_then(|person| directory.office(person.offices.first()?));
     let today = local_date(backend.platform.now_ms(), office.map_or(0, |office| office.utc_offset_minutes));

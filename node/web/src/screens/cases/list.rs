@@ -54,7 +54,10 @@ async fn show(signed: SignedIn, Query(filter): Query<Filter>, Form(query): Form<
     let title = l.t("Дела", "Cases");
     let content = html! {
         h1 { (title) }
-        @if signed.office().is_ok() { (search_box(l, "/cases", typed)) }
+        (search_box(l, "/cases", typed))
+        @if signed.is("director") {
+            p.subject { (l.t("По фамилии и телефону дела ищут только сотрудники офисов.", "Only the staff of offices search by name and telephone.")) }
+        }
         div #found { (body) }
     };
     Ok(page::full(&signed, title, content).into_response())
@@ -73,7 +76,8 @@ async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Markup>
     let (l, visit) = (signed.l, &signed.visit);
     let office = signed.office().map_or("", |office| office.code.as_str());
     let (services, people) = tokio::try_join!(names::service_titles(visit), names::people(visit, office))?;
-    let table = CaseTable { l, services: &services, people: &people, offices: &signed.me.works_in, selectable: false };
+    let offices = work::offices(signed).await?;
+    let table = CaseTable { l, services: &services, people: &people, offices: &offices, selectable: false };
     Ok(html! { (table.render(&found.cases)) (found.remarks(l)) })
 }
 

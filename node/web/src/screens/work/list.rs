@@ -18,17 +18,18 @@ const PAGE_SIZE: u32 = 25;
 /// The number of services offered when the typed words match several.
 const SERVICES_MAX: usize = 12;
 
+/// Returns the offices whose cases this person may list.
+pub async fn offices(signed: &SignedIn) -> PageResult<Vec<v1::Office>> {
+    Ok(if signed.is("director") { every!(signed.call, ListOfficesRequest {}, offices) } else { signed.me.works_in.clone() })
+}
+
 /// Renders the filter's form and one page of its cases.
 pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> PageResult<Markup> {
     let l = signed.l;
-    let offices: Vec<v1::Office> = if signed.is("director") {
-        every!(signed.call, ListOfficesRequest {}, offices)
-    } else {
-        if filter.office.is_empty() {
-            filter.office.clone_from(&signed.office()?.code);
-        }
-        signed.me.works_in.clone()
-    };
+    let offices = offices(signed).await?;
+    if filter.office.is_empty() && !signed.is("director") {
+        filter.office.clone_from(&signed.office()?.code);
+    }
     let team = if filter.office.is_empty() { Team::default() } else { Team::load(signed, &filter.office).await? };
     let listed: Vec<_> = offices.iter().filter(|one| filter.office.is_empty() || one.code == filter.office).cloned().collect();
     let body = match choose_service(signed, &mut filter).await? {

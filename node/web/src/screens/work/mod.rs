@@ -14,7 +14,7 @@ mod team;
 mod today;
 
 pub use filter::Filter;
-pub use list::filtered;
+pub use list::{filtered, offices};
 pub use table::CaseTable;
 pub use today::reminder;
 

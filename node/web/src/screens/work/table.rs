@@ -54,6 +54,7 @@ impl CaseTable<'_> {
             } } }
             th scope="row" {
                 a href=(format!("/cases/{}", case.case_id)) { (title(l, &case.number)) }
+                @if !case.old_number.is_empty() { small { (l.t("прежний № ", "formerly no. ")) (case.old_number) } }
                 small.date { (time::moment(case.opened_at.as_ref(), offset)) }
             }
             td { (case.applicant) }
