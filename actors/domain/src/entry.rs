@@ -124,9 +124,16 @@ rows! { Command {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     Made(NewEntry),
-    Numbered { number: u64 },
-    Corrected { values: Vec<Value>, reason: String },
-    Struck { reason: String },
+    Numbered {
+        number: u64,
+    },
+    Corrected {
+        values: Vec<Value>,
+        reason: String,
+    },
+    Struck {
+        reason: String,
+    },
     Erased(Arc<Tombstone>),
     Restricted(Restriction),
     /// The case has a result again, so its entry is active with these values.

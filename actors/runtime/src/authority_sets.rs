@@ -29,7 +29,8 @@ impl Snapshot {
         limit: usize,
     ) -> Result<(Vec<Case>, Option<ListCursor>), StorageError> {
         let (from, to) = (case_by_state_prefix(State::AtAuthority, None), [State::Suspended.number() + 1]);
-        let after = after.and_then(|after| Some((after.key.as_slice(), EntityKey::parse(&after.entity).ok()?)));
+        let after =
+            after.and_then(|after| Some((after.key.as_slice(), EntityKey::parse(&after.entity).ok()?)));
         let after = after.as_ref().map(|(key, entity)| (*key, entity));
         let rows = self.view.rows(Table::CaseByState.number(), &from, &to, after, SCANNED_MAX)?;
         let mut cases = Vec::new();

@@ -9,7 +9,10 @@ impl Snapshot {
     /// If no case has joined it, that is only the case itself.
     pub fn complex_request(&self, first: &str) -> Result<Vec<Case>, StorageError> {
         let row = rows::case_by_complex_request(first);
-        let joined = self.found::<Case>((row.table, &row.key, &after_prefix(&row.key)), None, usize::MAX, |_, _| true)?;
+        let joined =
+            self.found::<Case>((row.table, &row.key, &after_prefix(&row.key)), None, usize::MAX, |_, _| {
+                true
+            })?;
         let mut cases: Vec<_> = self.entity::<Case>(first)?.map(|read| read.value).into_iter().collect();
         cases.extend(joined.items.into_iter().map(|(_, case)| case));
         cases.retain(|case| case.head().due.is_some());

@@ -12,7 +12,9 @@ impl Snapshot {
     pub fn cases_by_old_number(&self, text: &str) -> Result<Vec<Case>, StorageError> {
         let row = rows::case_by_old_number(text);
         let mut cases = Vec::new();
-        for (_, entity) in self.view.rows(row.table.number(), &row.key, &after_prefix(&row.key), None, FOUND_MAX)? {
+        for (_, entity) in
+            self.view.rows(row.table.number(), &row.key, &after_prefix(&row.key), None, FOUND_MAX)?
+        {
             cases.extend(self.entity::<Case>(entity.id())?.map(|read| read.value));
         }
         Ok(cases)

@@ -133,7 +133,8 @@ impl Snapshot {
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<ListPage<Complaint>, StorageError> {
-        let table = if which.open_only || which.pending_only { Table::ComplaintOpen } else { Table::ComplaintByDay };
+        let table =
+            if which.open_only || which.pending_only { Table::ComplaintOpen } else { Table::ComplaintByDay };
         let prefix = |day| which.office.map(|office| rows::complaint_prefix(office, day)).unwrap_or_default();
         let (from, to) = (prefix(which.from), after_prefix(&prefix(which.to)));
         self.found((table, &from, &to), after, limit, |_, one: &Complaint| {

@@ -326,16 +326,24 @@ impl Snapshot {
         readable: impl Fn(&Case) -> bool,
     ) -> Result<Vec<(Case, Comment)>, StorageError> {
         let from = rows::case_by_officer_prefix(addressee);
-        let rows = self.view.rows(Table::CommentUnread.number(), &from, &after_prefix(&from), None, SCAN_ROWS_MAX)?;
+        let rows = self.view.rows(
+            Table::CommentUnread.number(),
+            &from,
+            &after_prefix(&from),
+            None,
+            SCAN_ROWS_MAX,
+        )?;
         let mut found = Vec::new();
         for (key, entity) in rows {
             if found.len() == limit {
                 break;
             }
-            let Some(case) = self.entity::<Case>(entity.id())?.map(|read| read.value).filter(&readable) else {
+            let Some(case) = self.entity::<Case>(entity.id())?.map(|read| read.value).filter(&readable)
+            else {
                 continue;
             };
-            let comment = case.comments().find(|comment| Some(comment.number) == rows::comment_number(&key)).cloned();
+            let comment =
+                case.comments().find(|comment| Some(comment.number) == rows::comment_number(&key)).cloned();
             found.extend(comment.map(|comment| (case, comment)));
         }
         Ok(found)

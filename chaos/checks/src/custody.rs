@@ -18,12 +18,18 @@ pub enum RegisterFact {
 /// A committed change of a case.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CaseFact {
-    Listed { register: String },
+    Listed {
+        register: String,
+    },
     Left,
     /// The sender took the case off its register, or took it back.
     Stayed,
-    Arrived { office: String },
-    Issued { by: String },
+    Arrived {
+        office: String,
+    },
+    Issued {
+        by: String,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,12 +85,16 @@ impl Custody {
     pub fn register(&mut self, id: &str, by: &str, fact: RegisterFact) {
         let register = self.registers.entry(id.to_owned()).or_default();
         match fact {
-            RegisterFact::Opened { to } => *register = Register { from: by.to_owned(), to, ..Register::default() },
+            RegisterFact::Opened { to } => {
+                *register = Register { from: by.to_owned(), to, ..Register::default() }
+            }
             RegisterFact::Signed if register.from == by => register.signed = true,
             RegisterFact::CheckedOff { case } if register.signed && register.to == by => {
                 register.received.insert(case);
             }
-            fact => self.breaches.add(Invariant::PaperHeld, format!("{by} did {fact:?} on {id}: {register:?}")),
+            fact => {
+                self.breaches.add(Invariant::PaperHeld, format!("{by} did {fact:?} on {id}: {register:?}"))
+            }
         }
     }
 
@@ -92,9 +102,9 @@ impl Custody {
         let Some((owner, place)) = self.cases.get_mut(id) else { return };
         let known = |register: &String| self.registers.get(register);
         let next = match (&*place, fact) {
-            (Place::Shelf { office }, CaseFact::Listed { register }) => {
-                known(register).filter(|one| one.from == *office).map(|_| Place::Bag { register: register.clone() })
-            }
+            (Place::Shelf { office }, CaseFact::Listed { register }) => known(register)
+                .filter(|one| one.from == *office)
+                .map(|_| Place::Bag { register: register.clone() }),
             (Place::Bag { register }, CaseFact::Left) => {
                 known(register).filter(|one| one.signed).map(|_| Place::Road { register: register.clone() })
             }
@@ -114,7 +124,9 @@ impl Custody {
         };
         match next {
             Some(next) => *place = next,
-            None => self.breaches.add(Invariant::PaperHeld, format!("case {id}: {fact:?} while the paper is at {place:?}")),
+            None => self
+                .breaches
+                .add(Invariant::PaperHeld, format!("case {id}: {fact:?} while the paper is at {place:?}")),
         }
     }
 
@@ -144,7 +156,8 @@ mod tests {
     #[test]
     fn only_the_holder_issues_and_only_once() {
         use CaseFact::{Left, Stayed};
-        let (arrived, by) = (|| CaseFact::Arrived { office: "b".into() }, |by: &str| CaseFact::Issued { by: by.into() });
+        let (arrived, by) =
+            (|| CaseFact::Arrived { office: "b".into() }, |by: &str| CaseFact::Issued { by: by.into() });
         assert_eq!(breaches(Some("b"), &[Left, arrived(), by("b")]), 0);
         assert_eq!(breaches(None, &[Left, Stayed, by("a")]), 0);
         assert_eq!(breaches(None, &[by("a")]), 1, "out of the bag");

@@ -42,7 +42,12 @@ pub fn xlsx(sheets: &[(&str, &[Vec<String>])]) -> Result<Vec<u8>, Error> {
             }
             for (row, cells) in (0_u32..).zip(*rows) {
                 for (column, cell) in (0_u16..).zip(cells).filter(|(_, cell)| !cell.is_empty()) {
-                    sheet.write_string_with_format(row, column, cell, if row == 0 { &header } else { &text })?;
+                    sheet.write_string_with_format(
+                        row,
+                        column,
+                        cell,
+                        if row == 0 { &header } else { &text },
+                    )?;
                 }
             }
         }

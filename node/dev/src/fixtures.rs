@@ -135,7 +135,10 @@ pub fn further_people() -> Vec<proto::OfficePerson> {
         role: role.into(),
         ..Default::default()
     };
-    let inspector = proto::StaffPosition { post: "инспектор".into(), authority: "mvd".into(), department: String::new() };
+    let inspector =
+        proto::StaffPosition {
+            post: "инспектор".into(), authority: "mvd".into(), department: String::new()
+        };
     vec![
         person(SECURITY_OFFICER, "Дубов Олег Примерович", "security"),
         person(DIRECTOR, "Кедрова Нина Примеровна", "director"),
@@ -144,7 +147,10 @@ pub fn further_people() -> Vec<proto::OfficePerson> {
             offices: vec![STORY_OFFICE.into(), BUSY_OFFICE.into()],
             ..person(COURIER, "Клёнов Илья Примерович", "courier")
         },
-        proto::OfficePerson { position: Some(inspector), ..person(AUTHORITY_CLERK, "Ясенев Глеб Примерович", "authority") },
+        proto::OfficePerson {
+            position: Some(inspector),
+            ..person(AUTHORITY_CLERK, "Ясенев Глеб Примерович", "authority")
+        },
     ]
 }
 

@@ -98,9 +98,15 @@ fn entry(n: u64, total: u64) -> Result<LogEntry> {
     let mut rows = case.rows(None);
     for (name, part) in parts {
         rows.extend(case.rows(Some(&name)));
-        commit.parts.push(PartChange { part: name.into(), value: Some(value(RecordKind::Part(Kind::Case), &part)?) });
+        commit
+            .parts
+            .push(PartChange { part: name.into(), value: Some(value(RecordKind::Part(Kind::Case), &part)?) });
     }
-    commit.rows.extend(rows.into_iter().map(|row| RowChange { table: row.table.number(), key: row.key.into(), value: Some(None) }));
+    commit.rows.extend(rows.into_iter().map(|row| RowChange {
+        table: row.table.number(),
+        key: row.key.into(),
+        value: Some(None),
+    }));
     Ok(LogEntry { index: n, term: 1, kind: EntryKind::Normal, data: commit.encode()? })
 }
 
@@ -114,7 +120,10 @@ fn fill(folder: &Path, total: u64) -> Result<()> {
     for first in (1..=total).step_by(BATCH) {
         let entries = (first..=total).take(BATCH).map(|n| entry(n, total)).collect::<Result<Vec<_>>>()?;
         let applied = store.apply(&entries, first + entries.len() as u64 - 1)?;
-        ensure!(applied.entries.iter().all(|entry| entry.outcome == Outcome::Applied), "a commit was not applied");
+        ensure!(
+            applied.entries.iter().all(|entry| entry.outcome == Outcome::Applied),
+            "a commit was not applied"
+        );
     }
     Ok(())
 }
@@ -132,13 +141,20 @@ fn filters() -> [(&'static str, Filter, Order); 8] {
         ("one officer", Filter { officers: vec!["officer-0-3".into()], ..unfinished() }, Order::Deadline),
         ("issued", Filter { states: vec![State::Issued], ..any() }, Order::Newest),
         ("one service", Filter { service: service(), ..any() }, Order::Newest),
-        ("one service and month", Filter { service: service(), opened_from: ago(200), opened_to: ago(170), ..any() }, Order::Oldest),
+        (
+            "one service and month",
+            Filter { service: service(), opened_from: ago(200), opened_to: ago(170), ..any() },
+            Order::Oldest,
+        ),
         ("no match", Filter { officers: vec![String::new()], ..any() }, Order::Newest),
     ]
 }
 
 fn main() -> Result<()> {
-    let total = std::env::args().nth(1).map_or(Ok(1_000_000), |text| text.parse::<u64>()).context("the number of cases")?;
+    let total = std::env::args()
+        .nth(1)
+        .map_or(Ok(1_000_000), |text| text.parse::<u64>())
+        .context("the number of cases")?;
     let (folder, begun) = (tempfile::tempdir()?, Instant::now());
     fill(folder.path(), total)?;
     let store = open(folder.path())?;
@@ -147,7 +163,15 @@ fn main() -> Result<()> {
     for (scope, offices) in [("largest office", 1), ("region", OFFICES)] {
         for (name, mut filter, order) in filters() {
             filter.offices = (0..offices).map(|office| (format!("office-{office}"), 0)).collect();
-            let request = Request { filter: &filter, order, after: &[], size: 25, now_ms: NOW_MS, indexed: true, rows_max: ROWS_MAX };
+            let request = Request {
+                filter: &filter,
+                order,
+                after: &[],
+                size: 25,
+                now_ms: NOW_MS,
+                indexed: true,
+                rows_max: ROWS_MAX,
+            };
             let (mut times, mut found) = (Vec::new(), String::new());
             for _ in 0..RUNS {
                 let begun = Instant::now();

@@ -136,7 +136,9 @@ impl Case {
         match &request.action {
             Action::Revoke { step } => self.revoke(*step, reason, context),
             Action::Extend(length) => self.extend_term(*length, reason, context),
-            Action::CorrectDocument { document, edit } => self.correct_document(*document, edit, reason, context),
+            Action::CorrectDocument { document, edit } => {
+                self.correct_document(*document, edit, reason, context)
+            }
             Action::StrikeDocument { document } => {
                 Ok(amended(Change::Struck(self.correctable_document(*document)?), reason, Reply::None))
             }
@@ -181,7 +183,13 @@ impl Case {
             note: edit.note.unwrap_or(old.note),
             ..old
         };
-        super::decide::expect_document(&after.kind, (form, handling), after.sheets, &after.reference, &after.note)?;
+        super::decide::expect_document(
+            &after.kind,
+            (form, handling),
+            after.sheets,
+            &after.reference,
+            &after.note,
+        )?;
         let mut warnings = Vec::new();
         if after.kind != before.kind {
             (after.kind, warnings) = check::document_kind(&after.kind, self.service(context.catalogue));
@@ -200,10 +208,15 @@ impl Case {
         reason: &str,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let impossible = |russian: &str, english: &str| Err(explained(CORRECTION_IMPOSSIBLE, russian, english));
-        let found = self.steps.iter().rev().find_map(|(_, record)| Some((record, record.step.result_details()?)));
+        let impossible =
+            |russian: &str, english: &str| Err(explained(CORRECTION_IMPOSSIBLE, russian, english));
+        let found =
+            self.steps.iter().rev().find_map(|(_, record)| Some((record, record.step.result_details()?)));
         let Some((before, old)) = found else {
-            return impossible("В деле не записан ни результат, ни отказ", "The case has no recorded result or refusal");
+            return impossible(
+                "В деле не записан ни результат, ни отказ",
+                "The case has no recorded result or refusal",
+            );
         };
         if self.state() == State::Archived {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
@@ -239,7 +252,10 @@ impl Case {
         }
         let sends = self.correct_entries(&before.step, &step, context);
         let after = Arc::new(StepRecord { step, ..StepRecord::clone(before) });
-        Ok(Decision { sends, ..amended(Change::Result { before: Arc::clone(before), after }, reason, Reply::None) })
+        Ok(Decision {
+            sends,
+            ..amended(Change::Result { before: Arc::clone(before), after }, reason, Reply::None)
+        })
     }
 
     pub(super) fn apply_amendment(&mut self, amended: &Amended) {

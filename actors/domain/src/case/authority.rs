@@ -18,9 +18,16 @@ use serde::{Deserialize, Serialize};
 pub enum AuthorityAction {
     /// Confirms that the set has arrived.
     Receive,
-    Return { reason: String },
-    Result { reference: String },
-    Refusal { reason: String, reference: String },
+    Return {
+        reason: String,
+    },
+    Result {
+        reference: String,
+    },
+    Refusal {
+        reason: String,
+        reference: String,
+    },
 }
 
 /// An authority's confirmation that a set has arrived.

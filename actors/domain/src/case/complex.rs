@@ -84,7 +84,9 @@ pub struct Links {
 pub enum Command {
     /// Joins a request. The node that receives the call builds the membership with [`Case::membership_in`].
     Join(Box<Membership>),
-    StopWaiting { reason: String },
+    StopWaiting {
+        reason: String,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -147,7 +149,11 @@ fn require(holds: bool, russian: &str, english: &str) -> Result<(), Refusal> {
     if holds {
         return Ok(());
     }
-    Err(Refusal { text_ru: russian.to_owned(), text_en: english.to_owned(), ..refuse(COMPLEX_REQUEST_IMPOSSIBLE) })
+    Err(Refusal {
+        text_ru: russian.to_owned(),
+        text_en: english.to_owned(),
+        ..refuse(COMPLEX_REQUEST_IMPOSSIBLE)
+    })
 }
 
 fn changed(change: Change, links: Links) -> Decision<Case> {
@@ -197,14 +203,16 @@ impl Case {
             | Lifecycle::Interagency
             | Lifecycle::AtAuthority { .. }
             | Lifecycle::Suspended(_) => Status::Pending,
-            Lifecycle::Unopened | Lifecycle::Withdrawn { .. } | Lifecycle::Archived { after: State::Withdrawn } => {
-                Status::Withdrawn
-            }
+            Lifecycle::Unopened
+            | Lifecycle::Withdrawn { .. }
+            | Lifecycle::Archived { after: State::Withdrawn } => Status::Withdrawn,
             Lifecycle::Refused { .. }
             | Lifecycle::ReadyForIssue { outcome: Outcome::Refusal, .. }
             | Lifecycle::Issued { outcome: Outcome::Refusal, .. }
             | Lifecycle::Unclaimed { outcome: Outcome::Refusal, .. } => Status::Refused,
-            Lifecycle::Archived { .. } if self.steps().any(|record| record.to == State::Refused) => Status::Refused,
+            Lifecycle::Archived { .. } if self.steps().any(|record| record.to == State::Refused) => {
+                Status::Refused
+            }
             Lifecycle::ResultReceived { .. }
             | Lifecycle::ReadyForIssue { .. }
             | Lifecycle::Issued { .. }
@@ -234,7 +242,11 @@ impl Case {
             Some((*case, joined.or(case.root.public_number())?))
         });
         let (first, number) = first.ok_or_else(|| refuse(COMPLEX_REQUEST_IMPOSSIBLE))?;
-        require(!is_first, "С этого дела уже начат комплексный запрос", "The case already begins a complex request")?;
+        require(
+            !is_first,
+            "С этого дела уже начат комплексный запрос",
+            "The case already begins a complex request",
+        )?;
         require(
             first.root.office == self.root.office,
             "Все услуги комплексного запроса принимает один офис",
@@ -242,7 +254,9 @@ impl Case {
         )?;
         let is_shared = self.applicants().any(|own| {
             let identifiers = own.identifiers();
-            first.applicants().any(|other| own == other || other.identifiers().iter().any(|one| identifiers.contains(one)))
+            first
+                .applicants()
+                .any(|other| own == other || other.identifiers().iter().any(|one| identifiers.contains(one)))
         });
         require(
             is_shared,
@@ -260,8 +274,9 @@ impl Case {
             "A case can wait only for another accepted case of the same complex request",
         )?;
         let awaited = others.iter().filter(|case| after.iter().any(|id| id == case.id()));
-        let predecessors: Vec<_> =
-            awaited.map(|case| Predecessor { case: case.id().to_owned(), progress: case.progress(today) }).collect();
+        let predecessors: Vec<_> = awaited
+            .map(|case| Predecessor { case: case.id().to_owned(), progress: case.progress(today) })
+            .collect();
         require(
             predecessors.iter().all(|one| matches!(one.progress.status, Status::Pending | Status::Result)),
             "Нельзя ждать дело, которое отозвано или по которому отказано",
@@ -270,7 +285,11 @@ impl Case {
         Ok(Membership { request: first.first_case().to_owned(), number, predecessors })
     }
 
-    pub(super) fn decide_complex(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn decide_complex(
+        &self,
+        command: &Command,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
         match command {
             Command::Join(membership) => self.join_request(membership),
@@ -301,7 +320,11 @@ impl Case {
             "Эта услуга оказывается сразу и ждать другое дело не может",
             "This service is provided at once and cannot wait",
         )?;
-        let links = Links { membership: Some(membership.clone()), start: membership.last_day(), ..self.links().clone() };
+        let links = Links {
+            membership: Some(membership.clone()),
+            start: membership.last_day(),
+            ..self.links().clone()
+        };
         let sends = membership.predecessors.iter().map(|one| ComplexMessage::Follow.to(&one.case)).collect();
         Ok(Decision { sends, ..changed(Change::Joined, links) })
     }
@@ -330,16 +353,20 @@ impl Case {
                 Ok(self.note_predecessor(&source.id, *progress, context))
             }
             // The predecessor will never report, so an officer has to decide.
-            Message::Refused { .. } => {
-                Ok(self.note_predecessor(&source.id, Progress { status: Status::Withdrawn, day: today }, context))
-            }
+            Message::Refused { .. } => Ok(self.note_predecessor(
+                &source.id,
+                Progress { status: Status::Withdrawn, day: today },
+                context,
+            )),
             _ => Err(unexpected(source, message)),
         }
     }
 
     fn note_predecessor(&self, id: &str, progress: Progress, context: &Context<'_>) -> Decision<Self> {
         let mut links = self.links().clone();
-        let is_news = |old: Progress| old != progress && (old.status != progress.status || old.status == Status::Pending);
+        let is_news = |old: Progress| {
+            old != progress && (old.status != progress.status || old.status == Status::Pending)
+        };
         let mut all = links.membership.iter_mut().flat_map(|membership| &mut membership.predecessors);
         let Some(predecessor) = all.find(|one| one.case == id && is_news(one.progress)) else {
             return done(Vec::new(), Reply::None);
@@ -366,7 +393,11 @@ impl Case {
     }
 
     /// Arranges a report to the waiting cases if the decision changes this case's progress.
-    pub(super) fn with_followers(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
+    pub(super) fn with_followers(
+        &self,
+        mut decision: Decision<Self>,
+        context: &Context<'_>,
+    ) -> Decision<Self> {
         if self.links().followers.is_empty() {
             return decision;
         }
@@ -392,6 +423,10 @@ impl Case {
     }
 
     pub(super) fn complex_rows(&self) -> Vec<Row> {
-        self.links().membership.iter().map(|membership| rows::case_by_complex_request(&membership.request)).collect()
+        self.links()
+            .membership
+            .iter()
+            .map(|membership| rows::case_by_complex_request(&membership.request))
+            .collect()
     }
 }

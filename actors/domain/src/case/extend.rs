@@ -40,25 +40,37 @@ impl Case {
         let Some(due) = self.root.due.as_ref().filter(|_| is_undecided && !self.is_waiting()) else {
             return Err(explained(
                 CORRECTION_IMPOSSIBLE,
-                format!("Срок продлевают, пока он идёт и решения ещё нет. Состояние дела: {}", state.text_ru()),
-                format!("A term is extended only while it runs and the case is undecided; the state is {}", state.name()),
+                format!(
+                    "Срок продлевают, пока он идёт и решения ещё нет. Состояние дела: {}",
+                    state.text_ru()
+                ),
+                format!(
+                    "A term is extended only while it runs and the case is undecided; the state is {}",
+                    state.name()
+                ),
             ));
         };
         let place = self.term_context(context.catalogue, context.directory)?;
         let (today, current) = (place.date(context.now_ms), due.deadlines.execution.date);
         // The extension takes the delay out of the reports.
         if today > due.deadlines.ready.date {
-            self.expect_head_for(("Срок уже нарушен. Продлить его", "extend the term of an overdue case"), context)?;
+            self.expect_head_for(
+                ("Срок уже нарушен. Продлить его", "extend the term of an overdue case"),
+                context,
+            )?;
         }
         let (field, until) = match length {
-            Length::By(term) if (1..=DAYS_MAX).contains(&term.days) => ("term.days", place.last_day(&term, current)?),
+            Length::By(term) if (1..=DAYS_MAX).contains(&term.days) => {
+                ("term.days", place.last_day(&term, current)?)
+            }
             Length::By(_) => {
                 let russian = format!("Срок продлевают на 1–{DAYS_MAX} дней");
                 return Err(invalid_field("term.days", &russian, &format!("1 to {DAYS_MAX}")));
             }
             Length::Until(until) => ("until", until),
         };
-        let (first, last) = (plus_days(current, 1).max(today), plus_days(current.max(today), DAYS_MAX.into()));
+        let (first, last) =
+            (plus_days(current, 1).max(today), plus_days(current.max(today), DAYS_MAX.into()));
         if !(first..=last).contains(&until) {
             let [from, to] = [first, last].map(|day| day.strftime("%d.%m.%Y"));
             return Err(invalid_field(
@@ -88,7 +100,8 @@ impl Case {
         }
         let Some((start, until)) = latest else { return Ok(None) };
         let (catalogue, region, kind) = (place.catalogue, &place.office.region, terms.execution.kind);
-        let days = catalogue.days_between(kind, start, catalogue.next_working_day(until, region)?.date, region)?;
+        let days =
+            catalogue.days_between(kind, start, catalogue.next_working_day(until, region)?.date, region)?;
         let later: Vec<_> = pauses.filter(|pause| pause.since >= start).collect();
         let terms = ServiceTerms { execution: Term { days, kind }, ..terms };
         catalogue.paused_deadlines(&terms, start, &later, region).map(Some)

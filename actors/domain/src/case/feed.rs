@@ -29,7 +29,9 @@ impl Case {
 
     /// Returns the messages that strike out the entries of a revoked result.
     pub(super) fn revoke_entries(&self, context: &Context<'_>) -> Vec<Send> {
-        self.own_registers(context).map(|register| RegisterMessage::Revoke.to(self.entry_in(register))).collect()
+        self.own_registers(context)
+            .map(|register| RegisterMessage::Revoke.to(self.entry_in(register)))
+            .collect()
     }
 
     /// Returns the messages that update the columns which a corrected result changes.

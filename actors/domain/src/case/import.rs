@@ -75,11 +75,18 @@ pub struct Imported {
 /// Returns the words of an old number, regardless of case and alphabet. This function is frozen, because ids and
 /// index rows derive from it.
 pub fn number_words(text: &str) -> Vec<String> {
-    text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).map(place_key).collect()
+    text.split(|letter: char| !letter.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .map(place_key)
+        .collect()
 }
 
 fn invalid(field: &str, russian: &str, english: &str) -> Refusal {
-    Refusal { text_ru: russian.to_owned(), text_en: english.to_owned(), ..refuse(IMPORT_INVALID).with("field", field) }
+    Refusal {
+        text_ru: russian.to_owned(),
+        text_en: english.to_owned(),
+        ..refuse(IMPORT_INVALID).with("field", field)
+    }
 }
 
 impl OldCase {
@@ -107,17 +114,21 @@ impl OldCase {
         ];
         for (field, day, is_past) in dates {
             let Some(day) = day else { continue };
-            let (russian, english) = if !(plus_days(today, -DAYS_MAX)..=plus_days(today, DAYS_MAX)).contains(&day) {
-                ("Проверьте год: до этой даты больше двадцати лет", "Check the year: the date is over twenty years away")
-            } else if is_past && day > today {
-                ("Этот день ещё не наступил", "The day is in the future")
-            } else if day < self.accepted_on {
-                ("Дата раньше дня приёма", "The date is before the day of acceptance")
-            } else if field == "until" && Some(day) < self.since {
-                ("Дата раньше даты состояния", "The date is before the day on which the state began")
-            } else {
-                continue;
-            };
+            let (russian, english) =
+                if !(plus_days(today, -DAYS_MAX)..=plus_days(today, DAYS_MAX)).contains(&day) {
+                    (
+                        "Проверьте год: до этой даты больше двадцати лет",
+                        "Check the year: the date is over twenty years away",
+                    )
+                } else if is_past && day > today {
+                    ("Этот день ещё не наступил", "The day is in the future")
+                } else if day < self.accepted_on {
+                    ("Дата раньше дня приёма", "The date is before the day of acceptance")
+                } else if field == "until" && Some(day) < self.since {
+                    ("Дата раньше даты состояния", "The date is before the day on which the state began")
+                } else {
+                    continue;
+                };
             return Err(invalid(field, russian, english));
         }
         Ok(())
@@ -127,7 +138,11 @@ impl OldCase {
         let route = place.service.details.route;
         if !routes::states_of(route).contains(&self.state) {
             let russian = "У дел этой услуги не бывает такого состояния: проверьте её маршрут в каталоге";
-            return Err(invalid("state", russian, "The service's route has no such state: check the catalogue"));
+            return Err(invalid(
+                "state",
+                russian,
+                "The service's route has no such state: check the catalogue",
+            ));
         }
         let (outcome, since) = (self.outcome, self.since.unwrap_or(place.date(now_ms)));
         let since_ms = moment(since, place, now_ms);
@@ -161,7 +176,11 @@ impl OldCase {
             State::Unclaimed => Lifecycle::Unclaimed { since_ms, outcome },
             State::Unopened | State::Draft | State::Issued | State::Withdrawn | State::Archived => {
                 let russian = "Переносятся только принятые и ещё не закрытые дела";
-                return Err(invalid("state", russian, "Only accepted cases that are still open are imported"));
+                return Err(invalid(
+                    "state",
+                    russian,
+                    "Only accepted cases that are still open are imported",
+                ));
             }
         })
     }
@@ -169,7 +188,9 @@ impl OldCase {
     fn due(&self, place: &TermContext<'_>, now_ms: i64) -> Result<DueDates, Refusal> {
         let deadlines = match self.deadline {
             Some(date) => both(Deadline { date, provisional: None }),
-            None => place.catalogue.service_deadlines(place.service, self.accepted_on, &place.office.region)?,
+            None => {
+                place.catalogue.service_deadlines(place.service, self.accepted_on, &place.office.region)?
+            }
         };
         Ok(DueDates {
             accepted_ms: moment(self.accepted_on, place, now_ms),
@@ -330,7 +351,11 @@ impl Case {
         let officer = (!old.officer.is_empty()).then(|| Arc::new(Assignment::own(&old.officer, now_ms)));
         let queue = EntityRef { kind: Kind::Queue, id: old.office.clone() };
         Ok(Decision {
-            events: vec![Event::Opened(Box::new(opened)), Event::Imported(Arc::new(imported)), listed(1, officer)],
+            events: vec![
+                Event::Opened(Box::new(opened)),
+                Event::Imported(Arc::new(imported)),
+                listed(1, officer),
+            ],
             reply: Reply::Opened { state: old.state, warnings },
             sends: vec![Send { target: queue, message: Message::NumberWanted }],
             timers: timers::changes(&BTreeMap::new(), &coming),

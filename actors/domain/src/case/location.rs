@@ -95,7 +95,9 @@ impl Location {
 impl Event {
     /// Returns the office that has become the holder, if the event is an arrival.
     pub fn arrival(&self) -> Option<&str> {
-        self.located().filter(|located| located.change == LocationChange::Arrived).map(|located| &*located.office)
+        self.located()
+            .filter(|located| located.change == LocationChange::Arrived)
+            .map(|located| &*located.office)
     }
 
     /// Returns the change of location, if the event is one.
@@ -169,7 +171,10 @@ impl Case {
 
     /// Returns true if the paper is a result or a refusal that the applicant has yet to collect.
     pub fn has_result(&self) -> bool {
-        matches!(self.state(), State::ResultReceived | State::Refused | State::ReadyForIssue | State::Unclaimed)
+        matches!(
+            self.state(),
+            State::ResultReceived | State::Refused | State::ReadyForIssue | State::Unclaimed
+        )
     }
 
     /// Returns the offices that work on the case, the holder first.
@@ -188,7 +193,8 @@ impl Case {
         let owner = self.root.office.as_str();
         let Some(holder) = self.other_holder() else { return owner };
         let person = context.directory.person(&context.origin.principal.id);
-        let works_in = |office: &str| person.is_some_and(|person| person.offices.iter().any(|own| own == office));
+        let works_in =
+            |office: &str| person.is_some_and(|person| person.offices.iter().any(|own| own == office));
         let window = context.directory.window_of(&context.origin.workstation);
         let at_owner = works_in(owner) && window.is_some_and(|window| window.office == owner);
         if works_in(holder) && !at_owner { holder } else { owner }
@@ -197,9 +203,9 @@ impl Case {
     /// Returns the office to which the applicant is directed now.
     pub fn applicant_office(&self) -> &str {
         match self.root.life {
-            Lifecycle::ResultReceived { .. } | Lifecycle::Refused { .. } | Lifecycle::ReadyForIssue { .. } => {
-                self.issuing_office()
-            }
+            Lifecycle::ResultReceived { .. }
+            | Lifecycle::Refused { .. }
+            | Lifecycle::ReadyForIssue { .. } => self.issuing_office(),
             _ if self.state().is_over() => self.holding_office(),
             _ => &self.root.office,
         }
@@ -237,9 +243,10 @@ impl Case {
             }
             // A set that a channel has delivered needs no paper.
             (StepKind::SendToAuthority, _) if self.is_set_taken() => Ok(()),
-            (StepKind::SendToAuthority | StepKind::MakeReady | StepKind::Issue | StepKind::MarkUnclaimed, _) => {
-                self.expect_paper(context)
-            }
+            (
+                StepKind::SendToAuthority | StepKind::MakeReady | StepKind::Issue | StepKind::MarkUnclaimed,
+                _,
+            ) => self.expect_paper(context),
             _ => Ok(()),
         }
     }
@@ -248,7 +255,11 @@ impl Case {
         matches!(self.sending(), Some((_, super::GroupState::Satisfied { .. })))
     }
 
-    pub(super) fn choose_issuer(&self, office: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn choose_issuer(
+        &self,
+        office: &str,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
         if is_done(self.state()) {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
@@ -308,6 +319,8 @@ impl Case {
             && self.route() != Route::IssuedByAuthority
             && self.holding_office() != self.issuing_office();
         let held = self.other_holder().map(|holder| rows::case_held(holder, state, opened.at_ms));
-        held.into_iter().chain(must_travel.then(|| rows::case_to_forward(self.holding_office(), opened.at_ms))).collect()
+        held.into_iter()
+            .chain(must_travel.then(|| rows::case_to_forward(self.holding_office(), opened.at_ms)))
+            .collect()
     }
 }

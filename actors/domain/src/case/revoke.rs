@@ -10,8 +10,8 @@
 //! - Nothing is revoked that a signed paper, an electronic signature or an outside system confirms.
 
 use super::{
-    Advanced, Case, Event, GroupState, InteragencyRequest, Lifecycle, Marker, Outcome, Reply, STEPS_MAX, State,
-    Step, StepKind, StepRecord, Stepped, Suspension,
+    Advanced, Case, Event, GroupState, InteragencyRequest, Lifecycle, Marker, Outcome, Reply, STEPS_MAX,
+    State, Step, StepKind, StepRecord, Stepped, Suspension,
     amend::{decided, explained},
     deadlines::TermContext,
     decide::{done, stamp},
@@ -49,7 +49,9 @@ impl Case {
 
     /// Stores the next step record. A revocation takes its step out of force, with the recounts that followed it.
     pub(super) fn put_step(&mut self, record: Arc<StepRecord>) {
-        let Step::Revoke { step, .. } = record.step else { return put(&mut self.steps, record.number, record) };
+        let Step::Revoke { step, .. } = record.step else {
+            return put(&mut self.steps, record.number, record);
+        };
         let first = self.steps.partition_point(|(number, _)| *number < step);
         for (number, record) in self.steps.drain(first..).chain([(record.number, record)]) {
             put(&mut self.revoked, number, record);
@@ -77,7 +79,8 @@ impl Case {
             );
         }
         self.expect_paper_stayed(last)?;
-        let is_reviewed = self.review().is_some_and(|review| matches!(review.verdict, ReviewResult::Refused { .. }));
+        let is_reviewed =
+            self.review().is_some_and(|review| matches!(review.verdict, ReviewResult::Refused { .. }));
         if last.from == State::Draft && is_reviewed {
             return barred(
                 "Отказ в приёме уже направлен заявителю, отменить его нельзя. Нужно новое заявление",
@@ -131,16 +134,25 @@ impl Case {
                 &format!("the documents have gone to the authority on transfer register {number}"),
             );
         }
-        let is_received = || self.set_receipt().is_some() || matches!(self.sending(), Some((_, GroupState::Satisfied { .. })));
+        let is_received = || {
+            self.set_receipt().is_some() || matches!(self.sending(), Some((_, GroupState::Satisfied { .. })))
+        };
         if kind == StepKind::SendToAuthority && is_received() {
             return left("ведомство уже получило комплект", "the authority has received the set");
         }
         if self.paper_moved_since(last.number) {
-            return left("документы уже отправлены в другой офис", "the documents have gone to another office");
+            return left(
+                "документы уже отправлены в другой офис",
+                "the documents have gone to another office",
+            );
         }
-        let is_signed_for = self.prints().any(|print| print.stamp.at_ms >= last.stamp.at_ms && !print.signed.is_empty());
+        let is_signed_for =
+            self.prints().any(|print| print.stamp.at_ms >= last.stamp.at_ms && !print.signed.is_empty());
         if kind == StepKind::Issue && is_signed_for {
-            return left("получатель уже расписался за документы", "the recipient has signed for the documents");
+            return left(
+                "получатель уже расписался за документы",
+                "the recipient has signed for the documents",
+            );
         }
         Ok(())
     }
@@ -182,13 +194,19 @@ impl Case {
     fn expect_meant(&self, step: u32, context: &Context<'_>) -> Result<(), Refusal> {
         let last = self.last_taken().map_or(0, |record| record.number);
         let is_meant = match step {
-            0 => get(&self.revoked, self.root.steps_last).is_none_or(|own| own.stamp.by == context.origin.principal),
+            0 => get(&self.revoked, self.root.steps_last)
+                .is_none_or(|own| own.stamp.by == context.origin.principal),
             named => named == last,
         };
         if is_meant { Ok(()) } else { Err(refuse(STEP_NOT_LAST).with("last_step", last.to_string())) }
     }
 
-    pub(super) fn revoke(&self, step: u32, reason: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn revoke(
+        &self,
+        step: u32,
+        reason: &str,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         self.expect_meant(step, context)?;
         let last = self.revocable()?;
         let of = last.step.kind();
@@ -196,7 +214,8 @@ impl Case {
             self.expect_head_for(("Документы уже выданы. Отменить выдачу", "revoke a hand-out"), context)?;
             self.expect_paper(context)?;
         }
-        let request = self.request_of_step(last).map(|request| Arc::new(reverted(request, of, context.now_ms)));
+        let request =
+            self.request_of_step(last).map(|request| Arc::new(reverted(request, of, context.now_ms)));
         let mut earlier = self.clone();
         earlier.steps.retain(|(number, _)| *number < last.number);
         if let Some(request) = &request {
@@ -221,12 +240,18 @@ impl Case {
             decision.sends.extend(self.revoke_entries(context));
         }
         // The register that took the documents out awaits the authority's answer again.
-        let was_answer = matches!(of, StepKind::ReceiveResult | StepKind::ReceiveRefusal | StepKind::ReturnForCorrection);
+        let was_answer =
+            matches!(of, StepKind::ReceiveResult | StepKind::ReceiveRefusal | StepKind::ReturnForCorrection);
         let is_out = was_answer && !self.after(&decision, context).awaits_transfer();
         if let Some(placement) = self.sent_on().filter(|_| is_out) {
             let stands = LineStatus::Out;
-            decision.events.push(handover::event(HandoverEvent::Placed(Placement { stands, ..placement.clone() })));
-            decision.sends.push(handover::report(&placement.transfer, Report { answers: false, stands, declined: None }));
+            decision
+                .events
+                .push(handover::event(HandoverEvent::Placed(Placement { stands, ..placement.clone() })));
+            decision.sends.push(handover::report(
+                &placement.transfer,
+                Report { answers: false, stands, declined: None },
+            ));
         }
         Ok(self.with_report(decision, context))
     }
@@ -235,14 +260,18 @@ impl Case {
     fn rebuilt_life(&self, state: State, place: &TermContext<'_>) -> Option<Lifecycle> {
         match state {
             State::Draft => return Some(Lifecycle::Draft),
-            State::Accepted | State::Interagency if self.blocking() > 0 => return Some(Lifecycle::Interagency),
+            State::Accepted | State::Interagency if self.blocking() > 0 => {
+                return Some(Lifecycle::Interagency);
+            }
             State::Accepted | State::Interagency => return Some(Lifecycle::Accepted),
             _ => {}
         }
         let imported = self.imported().map(|imported| imported.life.clone());
-        let mut entries = self.steps.iter().rev().filter(|(_, record)| record.to == state && record.from != state);
+        let mut entries =
+            self.steps.iter().rev().filter(|(_, record)| record.to == state && record.from != state);
         // A resumption keeps the time at which the case went to the authority.
-        let entry = entries.clone().find(|(_, record)| record.step.kind() != StepKind::Resume).or(entries.next());
+        let entry =
+            entries.clone().find(|(_, record)| record.step.kind() != StepKind::Resume).or(entries.next());
         let Some((_, entry)) = entry else { return imported.filter(|life| life.state() == state) };
         let is_refusal = self.steps().any(|record| [record.from, record.to].contains(&State::Refused))
             || matches!(
@@ -252,7 +281,8 @@ impl Case {
                         | Lifecycle::Unclaimed { outcome: Outcome::Refusal, .. }
                 )
             );
-        let (since_ms, outcome) = (entry.stamp.at_ms, if is_refusal { Outcome::Refusal } else { Outcome::Result });
+        let (since_ms, outcome) =
+            (entry.stamp.at_ms, if is_refusal { Outcome::Refusal } else { Outcome::Result });
         let since = place.date(since_ms);
         Some(match entry.step.clone() {
             Step::SendToAuthority { .. } | Step::Resume { .. } => Lifecycle::AtAuthority { since_ms },
@@ -323,7 +353,8 @@ fn reverted(request: &InteragencyRequest, revoked: StepKind, now_ms: i64) -> Int
     if revoked == StepKind::InteragencyAnswered {
         (request.answered_ms, request.answer, request.ways.answered) = (None, String::new(), None);
     } else {
-        (request.answered_ms, request.answer) = (Some(now_ms), exchange::Outcome::Withdrawn.name().to_owned());
+        (request.answered_ms, request.answer) =
+            (Some(now_ms), exchange::Outcome::Withdrawn.name().to_owned());
     }
     request
 }

@@ -29,10 +29,19 @@ pub const COMMENT_CHARS_MAX: usize = 1_000;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Assigns the case. `expected` is the officer whom the head saw on it. The reply is [`Reply::TakenOver`].
-    Assign { officer: String, expected: Option<String>, even_if_absent: bool },
+    Assign {
+        officer: String,
+        expected: Option<String>,
+        even_if_absent: bool,
+    },
     /// Adds a comment. `addressee` may be empty.
-    Comment { text: String, addressee: String },
-    MarkRead { comment: u32 },
+    Comment {
+        text: String,
+        addressee: String,
+    },
+    MarkRead {
+        comment: u32,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +49,9 @@ pub enum Event {
     /// A case from below feature level 9 has its rows for work lists from now on.
     Indexed,
     Commented(Arc<Comment>),
-    CommentRead { comment: u32 },
+    CommentRead {
+        comment: u32,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -135,7 +146,8 @@ impl Case {
 
     /// Returns the event that gives an older case its rows for work lists, if it lacks them and `level` allows them.
     pub fn missing_work_rows(&self, level: u32) -> Option<super::Event> {
-        (!self.has_work_rows() && level::allows(level, level::SERVICES)).then_some(super::Event::Work(Event::Indexed))
+        (!self.has_work_rows() && level::allows(level, level::SERVICES))
+            .then_some(super::Event::Work(Event::Indexed))
     }
 
     /// Returns what work lists filter the case by.
@@ -159,7 +171,9 @@ impl Case {
     /// state, [`Case::work_facts`] or holding office must touch the officer part.
     pub(super) fn work_rows(&self, part: &str) -> Vec<Row> {
         match (part.split_once(':'), &self.root.opened) {
-            (Some(("comment", number)), _) => self.work.comment_row(number.parse().unwrap_or(0)).into_iter().collect(),
+            (Some(("comment", number)), _) => {
+                self.work.comment_row(number.parse().unwrap_or(0)).into_iter().collect()
+            }
             (Some(("officer", _)), Some(opened)) if self.listed && self.has_work_rows() => {
                 let (home, holder) = (self.root.office.as_str(), self.holding_office());
                 let row = |office: &str, home: &str| {
@@ -181,7 +195,11 @@ impl Case {
         }
     }
 
-    pub(super) fn decide_work(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn decide_work(
+        &self,
+        command: &Command,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
         let event = match command {
             Command::Assign { officer, expected, even_if_absent } => {
@@ -194,9 +212,15 @@ impl Case {
     }
 
     /// Returns the person with this id, who must be able to work on the case.
-    pub(super) fn colleague<'a>(&self, field: &str, id: &str, context: &Context<'a>) -> Result<&'a Person, Refusal> {
+    pub(super) fn colleague<'a>(
+        &self,
+        field: &str,
+        id: &str,
+        context: &Context<'a>,
+    ) -> Result<&'a Person, Refusal> {
         expect_line(field, id, check::LINE_MAX)?;
-        let works_here = |person: &&Person| self.working_offices().any(|office| person.works_on_cases_in(office));
+        let works_here =
+            |person: &&Person| self.working_offices().any(|office| person.works_on_cases_in(office));
         context.directory.person(id).filter(works_here).ok_or_else(|| {
             let colleagues = context.directory.people().filter(works_here).map(|person| person.id.as_str());
             with_known(refuse(COLLEAGUE_UNKNOWN), field, id, colleagues)
@@ -229,7 +253,8 @@ impl Case {
         let comment = get(&self.work.comments, number)
             .ok_or_else(|| refuse(FIELD_INVALID).with("number", "the number of a comment on this case"))?;
         let caller = &context.origin.principal.id;
-        let absence = context.directory.absence_on(&comment.addressee, check::today(&self.root.office, context));
+        let absence =
+            context.directory.absence_on(&comment.addressee, check::today(&self.root.office, context));
         if comment.addressee != *caller && absence.is_none_or(|absence| absence.substitute != *caller) {
             return Err(access::denied(context).with("expected", "the addressee or their substitute"));
         }

@@ -67,7 +67,8 @@ impl Complaint {
             return Err(invalid_field("reason", &russian, &format!("at most {CORRECTIONS_MAX} corrections")));
         }
         let by = context.origin.principal.clone();
-        let correction = Arc::new(Correction { number, before, reason: reason.to_owned(), at_ms: context.now_ms, by });
+        let correction =
+            Arc::new(Correction { number, before, reason: reason.to_owned(), at_ms: context.now_ms, by });
         Ok(decision_of(vec![Event::Corrected { correction, recorded: recorded.map(Box::new) }], ()))
     }
 
@@ -81,18 +82,30 @@ impl Complaint {
         let old = self.recorded()?;
         if seen as usize != self.corrections.len() {
             let russian = "Жалобу уже исправил кто-то другой. Откройте её заново";
-            return Err(invalid_field("seen_corrections", russian, "somebody else has corrected the complaint"));
+            return Err(invalid_field(
+                "seen_corrections",
+                russian,
+                "somebody else has corrected the complaint",
+            ));
         }
         let lodged = Lodged { office: old.lodged.office.clone(), ..lodged.clone() };
         check_lodged(&lodged)?;
         // The year is a part of the number, and a later day would lengthen the term.
         if on.year() != old.on.year() || on > today(&lodged.office, context.directory, old.at_ms) {
             let russian = "День регистрации — в том же году и не позже дня, когда жалобу записали";
-            return Err(invalid_field("registered_on", russian, "a day of the same year, up to that of recording"));
+            return Err(invalid_field(
+                "registered_on",
+                russian,
+                "a day of the same year, up to that of recording",
+            ));
         }
         let new = Recorded { lodged, on, ..old.clone() };
         if new == *old {
-            return Err(invalid_field("reason", "В жалобе ничего не изменено", "a correction that changes something"));
+            return Err(invalid_field(
+                "reason",
+                "В жалобе ничего не изменено",
+                "a correction that changes something",
+            ));
         }
         // After the decision, only the addressee of the answer can be corrected.
         let (complainant, contact) = (old.lodged.complainant.clone(), old.lodged.contact.clone());
@@ -120,7 +133,12 @@ impl Complaint {
         self.corrected(Superseded::Decision(Box::new(self.unsent()?.clone())), None, reason, context)
     }
 
-    pub(super) fn record_sent(&self, means: &str, on: Option<Date>, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn record_sent(
+        &self,
+        means: &str,
+        on: Option<Date>,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let (ended, today) = (self.unsent()?, today(self.office()?, context.directory, context.now_ms));
         expect_text("means", "Как отправлен", means, LINE_MAX)?;
         let on = on.unwrap_or(today);
@@ -150,9 +168,15 @@ impl Complaint {
         Ok(Decision { sends, ..decision_of(events, ()) })
     }
 
-    pub(super) fn remove_file(&self, id: FileId, reason: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn remove_file(
+        &self,
+        id: FileId,
+        reason: &str,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let found = self.root.attachments.iter().find(|file| file.id == id);
-        let found = found.ok_or_else(|| invalid_field("file", "Такого файла у жалобы нет", "an attached file"))?;
+        let found =
+            found.ok_or_else(|| invalid_field("file", "Такого файла у жалобы нет", "an attached file"))?;
         self.corrected(Superseded::Attachment(Box::new(found.clone())), None, reason, context)
     }
 

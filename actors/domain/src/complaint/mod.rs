@@ -25,14 +25,19 @@ use crate::{
     catalogue::{Deadline, Term},
     command::{OPERATOR, completes, rows},
     directory::{Directory, Role},
-    entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row, Send},
-    file::{FileId, FileRef},
+    entity::{
+        Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row, Send,
+    },
     erasure::{self, Category, Summary, Tombstone},
+    file::{FileId, FileRef},
     level,
     message::Message,
     number::CaseNumber,
     privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions},
-    refusal::{COMPLAINT_AGAINST_CALLER, COMPLAINT_CLOSED, COMPLAINT_FOR_AUTHORITY, COMPLAINT_FOR_FOUNDER, COMPLAINT_UNKNOWN, TIMER_UNKNOWN, refuse},
+    refusal::{
+        COMPLAINT_AGAINST_CALLER, COMPLAINT_CLOSED, COMPLAINT_FOR_AUTHORITY, COMPLAINT_FOR_FOUNDER,
+        COMPLAINT_UNKNOWN, TIMER_UNKNOWN, refuse,
+    },
     register::{
         RegisterMessage, allow_line, decision_of, expect_text, invalid_field, number_wanted, unexpected,
     },
@@ -196,19 +201,32 @@ pub enum Command {
         answer: String,
         reference: String,
         on: Option<Date>,
-    #[serde(with = "Since::<9>")]
+        #[serde(with = "Since::<9>")]
         remedy_by: Option<Date>,
     },
     Erase(Box<erasure::Order>),
     Hold(HoldChange),
     /// Replaces the content and the registration date. `seen` is the number of corrections that the caller saw.
-    Correct { lodged: Box<Lodged>, on: Date, seen: u32, reason: String },
+    Correct {
+        lodged: Box<Lodged>,
+        on: Date,
+        seen: u32,
+        reason: String,
+    },
     /// Takes the decision back, so that the complaint is open again.
-    Revoke { reason: String },
+    Revoke {
+        reason: String,
+    },
     Attach(Vec<FileRef>),
-    RemoveFile { file: FileId, reason: String },
+    RemoveFile {
+        file: FileId,
+        reason: String,
+    },
     /// Records that the answer was sent. `on` is the date, if it is not today.
-    RecordSent { means: String, on: Option<Date> },
+    RecordSent {
+        means: String,
+        on: Option<Date>,
+    },
 }
 
 // Recording is allowed while new work is blocked, so that a complainant is not turned away.
@@ -232,12 +250,17 @@ rows! { Command {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     Recorded(Box<Recorded>),
-    Numbered { number: u64 },
+    Numbered {
+        number: u64,
+    },
     Ended(Box<Ended>),
     Erased(Arc<Tombstone>),
     Restricted(Restriction),
     /// `recorded` is the new record, if the correction replaced it.
-    Corrected { correction: Arc<Correction>, recorded: Option<Box<Recorded>> },
+    Corrected {
+        correction: Arc<Correction>,
+        recorded: Option<Box<Recorded>>,
+    },
     Attached(Box<FileRef>),
     AnswerSent(Box<Sent>),
 }
@@ -257,10 +280,10 @@ pub struct Complaint {
 }
 
 fn check_lodged(lodged: &Lodged) -> Result<(), Refusal> {
-        expect_text("complainant", "Кто жалуется", &lodged.complainant, LINE_MAX)?;
-        allow_line("contact", "Куда ответить", &lodged.contact, LINE_MAX)?;
-        allow_line("against", "На кого", &lodged.against, LINE_MAX)?;
-        expect_text("text", "Суть жалобы", &lodged.text, TEXT_MAX)
+    expect_text("complainant", "Кто жалуется", &lodged.complainant, LINE_MAX)?;
+    allow_line("contact", "Куда ответить", &lodged.contact, LINE_MAX)?;
+    allow_line("against", "На кого", &lodged.against, LINE_MAX)?;
+    expect_text("text", "Суть жалобы", &lodged.text, TEXT_MAX)
 }
 
 fn today(office: &str, directory: &Directory, now_ms: i64) -> Date {
@@ -313,7 +336,8 @@ impl Complaint {
     /// Unless `any_officer` is set, a caller from the office must be its head.
     fn expect_staff(&self, any_officer: bool, context: &Context<'_>) -> Result<(), Refusal> {
         let (office, caller) = (self.office()?, &context.origin.principal.id);
-        let is_director = context.directory.person(caller).is_some_and(|person| person.role == Role::Director);
+        let is_director =
+            context.directory.person(caller).is_some_and(|person| person.role == Role::Director);
         if !is_director {
             access::officer_of(context, office)?;
         }
@@ -324,7 +348,8 @@ impl Complaint {
     }
 
     fn authorise_end(&self, outcome: &Outcome, context: &Context<'_>) -> Result<(), Refusal> {
-        let (recipient, forwards) = (self.recipient(context.directory), matches!(outcome, Outcome::Forwarded { .. }));
+        let (recipient, forwards) =
+            (self.recipient(context.directory), matches!(outcome, Outcome::Forwarded { .. }));
         self.expect_staff(forwards && recipient.is_some(), context)?;
         match recipient.filter(|_| !forwards) {
             Some(Recipient::Founder) => Err(refuse(COMPLAINT_FOR_FOUNDER)),
@@ -350,10 +375,14 @@ impl Complaint {
             number: self.number(),
             office: office.to_owned(),
             service: String::new(),
-            categories: [Category::Name, Category::Contacts, Category::Statement].into_iter().chain(self.held_files().next().map(|_| Category::Files)).collect(),
+            categories: [Category::Name, Category::Contacts, Category::Statement]
+                .into_iter()
+                .chain(self.held_files().next().map(|_| Category::Files))
+                .collect(),
         });
         let tombstone = order.tombstone(summary, self.root.ended.is_none(), context)?;
-        let sends = self.held_files().map(|id| Send { target: id.entity(), message: Message::FileErased }).collect();
+        let sends =
+            self.held_files().map(|id| Send { target: id.entity(), message: Message::FileErased }).collect();
         Ok(Decision { sends, ..decision_of(vec![Event::Erased(tombstone)], ()) })
     }
 
@@ -404,7 +433,9 @@ impl Entity for Complaint {
             // The id is derived from the request, so this is a retry.
             Command::Record { .. } if self.exists() => Ok(decision_of(Vec::new(), ())),
             Command::Record { lodged, on } => Self::record(lodged, *on, context),
-            Command::Correct { lodged, on, seen, reason } => self.correct((lodged.as_ref(), *on), *seen, reason, context),
+            Command::Correct { lodged, on, seen, reason } => {
+                self.correct((lodged.as_ref(), *on), *seen, reason, context)
+            }
             Command::Revoke { reason } => self.revoke(reason, context),
             Command::Attach(files) => self.attach(files),
             Command::RemoveFile { file, reason } => self.remove_file(*file, reason, context),
@@ -426,9 +457,16 @@ impl Entity for Complaint {
                         "a day from that of registration to today",
                     ));
                 }
-                if remedy_by.is_some_and(|day| day < on || !matches!(outcome, Outcome::Upheld | Outcome::PartlyUpheld)) {
-                    let russian = "Срок устранения бывает у удовлетворённой жалобы, и он не раньше дня решения";
-                    return Err(invalid_field("remedy_by", russian, "only if upheld, and not before the decision"));
+                if remedy_by.is_some_and(|day| {
+                    day < on || !matches!(outcome, Outcome::Upheld | Outcome::PartlyUpheld)
+                }) {
+                    let russian =
+                        "Срок устранения бывает у удовлетворённой жалобы, и он не раньше дня решения";
+                    return Err(invalid_field(
+                        "remedy_by",
+                        russian,
+                        "only if upheld, and not before the decision",
+                    ));
                 }
                 let ended = Ended {
                     remedy_by: *remedy_by,
@@ -479,8 +517,12 @@ impl Entity for Complaint {
             Event::Restricted(change) => self.root.restrictions.apply(change),
             Event::Numbered { number } => self.root.number = *number,
             Event::Ended(ended) => self.root.ended = Some(ended.as_ref().clone()),
-            Event::Erased(tombstone) => *self = Self { erased: Some(Arc::clone(tombstone)), ..Self::default() },
-            Event::Corrected { correction, recorded } => self.apply_correction(correction, recorded.as_deref()),
+            Event::Erased(tombstone) => {
+                *self = Self { erased: Some(Arc::clone(tombstone)), ..Self::default() }
+            }
+            Event::Corrected { correction, recorded } => {
+                self.apply_correction(correction, recorded.as_deref())
+            }
             Event::Attached(file) => self.root.attachments.push(file.as_ref().clone()),
             Event::AnswerSent(sent) => self.root.sent = Some(sent.as_ref().clone()),
         }
@@ -488,7 +530,9 @@ impl Entity for Complaint {
 
     fn touched(event: &Event) -> Vec<PartName> {
         match event {
-            Event::Erased(_) => (1..=CORRECTIONS_MAX).map(changes::part_name).chain([erasure::PART.to_owned()]).collect(),
+            Event::Erased(_) => {
+                (1..=CORRECTIONS_MAX).map(changes::part_name).chain([erasure::PART.to_owned()]).collect()
+            }
             Event::Corrected { correction, .. } => vec![changes::part_name(correction.number)],
             _ => Vec::new(),
         }
@@ -510,7 +554,11 @@ impl Entity for Complaint {
         if name == erasure::PART {
             return self.erased.clone().map(Part::Erased);
         }
-        self.corrections.iter().find(|one| changes::part_name(one.number) == name).cloned().map(Part::Correction)
+        self.corrections
+            .iter()
+            .find(|one| changes::part_name(one.number) == name)
+            .cloned()
+            .map(Part::Correction)
     }
 
     fn load(_id: &str, root: Root, mut parts: Vec<(PartName, Part)>) -> Self {
@@ -550,7 +598,8 @@ impl Entity for Complaint {
                 self.expect_staff(self.recorded()?.by == context.origin.principal, context)
             }
             Command::Revoke { .. } => {
-                let is_own = self.root.ended.as_ref().is_some_and(|ended| ended.by == context.origin.principal);
+                let is_own =
+                    self.root.ended.as_ref().is_some_and(|ended| ended.by == context.origin.principal);
                 self.expect_staff(is_own, context)
             }
             Command::Erase(order) => order.authorise(context),

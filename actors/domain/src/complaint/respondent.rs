@@ -85,7 +85,9 @@ pub(super) fn names(against: &str, person: &Person, office: &str) -> bool {
     said.iter().any(|word| surname.iter().any(|part| part.chars().count() > 1 && is_same_word(part, word)))
         || against.split_whitespace().any(is_id)
         || (person.role == Role::Head && mean_head(&said, office))
-        || (person.role == Role::Director && mean_head(&said, office) && said.iter().any(|word| word.starts_with("директор")))
+        || (person.role == Role::Director
+            && mean_head(&said, office)
+            && said.iter().any(|word| word.starts_with("директор")))
 }
 
 #[cfg(test)]
@@ -93,7 +95,13 @@ mod tests {
     use super::*;
 
     fn is_named(against: &str, name: &str, role: Role) -> bool {
-        let person = Person { id: "p.primer".into(), name: name.into(), role, offices: Vec::new(), position: Default::default() };
+        let person = Person {
+            id: "p.primer".into(),
+            name: name.into(),
+            role,
+            offices: Vec::new(),
+            position: Default::default(),
+        };
         names(against, &person, "МФЦ «Тихая улица»")
     }
 

@@ -64,12 +64,19 @@ impl Complaint {
         match self.root.recorded.as_ref()?.lodged.respondent {
             Some(Respondent::Authority) => Some(Recipient::Authority),
             Some(Respondent::Head | Respondent::Centre) => Some(Recipient::Founder),
-            Some(Respondent::Employee) | None => self.is_against_head(directory).then_some(Recipient::Founder),
+            Some(Respondent::Employee) | None => {
+                self.is_against_head(directory).then_some(Recipient::Founder)
+            }
         }
     }
 
     /// Returns the status of the term for the decision.
-    pub fn deadline_status(&self, catalogue: &Catalogue, directory: &Directory, now_ms: i64) -> DeadlineStatus {
+    pub fn deadline_status(
+        &self,
+        catalogue: &Catalogue,
+        directory: &Directory,
+        now_ms: i64,
+    ) -> DeadlineStatus {
         if let Some(ended) = &self.root.ended {
             return DeadlineStatus::on(ended.on, ended.deadline.clone());
         }
@@ -78,7 +85,12 @@ impl Complaint {
     }
 
     /// Returns the status of the term for forwarding, which has no deadline if the centre decides.
-    pub fn forwarding_status(&self, catalogue: &Catalogue, directory: &Directory, now_ms: i64) -> DeadlineStatus {
+    pub fn forwarding_status(
+        &self,
+        catalogue: &Catalogue,
+        directory: &Directory,
+        now_ms: i64,
+    ) -> DeadlineStatus {
         self.status_of(self.recipient(directory).map(Recipient::term), catalogue, directory, now_ms)
     }
 
@@ -96,7 +108,13 @@ impl Complaint {
     }
 
     /// Returns the status of a term that runs from the registration to the end of the complaint.
-    fn status_of(&self, term: Option<Term>, catalogue: &Catalogue, directory: &Directory, now_ms: i64) -> DeadlineStatus {
+    fn status_of(
+        &self,
+        term: Option<Term>,
+        catalogue: &Catalogue,
+        directory: &Directory,
+        now_ms: i64,
+    ) -> DeadlineStatus {
         let (Some(term), Some(Recorded { lodged, on, .. })) = (term, &self.root.recorded) else {
             return DeadlineStatus::default();
         };

@@ -62,10 +62,9 @@ impl Directory {
 
     /// Returns the ids of the people for whom `substitute` stands in on that day.
     pub fn substituted_by<'a>(&'a self, substitute: &'a str, day: Date) -> impl Iterator<Item = &'a str> {
-        self.absences
-            .keys()
-            .map(String::as_str)
-            .filter(move |id| self.absence_on(id, day).is_some_and(|absence| absence.substitute == substitute))
+        self.absences.keys().map(String::as_str).filter(move |id| {
+            self.absence_on(id, day).is_some_and(|absence| absence.substitute == substitute)
+        })
     }
 
     /// Returns the date in the person's first office.
@@ -77,7 +76,9 @@ impl Directory {
     /// Checks that the caller is an administrator, or the head of an office where the person works.
     pub(super) fn expect_superior(&self, person: &str, context: &Context<'_>) -> Result<(), Refusal> {
         let mut offices = self.person(person).into_iter().flat_map(|person| &person.offices);
-        if context.origin.principal.kind == "operator" && offices.any(|office| access::head_of(context, office).is_ok()) {
+        if context.origin.principal.kind == "operator"
+            && offices.any(|office| access::head_of(context, office).is_ok())
+        {
             return Ok(());
         }
         access::administrator(context)
@@ -118,7 +119,11 @@ impl Directory {
         if !self.person(&absence.substitute).is_some_and(is_colleague) {
             return Err(refuse(SUBSTITUTE_UNFIT));
         }
-        match self.absences(&absence.substitute).iter().find(|own| own.last_day >= today && own.overlaps(absence)) {
+        match self
+            .absences(&absence.substitute)
+            .iter()
+            .find(|own| own.last_day >= today && own.overlaps(absence))
+        {
             Some(own) => Err(refuse(SUBSTITUTE_ABSENT).with("period", own.period())),
             None => Ok(()),
         }

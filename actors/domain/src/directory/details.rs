@@ -113,11 +113,15 @@ impl Person {
     pub(super) fn check_position(&self, before: Option<&Self>, catalogue: &Catalogue) -> Result<(), Refusal> {
         let Position { post, authority, department } = &self.position;
         expect_line("person.position.post", post, NAME_MAX)?;
-        if (self.role == Role::Authority) == authority.is_empty() || (authority.is_empty() && !department.is_empty()) {
-            let expected = if self.role == Role::Authority { "not empty" } else { "only for the role authority" };
+        if (self.role == Role::Authority) == authority.is_empty()
+            || (authority.is_empty() && !department.is_empty())
+        {
+            let expected =
+                if self.role == Role::Authority { "not empty" } else { "only for the role authority" };
             return Err(refuse(FIELD_INVALID).with("person.position.authority", expected));
         }
-        let unchanged = |old: &Self| old.position.authority == *authority && old.position.department == *department;
+        let unchanged =
+            |old: &Self| old.position.authority == *authority && old.position.department == *department;
         if authority.is_empty() || before.is_some_and(unchanged) {
             return Ok(());
         }

@@ -106,8 +106,18 @@ pub enum Role {
 }
 
 impl Role {
-    pub const ALL: [Self; 10] =
-        [Self::Officer, Self::Head, Self::Administrator, Self::Auditor, Self::Editor, Self::Security, Self::Director, Self::Courier, Self::CallOperator, Self::Authority];
+    pub const ALL: [Self; 10] = [
+        Self::Officer,
+        Self::Head,
+        Self::Administrator,
+        Self::Auditor,
+        Self::Editor,
+        Self::Security,
+        Self::Director,
+        Self::Courier,
+        Self::CallOperator,
+        Self::Authority,
+    ];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -127,7 +137,9 @@ impl Role {
     /// Returns the lowest feature level at which a person may have this role.
     pub const fn level(self) -> u32 {
         match self {
-            Self::Editor | Self::Director | Self::Courier | Self::CallOperator | Self::Authority => level::SERVICES,
+            Self::Editor | Self::Director | Self::Courier | Self::CallOperator | Self::Authority => {
+                level::SERVICES
+            }
             Self::Security => level::ACCESS,
             Self::Officer | Self::Head | Self::Administrator | Self::Auditor => level::BASE,
         }

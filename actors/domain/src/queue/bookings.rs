@@ -17,7 +17,8 @@ use crate::{
     entity::{Decision, Principal, Refusal},
     refusal::{
         BOOKING_EARLY, BOOKING_LATE, BOOKING_OFF, BOOKING_STATE, BOOKING_UNKNOWN, BOOKINGS_LIMIT,
-        FIELD_INVALID, IMPORT_CONFLICT, OFFICE_CLOSED, SLOT_PAST, SLOT_TAKEN, SLOT_TOO_FAR, SLOT_UNKNOWN, refuse,
+        FIELD_INVALID, IMPORT_CONFLICT, OFFICE_CLOSED, SLOT_PAST, SLOT_TAKEN, SLOT_TOO_FAR, SLOT_UNKNOWN,
+        refuse,
     },
     time::{MINUTE_MS, local_date, plus_days},
     validators::expect_len,
@@ -187,7 +188,11 @@ impl Queue {
 
     /// Imports a booking, or replies with the one that an earlier import made. The time was promised to the visitor,
     /// so it need not be a free slot.
-    pub(super) fn import_booking(&self, old: &OldBooking, at: &QueueContext<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn import_booking(
+        &self,
+        old: &OldBooking,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let day = local_date(old.slot_ms, at.offset_minutes);
         let name = BookingRef { day, code: old.code.clone() };
         let is_same = |known: &&Arc<Booking>| {

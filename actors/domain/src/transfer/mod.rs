@@ -242,7 +242,9 @@ impl Entity for Transfer {
         if matches!(self.state(), State::Open | State::HandedOver) {
             found.push(rows::transfer(Table::TransferUnfinished, office, n));
         }
-        if let (Some(to), Some(handed), State::HandedOver) = (self.destination(), &self.root.handed, self.state()) {
+        if let (Some(to), Some(handed), State::HandedOver) =
+            (self.destination(), &self.root.handed, self.state())
+        {
             found.push(rows::transfer_incoming(to, handed.stamp.at_ms));
         }
         found

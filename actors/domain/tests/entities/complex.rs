@@ -24,7 +24,8 @@ fn cases(world: &World, ids: &[&String]) -> Vec<Case> {
 
 fn join(world: &mut World, id: &str, request: &[&String], after: &[&String]) -> Result<Reply, Refusal> {
     let after: Vec<_> = after.iter().copied().cloned().collect();
-    let membership = case(world, id).membership_in(&cases(world, request), &after, false, date(2026, 3, 2))?;
+    let membership =
+        case(world, id).membership_in(&cases(world, request), &after, false, date(2026, 3, 2))?;
     world.case(id, &Command::Complex(complex::Command::Join(Box::new(membership))))
 }
 
@@ -71,7 +72,8 @@ fn suspend() -> Step {
 }
 
 fn erase(world: &mut World, id: &str) {
-    let order = Box::new(Order { open: true, ..Order::new(Ground::Request, "act-1", "обращение № 7") });
+    let order =
+        Box::new(Order { open: true, ..Order::new(Ground::Request, "act-1", "обращение № 7") });
     world.by(ADMIN, |world| world.case(id, &Command::Erase(order))).unwrap();
 }
 
@@ -100,7 +102,9 @@ fn a_chain_adds_its_terms_and_an_early_result_moves_them() {
 fn a_failed_predecessor_leaves_the_choice_to_an_officer() {
     let refusal = Step::ReceiveRefusal { reason: "нет права".into(), reference: String::new() };
     let withdrawal = Step::Withdraw { reason: String::new() };
-    for (end, expected) in [(Some(refusal), Status::Refused), (Some(withdrawal), Status::Withdrawn), (None, Status::Withdrawn)] {
+    for (end, expected) in
+        [(Some(refusal), Status::Refused), (Some(withdrawal), Status::Withdrawn), (None, Status::Withdrawn)]
+    {
         let (mut world, first, second) = chain();
         match end {
             Some(end) => drop(step(&mut world, &first, end)),
@@ -164,7 +168,9 @@ fn a_result_that_was_entered_offline_is_reported_after_the_sync() {
 fn cases_cannot_wait_in_a_circle_or_join_without_limit() {
     let (mut world, first, second) = chain();
     let draft = open(&mut world);
-    let mut why = |id: &str, request: &[&String], after: &[&String]| join(&mut world, id, request, after).unwrap_err().text_en;
+    let mut why = |id: &str, request: &[&String], after: &[&String]| {
+        join(&mut world, id, request, after).unwrap_err().text_en
+    };
     assert!(why(&first, &[&first, &second], &[&second]).starts_with("Only a draft"));
     assert!(why(&second, &[&first], &[]).contains("already belongs"));
     assert!(why(&draft, &[&first], &[&draft]).contains("only for another accepted case"));

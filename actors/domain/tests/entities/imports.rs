@@ -75,7 +75,13 @@ fn a_case_keeps_its_state_and_dates_and_goes_on_from_there() {
         assert_eq!((case.steps().count(), case.notices().count()), (0, 0));
         assert_eq!(case.officer().unwrap().officer, "anna");
         assert!(case.head().public_number().is_some());
-        assert!(world.cases[ID].rows().values().flatten().any(|row| *row == rows::case_by_old_number("№ мфц 12-26")));
+        assert!(
+            world.cases[ID]
+                .rows()
+                .values()
+                .flatten()
+                .any(|row| *row == rows::case_by_old_number("№ мфц 12-26"))
+        );
         assert!(!world.is_miscounted(ID), "{state:?}");
         advance(&mut world, ID, next).unwrap();
         assert_ne!(world.cases[ID].state.state(), state);

@@ -52,7 +52,9 @@ fn ready() -> (World, String) {
 
 /// Gives a case a command. Returns the reason of its refusal, or `done`.
 fn act(world: &mut World, (_, who): Site, id: &str, command: &Command) -> String {
-    world.by(("operator", who), |world| world.case(id, command)).map_or_else(|no| no.reason, |_| "done".into())
+    world
+        .by(("operator", who), |world| world.case(id, command))
+        .map_or_else(|no| no.reason, |_| "done".into())
 }
 
 /// Gives a register a command. Returns the reason of its own or the case's refusal, or `done`.
@@ -88,7 +90,10 @@ fn sign() -> Register {
 }
 
 fn receive(id: &str) -> Register {
-    Register::CheckOff { case: id.into(), back: AuthorityResponse { refusal: None, reference: String::new(), ready: true } }
+    Register::CheckOff {
+        case: id.into(),
+        back: AuthorityResponse { refusal: None, reference: String::new(), ready: true },
+    }
 }
 
 /// Puts a case on a new register and prints it.
@@ -115,11 +120,18 @@ fn is_listed(world: &World, id: &str, table: Table, (office, _): Site) -> bool {
 fn only_the_office_that_holds_the_paper_issues_it() {
     let (mut world, id) = ready();
     let world = &mut world;
-    assert_eq!(act(world, BACK, &id, &collect_in(FAR)), "OFFICE_FOREIGN", "a third office chooses only itself");
+    assert_eq!(
+        act(world, BACK, &id, &collect_in(FAR)),
+        "OFFICE_FOREIGN",
+        "a third office chooses only itself"
+    );
     assert_eq!(act(world, HOME, &id, &collect_in(("nowhere", ""))), "OFFICE_UNKNOWN");
     assert_eq!(act(world, FAR, &id, &collect_in(FAR)), "done");
     assert_eq!(act(world, FAR, &id, &issue()), "OFFICE_FOREIGN", "the choice gives no rights");
-    assert_eq!((case(world, &id).applicant_state(), case(world, &id).applicant_office()), (State::ResultReceived, FAR.0));
+    assert_eq!(
+        (case(world, &id).applicant_state(), case(world, &id).applicant_office()),
+        (State::ResultReceived, FAR.0)
+    );
     assert!(is_listed(world, &id, Table::CaseToForward, HOME));
 
     pack(world, HOME, FIRST, to(FAR.0, Purpose::Office), &id);
@@ -151,7 +163,8 @@ fn a_back_office_deals_with_the_authority_and_forwards_the_result() {
     let (mut world, id) = draft();
     let world = &mut world;
     let [early, late] = [1, 2].map(|byte| file(world, byte, Media::Png));
-    for command in [document("1"), scan(1, &early), collect_in(FAR), Command::Advance { step: Step::Accept }] {
+    for command in [document("1"), scan(1, &early), collect_in(FAR), Command::Advance { step: Step::Accept }]
+    {
         assert_eq!(act(world, HOME, &id, &command), "done");
     }
     deliver(world, (HOME, BACK), FIRST, &id);

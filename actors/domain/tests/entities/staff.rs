@@ -24,9 +24,19 @@ fn by<'a>(world: &'a mut World, id: &str) -> &'a mut World {
     world
 }
 
-fn hire(world: &mut World, id: &str, role: Role, office: &str, (authority, department): (&str, &str)) -> String {
-    let position = Position { post: String::new(), authority: authority.into(), department: department.into() };
-    let person = Person { id: id.into(), name: "Примеров".into(), role, offices: vec![office.into()], position };
+fn hire(
+    world: &mut World,
+    id: &str,
+    role: Role,
+    office: &str,
+    (authority, department): (&str, &str),
+) -> String {
+    let position =
+        Position { post: String::new(), authority: authority.into(), department: department.into() };
+    let person =
+        Person {
+            id: id.into(), name: "Примеров".into(), role, offices: vec![office.into()], position
+        };
     reason(by(world, "root").directory(&Command::PutPerson(person)))
 }
 
@@ -49,7 +59,11 @@ fn region() -> World {
 }
 
 fn absent(world: &mut World, id: &str, (first, last): (i8, i8), substitute: &str) -> String {
-    let absence = Absence { first_day: date(2026, 3, first), last_day: date(2026, 3, last), substitute: substitute.into() };
+    let absence = Absence {
+        first_day: date(2026, 3, first),
+        last_day: date(2026, 3, last),
+        substitute: substitute.into(),
+    };
     reason(world.directory(&Command::PutAbsence { person: id.into(), absence }))
 }
 
@@ -96,7 +110,8 @@ fn an_absence_has_possible_dates_and_a_substitute_who_is_there() {
     ] {
         assert_eq!(absent(&mut world, who, days, substitute), expected, "{who} {days:?} {substitute}");
     }
-    let covered = |world: &World, day| world.directory.state.substituted_by("boris", date(2026, 3, day)).count();
+    let covered =
+        |world: &World, day| world.directory.state.substituted_by("boris", date(2026, 3, day)).count();
     assert_eq!([1, 2, 9, 10].map(|day| covered(&world, day)), [0, 1, 1, 0]);
     by(&mut world, "root").directory(&Command::RemovePerson { id: "boris".into() }).unwrap();
     assert_eq!((covered(&world, 2), world.directory.state.absences("anna").len()), (0, 1));
@@ -127,10 +142,16 @@ fn an_authority_works_on_a_set_only_while_it_has_it() {
     assert_eq!(act(&mut world, "inspector", "absent", AuthorityAction::Receive), "SET_UNKNOWN");
     send(&mut world, &id);
     assert_eq!(act(&mut world, "head", &id, AuthorityAction::Receive), "ACCESS_DENIED");
-    for (authority, department, reaches) in [("bureau", "", true), ("bureau", "Архив", false), ("other", "", false)] {
+    for (authority, department, reaches) in
+        [("bureau", "", true), ("bureau", "Архив", false), ("other", "", false)]
+    {
         let mut other = world.directory.state.person("inspector").unwrap().clone();
         (other.position.authority, other.position.department) = (authority.into(), department.into());
-        assert_eq!(world.cases[&id].state.is_with(&other, &world.catalogue), reaches, "{authority} {department}");
+        assert_eq!(
+            world.cases[&id].state.is_with(&other, &world.catalogue),
+            reaches,
+            "{authority} {department}"
+        );
     }
 
     assert_eq!(act(&mut world, "inspector", &id, AuthorityAction::Receive), "");
@@ -139,15 +160,22 @@ fn an_authority_works_on_a_set_only_while_it_has_it() {
     assert_eq!(world.cases[&id].events, events, "a second confirmation changes nothing");
     assert_eq!(world.cases[&id].state.set_receipt().unwrap().stamp.by.id, "inspector");
 
-    assert_eq!(act(&mut world, "inspector", &id, AuthorityAction::Return { reason: " ".into() }), "FIELD_INVALID");
-    assert_eq!(act(&mut world, "inspector", &id, AuthorityAction::Return { reason: "нет подписи".into() }), "");
+    assert_eq!(
+        act(&mut world, "inspector", &id, AuthorityAction::Return { reason: " ".into() }),
+        "FIELD_INVALID"
+    );
+    assert_eq!(
+        act(&mut world, "inspector", &id, AuthorityAction::Return { reason: "нет подписи".into() }),
+        ""
+    );
     assert_eq!(world.cases[&id].state.returned().unwrap().0, "нет подписи");
     send(&mut world, &id);
     assert_eq!(world.cases[&id].state.set_receipt(), None, "the second sending has not arrived yet");
 
     assert_eq!(act(&mut world, "inspector", &id, AuthorityAction::Result { reference: "№ 1".into() }), "");
     assert_eq!(world.cases[&id].state.state(), State::ResultReceived);
-    let late = AuthorityAction::Refusal { reason: "нет оснований".into(), reference: String::new() };
+    let late =
+        AuthorityAction::Refusal { reason: "нет оснований".into(), reference: String::new() };
     assert_eq!(act(&mut world, "inspector", &id, late), "SET_UNKNOWN");
 }
 
@@ -171,7 +199,10 @@ fn an_office_gives_the_regional_roles_no_right_to_its_cases_or_queue() {
     let id = open(by(&mut world, "anna"));
     for who in ["director", "courier", "calls", "inspector"] {
         assert_eq!(reason(advance(by(&mut world, who), &id, Step::Accept)), "ACCESS_DENIED", "{who}");
-        assert_eq!(reason(world.queue("tikhaya", &queue::Command::CallNext { window: "1".into() })), "ACCESS_DENIED");
+        assert_eq!(
+            reason(world.queue("tikhaya", &queue::Command::CallNext { window: "1".into() })),
+            "ACCESS_DENIED"
+        );
     }
 }
 
@@ -193,7 +224,15 @@ fn office_details_are_read_as_typed_and_checked() {
     ] {
         assert_eq!(put(wrong), Some(format!("office.details.{field}")));
     }
-    assert_eq!(put(OfficeDetails { inn: "10 0000 0002".into(), kpp: "—".into(), coordinates: "55,79 49,12".into(), ..none() }), None);
+    assert_eq!(
+        put(OfficeDetails {
+            inn: "10 0000 0002".into(),
+            kpp: "—".into(),
+            coordinates: "55,79 49,12".into(),
+            ..none()
+        }),
+        None
+    );
     let expected = OfficeDetails { inn: "1000000002".into(), coordinates: "55.79, 49.12".into(), ..none() };
     assert_eq!(*world.directory.state.office("tikhaya").unwrap().details, expected);
 }

@@ -46,7 +46,13 @@ fn comment(text: &str, addressee: &str) -> work::Command {
 }
 
 fn keys(world: &World, id: &str, table: Table) -> Vec<Vec<u8>> {
-    world.cases[id].rows().into_values().flatten().filter(|row| row.table == table).map(|row| row.key).collect()
+    world.cases[id]
+        .rows()
+        .into_values()
+        .flatten()
+        .filter(|row| row.table == table)
+        .map(|row| row.key)
+        .collect()
 }
 
 #[test]
@@ -59,7 +65,10 @@ fn the_second_of_two_assignments_is_told_who_has_the_case() {
     assert!(late.reason == "ASSIGNMENT_CHANGED" && late.text_ru.ends_with("Примеров boris"), "{late:?}");
     // Two heads who choose the same officer do not conflict.
     give(&mut world, "gleb", &id, assign("boris", "anna")).unwrap();
-    assert_eq!((case(&world, &id).officer_id(), world.queues["tikhaya"].state.load_of("boris")), ("boris", 1));
+    assert_eq!(
+        (case(&world, &id).officer_id(), world.queues["tikhaya"].state.load_of("boris")),
+        ("boris", 1)
+    );
     step(&mut world, &id, Step::Withdraw { reason: "передумал".into() });
     assert_eq!(world.queues["tikhaya"].state.load_of("boris"), 0);
     assert_eq!(refused(give(&mut world, "gleb", &id, assign("anna", "boris"))), "CASE_CLOSED");
@@ -106,7 +115,10 @@ fn comments_are_limited_and_are_erased_with_the_case() {
     let order = Box::new(Order { open: true, ..Order::new(Ground::Request, "act-1", "обращение") });
     world.by(ADMIN, |world| world.case(&id, &Command::Erase(order))).unwrap();
     assert_eq!(case(&world, &id).comments().len(), 0);
-    assert!(keys(&world, &id, Table::CommentUnread).is_empty() && keys(&world, &id, Table::CaseForWork).is_empty());
+    assert!(
+        keys(&world, &id, Table::CommentUnread).is_empty()
+            && keys(&world, &id, Table::CaseForWork).is_empty()
+    );
 }
 
 #[test]

@@ -21,10 +21,15 @@ const AT_MS: i64 = 1_772_420_400_000;
 const DAY: Date = date(2026, 3, 2);
 
 fn requests() -> Vec<Record> {
-    let progress = [Status::Pending, Status::Result, Status::Refused, Status::Withdrawn].map(|status| Progress { status, day: DAY });
+    let progress = [Status::Pending, Status::Result, Status::Refused, Status::Withdrawn]
+        .map(|status| Progress { status, day: DAY });
     let predecessors = progress.map(|progress| Predecessor { case: "first".into(), progress }).to_vec();
     let links = Arc::new(Links {
-        membership: Some(Membership { request: "first".into(), number: CaseNumber::of(1, 7).expect("a number"), predecessors }),
+        membership: Some(Membership {
+            request: "first".into(),
+            number: CaseNumber::of(1, 7).expect("a number"),
+            predecessors,
+        }),
         start: Some(DAY),
         waived: Some("Принёс сам".into()),
         followers: vec!["third".into()],
@@ -35,7 +40,10 @@ fn requests() -> Vec<Record> {
     [
         encoded(RecordKind::Event(Kind::Case), events),
         encoded(RecordKind::Part(Kind::Case), [case::Part::Complex(links)]),
-        encoded(RecordKind::Message, [ComplexMessage::Follow, ComplexMessage::Progress(progress[1])].map(Message::Complex)),
+        encoded(
+            RecordKind::Message,
+            [ComplexMessage::Follow, ComplexMessage::Progress(progress[1])].map(Message::Complex),
+        ),
     ]
     .concat()
 }
@@ -67,13 +75,21 @@ fn complaints() -> Vec<Record> {
         remedy_by: Some(date(2026, 3, 5)),
         answer_due: Some(date(2026, 3, 3)),
     };
-    let file = FileRef { id: FileId([7; 32]), size: 1_000, media: Media::Pdf, pages: 1, name: "скан.pdf".into() };
+    let file =
+        FileRef {
+            id: FileId([7; 32]), size: 1_000, media: Media::Pdf, pages: 1, name: "скан.pdf".into()
+        };
     let sent = Sent { on: DAY, means: "Письмом".into(), by: by() };
-    let correction = |before| Arc::new(Correction { number: 1, before, reason: "Описка".into(), at_ms: AT_MS, by: by() });
+    let correction = |before| {
+        Arc::new(Correction { number: 1, before, reason: "Описка".into(), at_ms: AT_MS, by: by() })
+    };
     let events = [
         Event::Recorded(recorded(Respondent::Employee)),
         Event::Recorded(recorded(Respondent::Head)),
-        Event::Corrected { correction: correction(Superseded::Record(recorded(Respondent::Centre))), recorded: Some(recorded(Respondent::Authority)) },
+        Event::Corrected {
+            correction: correction(Superseded::Record(recorded(Respondent::Centre))),
+            recorded: Some(recorded(Respondent::Authority)),
+        },
         Event::Attached(Box::new(file.clone())),
         Event::AnswerSent(Box::new(sent.clone())),
     ];

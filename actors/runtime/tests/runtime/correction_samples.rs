@@ -50,9 +50,11 @@ pub fn records() -> Vec<Record> {
     let revocations = StepKind::ALL.into_iter().chain([StepKind::Extend]);
     let steps = revocations.map(|of| Step::Revoke { step: 2, of, reason: "ошибка".into() });
     let steps = steps.chain([Step::Extend(Box::new(extension))]);
-    let mut records = Vec::from_iter(steps.map(|step| encoded(RecordKind::Part(Kind::Case), &Part::Step(record(step)))));
+    let mut records =
+        Vec::from_iter(steps.map(|step| encoded(RecordKind::Part(Kind::Case), &Part::Step(record(step)))));
 
-    let result = |reference: &str| record(Step::ReceiveResult { reference: reference.into(), note: String::new() });
+    let result =
+        |reference: &str| record(Step::ReceiveResult { reference: reference.into(), note: String::new() });
     for change in [
         Change::Document { before: document(1), after: document(2) },
         Change::Struck(document(1)),
@@ -67,7 +69,8 @@ pub fn records() -> Vec<Record> {
     let messages = [RegisterMessage::Revoke, RegisterMessage::Correct(values)];
     records.extend(messages.map(|message| encoded(RecordKind::Message, &Message::Register(message))));
 
-    let rules = Rules::read("format = 1\n[on.extended]\nsms = 'а'\n[on.corrected]\nsms = 'б'").expect("valid");
+    let rules =
+        Rules::read("format = 1\n[on.extended]\nsms = 'а'\n[on.corrected]\nsms = 'б'").expect("valid");
     records.push(encoded(RecordKind::Part(Kind::Catalogue), &catalogue::Part::Notices(Arc::new(rules))));
     records
 }

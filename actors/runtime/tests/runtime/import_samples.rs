@@ -26,5 +26,8 @@ pub fn records() -> Vec<Record> {
         marks: Markers { deadline_near_ms: Some(START_MS), ..Markers::default() },
         on_portal: true,
     });
-    vec![encoded(RecordKind::Event, &Event::Imported(imported.clone())), encoded(RecordKind::Part, &Part::Imported(imported))]
+    vec![
+        encoded(RecordKind::Event, &Event::Imported(imported.clone())),
+        encoded(RecordKind::Part, &Part::Imported(imported)),
+    ]
 }

@@ -22,7 +22,15 @@ fn office() -> Filter {
 }
 
 fn request(filter: &Filter) -> Request<'_> {
-    Request { filter, order: Order::Oldest, after: &[], size: 2, now_ms: START_MS, indexed: true, rows_max: ROWS_MAX }
+    Request {
+        filter,
+        order: Order::Oldest,
+        after: &[],
+        size: 2,
+        now_ms: START_MS,
+        indexed: true,
+        rows_max: ROWS_MAX,
+    }
 }
 
 fn page(world: &World, request: Request<'_>) -> Page {
@@ -66,7 +74,10 @@ async fn pages_list_every_match_once_and_in_order_under_any_limit() {
     for (filter, expected) in [
         (office(), unfinished.clone()),
         (Filter { states: State::ALL.into(), ..office() }, ids.clone()),
-        (Filter { states: vec![State::Withdrawn], officers: vec!["anna".into()], ..office() }, pick(&[2, 5, 8])),
+        (
+            Filter { states: vec![State::Withdrawn], officers: vec!["anna".into()], ..office() },
+            pick(&[2, 5, 8]),
+        ),
         (Filter { officers: vec![String::new(), "ann".into()], ..office() }, Vec::new()),
         (Filter { service: Some("paper".into()), ..office() }, unfinished.clone()),
         (Filter { service: Some("in-person".into()), ..office() }, Vec::new()),
@@ -95,8 +106,10 @@ async fn a_case_is_due_on_its_last_day_and_overdue_on_the_next() {
     let world = World::new();
     let ids = nine_cases(&world).await;
     let case = world.runtime.query.case(&ids[1]).expect("readable").expect("a case").value;
-    let last_day_ms = okno_domain::time::local_hour_ms(case.head().deadline().expect("accepted").date, 0, 420);
-    for (now_ms, due, overdue) in [(last_day_ms - 1, 0, 0), (last_day_ms, 3, 0), (last_day_ms + DAY_MS, 3, 3)] {
+    let last_day_ms =
+        okno_domain::time::local_hour_ms(case.head().deadline().expect("accepted").date, 0, 420);
+    for (now_ms, due, overdue) in [(last_day_ms - 1, 0, 0), (last_day_ms, 3, 0), (last_day_ms + DAY_MS, 3, 3)]
+    {
         let first = page(&world, Request { now_ms, ..request(&office()) });
         assert_eq!((first.complete, first.states), (true, vec![(State::Draft, 3), (State::Accepted, 3)]));
         assert_eq!(first.officers[&b"anna"[..]], Load { cases: 6, due, overdue, transfer: 0 });

@@ -15,7 +15,11 @@ pub fn records() -> Vec<Record> {
         addressee: "boris".into(),
         read_ms: Some(START_MS + 1),
     });
-    let events = [work::Event::Indexed, work::Event::Commented(comment.clone()), work::Event::CommentRead { comment: 1 }];
+    let events = [
+        work::Event::Indexed,
+        work::Event::Commented(comment.clone()),
+        work::Event::CommentRead { comment: 1 },
+    ];
     let events = events.map(|event| encoded(RecordKind::Event, &Event::Work(event)));
     let parts = [work::Part::Indexed, work::Part::Comment(comment)];
     events.into_iter().chain(parts.map(|part| encoded(RecordKind::Part, &Part::Work(part)))).collect()

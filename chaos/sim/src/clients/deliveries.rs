@@ -50,7 +50,8 @@ pub fn entries() -> impl Iterator<Item = directory::Command> {
         let (name, utc_offset_minutes) = (format!("МФЦ {code}"), fixtures::OFFSET_MINUTES);
         let office = Office { code: code.into(), name, utc_offset_minutes, ..Office::default() };
         let (name, offices) = (format!("Вымыслов {code}"), vec![code.to_owned()]);
-        let clerk = Person { id: code.into(), name, role: Role::Officer, offices, position: Default::default() };
+        let clerk =
+            Person { id: code.into(), name, role: Role::Officer, offices, position: Default::default() };
         [directory::Command::PutOffice(office), directory::Command::PutPerson(clerk)]
     })
 }
@@ -95,7 +96,11 @@ impl Deliveries {
         let id = case_id(&clerk(OFFICES[at]), opening);
         let step = Step::RegisterResult { reference: "1".into(), note: String::new() };
         let mut plan = vec![
-            of_case(OFFICES[at], &id, Opening::new(OFFICES[at], "result-only", [fixtures::applicant()]).into()),
+            of_case(
+                OFFICES[at],
+                &id,
+                Opening::new(OFFICES[at], "result-only", [fixtures::applicant()]).into(),
+            ),
             of_case(OFFICES[at], &id, case::Command::Advance { step }),
         ];
         for _ in 0..=random.below(2) {
@@ -103,12 +108,20 @@ impl Deliveries {
             at = (at + 1 + random.index(OFFICES.len() - 1)) % OFFICES.len();
             self.registers += 1;
             let (to, register) = (OFFICES[at], transfer_id(from, self.registers));
-            let file = FileRef { id: FileId(random.bytes()), size: 1, media: Media::Html, pages: 0, name: "1".into() };
+            let file = FileRef {
+                id: FileId(random.bytes()),
+                size: 1,
+                media: Media::Html,
+                pages: 0,
+                name: "1".into(),
+            };
             let sending = [
                 transfer::Command::Open { authority: to.into(), purpose: Purpose::Office },
                 transfer::Command::Add { case: id.clone(), reason: String::new() },
                 transfer::Command::KeepPrint { revision: 1, file },
-                transfer::Command::HandOver { given_by: "Вымыслов".into(), taken_by: "Курьеров".into() },
+                transfer::Command::HandOver {
+                    given_by: "Вымыслов".into(), taken_by: "Курьеров".into()
+                },
             ];
             plan.extend(sending.map(|command| of_register(from, &register, command)));
             plan.push(of_register(to, &register, check_off(&id)));
@@ -135,7 +148,11 @@ impl Deliveries {
             if self.winding_down {
                 return;
             }
-            let plan = if client < SENDERS { self.trip(client, request) } else { Vec::from_iter(self.interference()) };
+            let plan = if client < SENDERS {
+                self.trip(client, request)
+            } else {
+                Vec::from_iter(self.interference())
+            };
             (self.clerks[client].plan, self.clerks[client].repeats) = (plan.into(), 0);
         }
         let Some((office, target, command)) = self.clerks[client].plan.front().cloned() else {

@@ -15,9 +15,13 @@ use okno_storage::commit::Commit;
 /// Reports a committed call, if it is one to a register.
 pub(super) fn register(model: &mut Custody, request: &Request) {
     let fact = match &request.command {
-        AnyCommand::Transfer(Command::Open { authority, .. }) => RegisterFact::Opened { to: authority.clone() },
+        AnyCommand::Transfer(Command::Open { authority, .. }) => {
+            RegisterFact::Opened { to: authority.clone() }
+        }
         AnyCommand::Transfer(Command::HandOver { .. }) => RegisterFact::Signed,
-        AnyCommand::Transfer(Command::CheckOff { case, .. }) => RegisterFact::CheckedOff { case: case.clone() },
+        AnyCommand::Transfer(Command::CheckOff { case, .. }) => {
+            RegisterFact::CheckedOff { case: case.clone() }
+        }
         _ => return,
     };
     model.register(&request.target.id, &request.principal.id, fact);

@@ -30,7 +30,7 @@ const DIRECTOR: Methods = &[
     ("MigrationService", "ExportCases"),
     ("ScanService", "ListScans"),
     ("PictureService", "GetPicture"),
-    ("FileService", "GetFile GetFileContent UploadPiece FinishUpload"),
+    ("FileService", "GetFile GetFileContent"),
     ("DirectoryService", "GetPerson ListPeople ListAbsences"),
     ("ReportService", "ListReports GetReport GetReportFile ListReportFacts"),
     ("RegisterService", "ListRegisters"),
@@ -38,7 +38,7 @@ const DIRECTOR: Methods = &[
     ("MarkService", "GetMarkSummary"),
     ("ComplaintService", "GetComplaint ListComplaints GetComplaintCounts RenderComplaint"),
     ("ComplaintService", "EndComplaint CorrectComplaint RevokeComplaintDecision RecordComplaintAnswerSent"),
-    ("ComplaintService", "AttachComplaintFiles RemoveComplaintFile"),
+    ("ComplaintService", "RemoveComplaintFile"),
 ];
 
 const COURIER: Methods = &[("HandoverService", "ListTransfers GetTransfer HandOverTransfer")];
@@ -62,7 +62,10 @@ fn may_call(role: Role, path: &str) -> bool {
         // Health checks and reflection are open to every client.
         return path.starts_with("/grpc.");
     };
-    COMMON.iter().chain(own).any(|(name, methods)| *name == service && methods.split(' ').any(|one| one == method))
+    COMMON
+        .iter()
+        .chain(own)
+        .any(|(name, methods)| *name == service && methods.split(' ').any(|one| one == method))
 }
 
 /// Refuses a person whose role may not call the method. Other kinds of caller pass.

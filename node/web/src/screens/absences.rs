@@ -47,7 +47,8 @@ async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
     let l = signed.l;
     let code = if query.office.is_empty() { signed.office()?.code.clone() } else { query.office.clone() };
     let office = signed.call(v1::GetOfficeRequest { read: None, code }).await?.office.unwrap_or_default();
-    let all = signed.call(v1::ListAbsencesRequest { read: None, office: office.code.clone() }).await?.absences;
+    let all =
+        signed.call(v1::ListAbsencesRequest { read: None, office: office.code.clone() }).await?.absences;
     let mut people = every!(signed.call, ListPeopleRequest { office: office.code.clone() }, people);
     people.retain(|person| ["officer", "head"].contains(&person.role.as_str()));
     people.sort_by(|one, other| one.name.cmp(&other.name));
@@ -70,7 +71,9 @@ async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
 fn table(signed: &SignedIn, office: &str, all: &[v1::Absence]) -> Markup {
     let l = signed.l;
     let substitute_is_absent = |one: &v1::Absence| {
-        all.iter().any(|own| own.person_id == one.substitute && own.first_day <= one.last_day && one.first_day <= own.last_day)
+        all.iter().any(|own| {
+            own.person_id == one.substitute && own.first_day <= one.last_day && one.first_day <= own.last_day
+        })
     };
     html! { table #absences {
         thead { tr {
@@ -98,7 +101,12 @@ fn table(signed: &SignedIn, office: &str, all: &[v1::Absence]) -> Markup {
     } }
 }
 
-fn form(l: Language, office: &v1::Office, people: &[v1::OfficePerson], changed: Option<&v1::Absence>) -> Markup {
+fn form(
+    l: Language,
+    office: &v1::Office,
+    people: &[v1::OfficePerson],
+    changed: Option<&v1::Absence>,
+) -> Markup {
     let names = people.iter().map(|person| (person.person_id.as_str(), person.name.as_str()));
     let today = time::day(&time::today(office.utc_offset_minutes).to_string());
     let last_day = changed.map(|one| time::day(&one.last_day)).unwrap_or_default();
@@ -126,7 +134,10 @@ fn form(l: Language, office: &v1::Office, people: &[v1::OfficePerson], changed: 
 
 /// Reads the date that was typed into the field `name`, and returns it in ISO 8601.
 pub fn typed_day(l: Language, name: &str, text: &str) -> PageResult<String> {
-    let message = l.t("Такой даты нет. Напишите день, месяц и год: 31.01.2027", "There is no such date. Write the day, month and year: 31.01.2027");
+    let message = l.t(
+        "Такой даты нет. Напишите день, месяц и год: 31.01.2027",
+        "There is no such date. Write the day, month and year: 31.01.2027",
+    );
     let day = typed::short_date(text);
     day.map(|day| day.to_string()).ok_or_else(|| PageError::new(l, "").with_field(name, message))
 }

@@ -54,21 +54,34 @@ impl Fields {
 fn words(l: Language, action: AuthorityAction) -> (&'static str, &'static str) {
     match action {
         AuthorityAction::Unspecified => ("", ""),
-        AuthorityAction::Receive => (l.t("Подтвердить получение", "Confirm the receipt"), l.t("Получение подтверждено", "The receipt is confirmed")),
-        AuthorityAction::Return => (l.t("Вернуть на исправление", "Return for correction"), l.t("Комплект возвращён в МФЦ", "The set is returned to the centre")),
-        AuthorityAction::Result => (l.t("Внести результат", "Enter the result"), l.t("Результат внесён", "The result is entered")),
-        AuthorityAction::Refusal => (l.t("Внести отказ", "Enter a refusal"), l.t("Отказ внесён", "The refusal is entered")),
+        AuthorityAction::Receive => (
+            l.t("Подтвердить получение", "Confirm the receipt"),
+            l.t("Получение подтверждено", "The receipt is confirmed"),
+        ),
+        AuthorityAction::Return => (
+            l.t("Вернуть на исправление", "Return for correction"),
+            l.t("Комплект возвращён в МФЦ", "The set is returned to the centre"),
+        ),
+        AuthorityAction::Result => {
+            (l.t("Внести результат", "Enter the result"), l.t("Результат внесён", "The result is entered"))
+        }
+        AuthorityAction::Refusal => {
+            (l.t("Внести отказ", "Enter a refusal"), l.t("Отказ внесён", "The refusal is entered"))
+        }
     }
 }
 
 async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Markup> {
     signed.require_role(ROLES)?;
     let l = signed.l;
-    let mut found = v1::ListAuthoritySetsResponse { next_page_token: query.after.clone(), ..Default::default() };
+    let mut found =
+        v1::ListAuthoritySetsResponse { next_page_token: query.after.clone(), ..Default::default() };
     let mut sets = Vec::new();
     for _ in 0..CALLS_MAX {
         let (number, page_token) = (query.number.clone(), found.next_page_token);
-        found = signed.call(v1::ListAuthoritySetsRequest { read: None, number, page_size: PAGE_SIZE, page_token }).await?;
+        found = signed
+            .call(v1::ListAuthoritySetsRequest { read: None, number, page_size: PAGE_SIZE, page_token })
+            .await?;
         sets.append(&mut found.sets);
         if found.next_page_token.is_empty() || sets.len() >= PAGE_SIZE as usize {
             break;

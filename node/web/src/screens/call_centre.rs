@@ -54,12 +54,18 @@ struct Fields {
 async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> {
     signed.require_role(ROLES)?;
     let l = signed.l;
-    let expected = l.t("Номер дела, телефон, СНИЛС, ИНН или паспорт заявителя", "Case number, or the applicant's telephone, СНИЛС, ИНН or passport");
+    let expected = l.t(
+        "Номер дела, телефон, СНИЛС, ИНН или паспорт заявителя",
+        "Case number, or the applicant's telephone, СНИЛС, ИНН or passport",
+    );
     let found = match form.q.trim() {
         "" => None,
         text => match signed.call(v1::FindCaseStatusRequest { read: None, query: text.to_owned() }).await {
             Err(error) if error.is("FIELD_INVALID") => {
-                let message = l.t("Введите один номер: по фамилии искать нельзя", "Enter one number: a search by name is not possible");
+                let message = l.t(
+                    "Введите один номер: по фамилии искать нельзя",
+                    "Enter one number: a search by name is not possible",
+                );
                 return Err(PageError::new(l, "").with_field("q", message));
             }
             found => Some(found?),
@@ -194,12 +200,17 @@ async fn book(
 ) -> PageResult<Markup> {
     let (l, office) = (signed.l, office(&signed, code).await?);
     let booking = form.book(&signed, &office.code, purpose(l, &name)?).await?;
-    Ok(frame(&signed, &office, note(l, true, &bookings::confirmation(l, &booking, office.utc_offset_minutes))))
+    Ok(frame(
+        &signed,
+        &office,
+        note(l, true, &bookings::confirmation(l, &booking, office.utc_offset_minutes)),
+    ))
 }
 
 async fn cancel(signed: SignedIn, Path(code): Path<String>, Form(form): Form<Fields>) -> PageResult<Markup> {
     let (l, office) = (signed.l, office(&signed, code).await?);
-    let booking = Some(v1::BookingRef { day: typed_day(l, "day", &form.day)?, code: typed::digits(&form.code) });
+    let booking =
+        Some(v1::BookingRef { day: typed_day(l, "day", &form.day)?, code: typed::digits(&form.code) });
     let meta = forms::meta(&form.request, 0);
     signed.call(v1::CancelBookingRequest { meta, office: office.code.clone(), booking }).await?;
     Ok(frame(&signed, &office, note(l, true, l.t("Запись отменена", "The visit is cancelled"))))

@@ -158,10 +158,12 @@ fn advice(l: Language, case: &v1::ComplexRequestCase) -> Option<&'static str> {
         ));
     }
     let relied = !case.waived && matches!(case.state(), CaseState::AtAuthority | CaseState::Suspended);
-    (relied && (failed || has(PredecessorStatus::Pending))).then(|| l.t(
-        "Результат, с которым это дело передали, отменён. Сообщите об этом ведомству.",
-        "The result with which this case was passed on has been revoked. Tell the authority.",
-    ))
+    (relied && (failed || has(PredecessorStatus::Pending))).then(|| {
+        l.t(
+            "Результат, с которым это дело передали, отменён. Сообщите об этом ведомству.",
+            "The result with which this case was passed on has been revoked. Tell the authority.",
+        )
+    })
 }
 
 fn table(l: Language, own: &str, cases: &[v1::ComplexRequestCase], services: &Names) -> Markup {
@@ -222,7 +224,11 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     }
 }
 
-async fn stop_waiting(signed: SignedIn, Path(id): Path<uuid::Uuid>, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+async fn stop_waiting(
+    signed: SignedIn,
+    Path(id): Path<uuid::Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
     signed.require_role(CASE_ROLES)?;
     let meta = forms::meta(&form.get("request"), 0);
     let stop = v1::StopWaitingRequest { meta, case_id: id.to_string(), reason: form.get("reason") };

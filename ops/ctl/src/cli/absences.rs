@@ -38,7 +38,8 @@ pub async fn run(session: &Session, command: AbsenceCommand) -> Result<(), Failu
     match command {
         AbsenceCommand::Put { person, from, to, substitute } => {
             let (meta, substitute) = (session.meta(), substitute.unwrap_or_default());
-            let request = PutAbsenceRequest { meta, person_id: person, first_day: from, last_day: to, substitute };
+            let request =
+                PutAbsenceRequest { meta, person_id: person, first_day: from, last_day: to, substitute };
             output::print(session.format, &session.call(request).await?, |r| version(r.version));
         }
         AbsenceCommand::Remove { person, from } => {
@@ -49,7 +50,8 @@ pub async fn run(session: &Session, command: AbsenceCommand) -> Result<(), Failu
             let response = session.call(ListAbsencesRequest { read: session.read(), office }).await?;
             output::print(session.format, &response, |r| {
                 let rows = r.absences.iter().map(|one| {
-                    [&one.person_id, &one.person_name, &one.first_day, &one.last_day, &one.substitute].map(String::clone)
+                    [&one.person_id, &one.person_name, &one.first_day, &one.last_day, &one.substitute]
+                        .map(String::clone)
                 });
                 table(["ID", "NAME", "FROM", "TO", "SUBSTITUTE"], rows)
             });

@@ -6,7 +6,8 @@ use super::{
 };
 use clap::Subcommand;
 use okno_client::v1::{
-    AuthorityAction, AuthoritySet, GetAuthoritySetRequest, HandleAuthoritySetRequest, ListAuthoritySetsRequest,
+    AuthorityAction, AuthoritySet, GetAuthoritySetRequest, HandleAuthoritySetRequest,
+    ListAuthoritySetsRequest,
 };
 
 #[derive(Debug, Subcommand)]
@@ -49,10 +50,13 @@ pub async fn run(session: &Session, command: AuthorityCommand) -> Result<(), Fai
         AuthorityCommand::Receive { case } => (case, AuthorityAction::Receive, none(), none()),
         AuthorityCommand::Return { case, reason } => (case, AuthorityAction::Return, reason, none()),
         AuthorityCommand::Result { case, reference } => (case, AuthorityAction::Result, none(), reference),
-        AuthorityCommand::Refuse { case, reason, reference } => (case, AuthorityAction::Refusal, reason, reference),
+        AuthorityCommand::Refuse { case, reason, reference } => {
+            (case, AuthorityAction::Refusal, reason, reference)
+        }
     };
     let case_id = case_id(session, case).await?;
-    let request = HandleAuthoritySetRequest { meta: session.meta(), case_id, action: action.into(), reason, reference };
+    let request =
+        HandleAuthoritySetRequest { meta: session.meta(), case_id, action: action.into(), reason, reference };
     output::print(session.format, &session.call(request).await?, |_| "recorded".to_owned());
     Ok(())
 }
@@ -91,7 +95,14 @@ async fn show(session: &Session, case: String) -> Result<(), Failure> {
 fn sets(sets: &[AuthoritySet]) -> String {
     let rows = sets.iter().map(|set| {
         let case = set.case.clone().unwrap_or_default();
-        [case.number, case.applicant, case.service, case.office, timestamp(set.received_at.as_ref()), set.due.clone()]
+        [
+            case.number,
+            case.applicant,
+            case.service,
+            case.office,
+            timestamp(set.received_at.as_ref()),
+            set.due.clone(),
+        ]
     });
     table(["NUMBER", "APPLICANT", "SERVICE", "OFFICE", "RECEIVED", "DUE"], rows)
 }

@@ -201,7 +201,17 @@ fn state(complaint: &v1::Complaint) -> String {
 pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(), Failure> {
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
-        ComplaintCommand::Record { office, complainant, contact, ground, against, respondent, text, case, day } => {
+        ComplaintCommand::Record {
+            office,
+            complainant,
+            contact,
+            ground,
+            against,
+            respondent,
+            text,
+            case,
+            day,
+        } => {
             let request = v1::RecordComplaintRequest {
                 meta,
                 office,
@@ -232,18 +242,46 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
             };
             output::print(format, &session.call(request).await?, |_| "the decision is recorded".to_owned());
         }
-        ComplaintCommand::Correct { complaint, reason, complainant, contact, ground, against, respondent, text, case, day } => {
-            let request = v1::CorrectComplaintRequest { meta, complaint_id: complaint, reason, complainant, contact, ground: ground.unwrap_or_default(), against, text, case, registered_on: day, respondent: respondent.unwrap_or_default(), seen_corrections: None };
+        ComplaintCommand::Correct {
+            complaint,
+            reason,
+            complainant,
+            contact,
+            ground,
+            against,
+            respondent,
+            text,
+            case,
+            day,
+        } => {
+            let request = v1::CorrectComplaintRequest {
+                meta,
+                complaint_id: complaint,
+                reason,
+                complainant,
+                contact,
+                ground: ground.unwrap_or_default(),
+                against,
+                text,
+                case,
+                registered_on: day,
+                respondent: respondent.unwrap_or_default(),
+                seen_corrections: None,
+            };
             output::print(format, &session.call(request).await?, |_| "the complaint is corrected".to_owned());
         }
         ComplaintCommand::Revoke { complaint, reason } => {
             let request = v1::RevokeComplaintDecisionRequest { meta, complaint_id: complaint, reason };
-            output::print(format, &session.call(request).await?, |_| "the complaint is open again".to_owned());
+            output::print(format, &session.call(request).await?, |_| {
+                "the complaint is open again".to_owned()
+            });
         }
         ComplaintCommand::Attach { complaint, paths } => {
-            let found = session.call(v1::GetComplaintRequest { read, complaint_id: complaint.clone() }).await?;
+            let found =
+                session.call(v1::GetComplaintRequest { read, complaint_id: complaint.clone() }).await?;
             let office = found.complaint.unwrap_or_default().office;
-            let mut request = v1::AttachComplaintFilesRequest { meta, complaint_id: complaint, files: Vec::new() };
+            let mut request =
+                v1::AttachComplaintFilesRequest { meta, complaint_id: complaint, files: Vec::new() };
             for path in paths {
                 let file = files::upload(session, &office, &path).await?;
                 request.files.push(v1::NamedFile { id: file.id, name: file.name });
@@ -256,7 +294,8 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
         }
         ComplaintCommand::Sent { complaint, means, day } => {
             session.confirm("Record the sending? The decision is final after that.")?;
-            let request = v1::RecordComplaintAnswerSentRequest { meta, complaint_id: complaint, means, sent_on: day };
+            let request =
+                v1::RecordComplaintAnswerSentRequest { meta, complaint_id: complaint, means, sent_on: day };
             output::print(format, &session.call(request).await?, |_| "the sending is recorded".to_owned());
         }
         ComplaintCommand::Print { complaint, answer, out } => {
@@ -268,10 +307,16 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
             output::print(format, &response, |r| {
                 let one = r.complaint.clone().unwrap_or_default();
                 let recipient = output::enum_name(one.recipient().as_str_name(), "COMPLAINT_RECIPIENT_");
-                let forwarding = one.forwarding_deadline.as_ref().map(|last| ("must go to", format!("the {recipient} by {}", due(Some(last)))));
+                let forwarding = one
+                    .forwarding_deadline
+                    .as_ref()
+                    .map(|last| ("must go to", format!("the {recipient} by {}", due(Some(last)))));
                 let sending = one.answer_deadline.as_ref().map(|last| ("answer due", due(Some(last))));
-                let files = one.attachments.iter().map(|file| ("attachment", format!("{} {}", file.id, file.name)));
-                let corrections = r.corrections.iter().map(|one| ("corrected", format!("{} {}", output::timestamp(one.at.as_ref()), one.reason)));
+                let files =
+                    one.attachments.iter().map(|file| ("attachment", format!("{} {}", file.id, file.name)));
+                let corrections = r.corrections.iter().map(|one| {
+                    ("corrected", format!("{} {}", output::timestamp(one.at.as_ref()), one.reason))
+                });
                 let facts = [
                     ("number", one.number.clone()),
                     ("state", state(&one)),
@@ -292,7 +337,9 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
                     ("answer sent", one.sent_on),
                     ("sent by", one.sent_means),
                 ];
-                output::key_values(facts.into_iter().chain(forwarding).chain(sending).chain(files).chain(corrections))
+                output::key_values(
+                    facts.into_iter().chain(forwarding).chain(sending).chain(files).chain(corrections),
+                )
             });
         }
         ComplaintCommand::List { period: Period { office, all_offices, from, to }, open, pending } => {
@@ -311,7 +358,11 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
                 let rows = r.complaints.iter().map(|one| {
                     let ground = output::enum_name(one.ground().as_str_name(), GROUND);
                     [
-                        if all_offices { format!("{} {}", one.office, one.number) } else { one.number.clone() },
+                        if all_offices {
+                            format!("{} {}", one.office, one.number)
+                        } else {
+                            one.number.clone()
+                        },
                         one.registered_on.clone(),
                         one.complainant.clone(),
                         ground,
@@ -326,7 +377,15 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
         ComplaintCommand::Count(Period { office, all_offices, from, to }) => {
             output::print(
                 format,
-                &session.call(v1::GetComplaintCountsRequest { read, office: office.unwrap_or_default(), all_offices, from, to }).await?,
+                &session
+                    .call(v1::GetComplaintCountsRequest {
+                        read,
+                        office: office.unwrap_or_default(),
+                        all_offices,
+                        from,
+                        to,
+                    })
+                    .await?,
                 |r| {
                     let rows = r.grounds.iter().chain(&r.all).map(|one| {
                         let counts = [

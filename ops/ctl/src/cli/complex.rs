@@ -53,7 +53,8 @@ fn describe(request: &v1::ComplexRequest) -> String {
             one.predecessors.iter().map(predecessor).collect::<Vec<_>>().join(", "),
         ]
     });
-    let head = output::key_values([("request", request.number.clone()), ("all ready by", request.ready_by.clone())]);
+    let head =
+        output::key_values([("request", request.number.clone()), ("all ready by", request.ready_by.clone())]);
     format!("{head}\n{}", output::table(["CASE", "SERVICE", "STATE", "DUE", "AFTER"], rows))
 }
 
@@ -64,27 +65,35 @@ pub async fn run(session: &Session, command: ComplexCommand) -> Result<(), Failu
             let mut request = v1::JoinComplexRequestRequest {
                 meta,
                 case_id: resolve_case_id(session, case).await?,
-                with_case_id: resolve_case_id(session, with.or(after.first().cloned()).unwrap_or_default()).await?,
+                with_case_id: resolve_case_id(session, with.or(after.first().cloned()).unwrap_or_default())
+                    .await?,
                 after_case_ids: Vec::new(),
             };
             for one in after {
                 request.after_case_ids.push(resolve_case_id(session, one).await?);
             }
-            output::print(format, &session.call(request).await?, |r| format!("the case joined the request {}", r.number));
+            output::print(format, &session.call(request).await?, |r| {
+                format!("the case joined the request {}", r.number)
+            });
         }
         ComplexCommand::Proceed { case, reason } => {
             session.confirm("Stop waiting? It cannot be undone.")?;
-            let request = v1::StopWaitingRequest { meta, case_id: resolve_case_id(session, case).await?, reason };
+            let request =
+                v1::StopWaitingRequest { meta, case_id: resolve_case_id(session, case).await?, reason };
             output::print(format, &session.call(request).await?, |_| "the case no longer waits".to_owned());
         }
         ComplexCommand::Show { case } => {
-            let request = v1::GetComplexRequestRequest { read, case_id: resolve_case_id(session, case).await? };
+            let request =
+                v1::GetComplexRequestRequest { read, case_id: resolve_case_id(session, case).await? };
             output::print(format, &session.call(request).await?, |r| {
-                r.request.as_ref().map_or_else(|| "the case belongs to no complex request".to_owned(), describe)
+                r.request
+                    .as_ref()
+                    .map_or_else(|| "the case belongs to no complex request".to_owned(), describe)
             });
         }
         ComplexCommand::Receipt { case, out } => {
-            let request = v1::RenderComplexReceiptRequest { read, case_id: resolve_case_id(session, case).await? };
+            let request =
+                v1::RenderComplexReceiptRequest { read, case_id: resolve_case_id(session, case).await? };
             out.write(session, session.call(request).await?, |response| &mut response.sheet)?;
         }
     }

@@ -180,10 +180,26 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
             output::print(format, &every_page!(session, request, cases), |r| {
                 let rows = r.cases.iter().map(|ready| {
                     let case = ready.case.clone().unwrap_or_default();
-                    let issuer = case.location.filter(|_| for_offices).map(|location| location.issuing_office);
-                    [case.number, issuer.unwrap_or_else(|| ready.authority.clone()), case.service, case.applicant, gaps(&ready.gaps)]
+                    let issuer =
+                        case.location.filter(|_| for_offices).map(|location| location.issuing_office);
+                    [
+                        case.number,
+                        issuer.unwrap_or_else(|| ready.authority.clone()),
+                        case.service,
+                        case.applicant,
+                        gaps(&ready.gaps),
+                    ]
                 });
-                table(["CASE", if for_offices { "OFFICE" } else { "AUTHORITY" }, "SERVICE", "APPLICANT", "LACKING"], rows)
+                table(
+                    [
+                        "CASE",
+                        if for_offices { "OFFICE" } else { "AUTHORITY" },
+                        "SERVICE",
+                        "APPLICANT",
+                        "LACKING",
+                    ],
+                    rows,
+                )
             });
         }
         TransferCommand::Open { authority, to_office, office, unclaimed } => {
@@ -228,8 +244,14 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
         }
         TransferCommand::Show { transfer } => told!(v1::GetTransferRequest { read, transfer_id: transfer }),
         TransferCommand::List { office, unfinished, incoming, limit } => {
-            let request =
-                v1::ListTransfersRequest { read, office, unfinished, incoming, page_size: 100, ..Default::default() };
+            let request = v1::ListTransfersRequest {
+                read,
+                office,
+                unfinished,
+                incoming,
+                page_size: 100,
+                ..Default::default()
+            };
             output::print(format, &every_page!(session, request, transfers, at_most limit), transfers_table);
         }
         TransferCommand::Set { case } => {

@@ -74,7 +74,8 @@ fn write(export: &Export, path: Option<&Path>, format: Format) -> Result<(), Fai
     write_new(path, &bytes)?;
     output::line(&match format {
         Format::Json => {
-            json!({"rows": export.count(), "blocked": export.blocked, "more_parties": export.more_parties}).to_string()
+            json!({"rows": export.count(), "blocked": export.blocked, "more_parties": export.more_parties})
+                .to_string()
         }
         Format::Table => format!("{}: a header and {} rows", path.display(), export.count()),
     });
@@ -105,35 +106,46 @@ pub async fn export(session: &Session, args: ExportTableArgs) -> Result<(), Fail
 
 pub async fn import(session: &Session, args: ImportTableArgs) -> Result<(), Failure> {
     // The report quotes the cluster's refusals, so all of it is in their language.
-    let english = session.client.settings().language.as_deref().is_some_and(|language| language.starts_with("en"));
+    let english =
+        session.client.settings().language.as_deref().is_some_and(|language| language.starts_with("en"));
     let (path, report_format) = (args.file.unwrap_or_default(), format_of(args.report.as_deref())?);
     let sheets = read_large(&path)?;
     let remote = Remote { client: &session.client, endpoint: session.endpoint() };
     let (known, table) = (Known::fetch(&remote).await?, args.table);
     // A large file takes a while, during which the connections must be served.
     let plan = tokio::task::spawn_blocking(move || Plan::new(table, &sheets, &known)).await;
-    let plan = plan.map_err(|error| file_error(&path, error))?.map_err(|cause| file_error(&path, cause.of(english)))?;
+    let plan = plan
+        .map_err(|error| file_error(&path, error))?
+        .map_err(|cause| file_error(&path, cause.of(english)))?;
     let bar = Bar::new(session.format);
-    let report = migration::run(&remote, plan, args.dry_run, |done, all| bar.show(ROWS, done as u64, all as u64)).await;
+    let report =
+        migration::run(&remote, plan, args.dry_run, |done, all| bar.show(ROWS, done as u64, all as u64))
+            .await;
     bar.end();
     output::line(&match session.format {
         Format::Json => format!("{:#}", to_json(&report, english)),
         Format::Table => to_text(&report, english),
     });
     if let Some(path) = &args.report {
-        write_new(path, &report.to_bytes(report_format, english).map_err(|cause| file_error(path, cause.en))?)?;
+        write_new(
+            path,
+            &report.to_bytes(report_format, english).map_err(|cause| file_error(path, cause.en))?,
+        )?;
     }
     match (report.count(Fate::Rejected), report.stopped) {
         (_, Some(error)) => Err(error.into()),
         (0, None) => Ok(()),
-        (_, None) => Err(Failure::Broken("oknoctl: some rows were rejected; correct them and import the file again".to_owned())),
+        (_, None) => Err(Failure::Broken(
+            "oknoctl: some rows were rejected; correct them and import the file again".to_owned(),
+        )),
     }
 }
 
 fn to_text(report: &Report, english: bool) -> String {
     let pick = |ru: &str, en: &str| if english { en } else { ru }.to_owned();
     let mut lines: Vec<_> = report.notes.iter().map(|note| output::printable(note.of(english))).collect();
-    for (rejected, title) in [(false, pick("ЗАМЕЧАНИЯ", "REMARKS")), (true, pick("ОШИБКИ", "ERRORS"))] {
+    for (rejected, title) in [(false, pick("ЗАМЕЧАНИЯ", "REMARKS")), (true, pick("ОШИБКИ", "ERRORS"))]
+    {
         let findings = report.findings(rejected, english, PLACES_SHOWN);
         lines.extend((!findings.is_empty()).then(|| format!("\n{title}")));
         let shown = findings.iter().take(FINDINGS_SHOWN);
@@ -143,7 +155,10 @@ fn to_text(report: &Report, english: bool) -> String {
         }
     }
     for table in report.totals(english) {
-        lines.push(format!("\n{}", output::table(table[0].each_ref().map(String::as_str), table[1..].iter().cloned())));
+        lines.push(format!(
+            "\n{}",
+            output::table(table[0].each_ref().map(String::as_str), table[1..].iter().cloned())
+        ));
     }
     lines.push(format!("\n{}", report.summary(english)));
     lines.extend(report.advice().map(|advice| advice.of(english).to_owned()));

@@ -52,11 +52,13 @@ pub async fn run(session: &Session, command: RegionCommand) -> Result<(), Failur
             let by = number.map(By::Number).or(applicant.map(By::Applicant));
             let by = by.or(name.map(text).map(By::Name)).or(phone.map(text).map(By::Phone));
             output::print(session.format, &search(session, by).await?, |found| {
-                cases_table(&found.cases) + if found.truncated { "\nmore cases may match: narrow the search" } else { "" }
+                cases_table(&found.cases)
+                    + if found.truncated { "\nmore cases may match: narrow the search" } else { "" }
             });
         }
         RegionCommand::Show { case } => {
-            let request = v1::GetRegionCaseRequest { read: session.read(), case_id: case_id(session, case).await? };
+            let request =
+                v1::GetRegionCaseRequest { read: session.read(), case_id: case_id(session, case).await? };
             output::print(session.format, &session.call(request).await?, |found| {
                 let people: Vec<_> = found.applicants.iter().map(applicants::line).collect();
                 format!("{}\n\n{}", cases_table(found.case.as_slice()), people.join("\n"))

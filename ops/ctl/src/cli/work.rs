@@ -104,24 +104,33 @@ pub async fn run(session: &Session, command: WorkCommand) -> Result<(), Failure>
         WorkCommand::Assign(args) => assign(session, args).await?,
         WorkCommand::Comment { case, text, to } => {
             let (case_id, addressee) = (resolve_case_id(session, case).await?, to.unwrap_or_default());
-            let response = session.call(v1::AddCommentRequest { meta: session.meta(), case_id, text, addressee }).await?;
+            let response = session
+                .call(v1::AddCommentRequest { meta: session.meta(), case_id, text, addressee })
+                .await?;
             output::print(session.format, &response, |_| "the comment was added".to_owned());
         }
         WorkCommand::Comments { case } => {
             let case_id = resolve_case_id(session, case.clone()).await?;
             let response = session.call(v1::ListCommentsRequest { read: session.read(), case_id }).await?;
-            output::print(session.format, &response, |r| comments(r.comments.iter().map(|one| (case.clone(), one))));
+            output::print(session.format, &response, |r| {
+                comments(r.comments.iter().map(|one| (case.clone(), one)))
+            });
         }
         WorkCommand::Unread => {
             let response = session.call(v1::ListUnreadCommentsRequest { read: session.read() }).await?;
             output::print(session.format, &response, |r| {
-                let rows = r.comments.iter().filter_map(|one| Some((name(one.case.as_ref()?), one.comment.as_ref()?)));
-                comments(rows) + if r.truncated { "\nearlier comments appear when these are marked as read" } else { "" }
+                let rows = r
+                    .comments
+                    .iter()
+                    .filter_map(|one| Some((name(one.case.as_ref()?), one.comment.as_ref()?)));
+                comments(rows)
+                    + if r.truncated { "\nearlier comments appear when these are marked as read" } else { "" }
             });
         }
         WorkCommand::Read { case, number } => {
             let case_id = resolve_case_id(session, case).await?;
-            let response = session.call(v1::MarkCommentReadRequest { meta: session.meta(), case_id, number }).await?;
+            let response =
+                session.call(v1::MarkCommentReadRequest { meta: session.meta(), case_id, number }).await?;
             output::print(session.format, &response, |_| "the comment is marked as read".to_owned());
         }
     }
@@ -136,14 +145,25 @@ fn name(case: &v1::CaseSummary) -> String {
 fn comments<'a>(rows: impl Iterator<Item = (String, &'a v1::CaseComment)>) -> String {
     let rows = rows.map(|(case, one)| {
         let (written, read) = (timestamp(one.written_at.as_ref()), timestamp(one.read_at.as_ref()));
-        [case, one.number.to_string(), written, one.author.clone(), one.addressee.clone(), read, one.text.clone()]
+        [
+            case,
+            one.number.to_string(),
+            written,
+            one.author.clone(),
+            one.addressee.clone(),
+            read,
+            one.text.clone(),
+        ]
     });
     table(["CASE", "NUMBER", "WRITTEN", "BY", "TO", "READ", "TEXT"], rows)
 }
 
 async fn list(session: &Session, args: ListArgs) -> Result<(), Failure> {
-    let urgency = args.urgency.and_then(|name| WorkUrgency::from_str_name(&format!("WORK_URGENCY_{}", name.to_uppercase())));
-    let order = WorkOrder::from_str_name(&format!("WORK_ORDER_{}", args.order.to_uppercase())).unwrap_or_default();
+    let urgency = args
+        .urgency
+        .and_then(|name| WorkUrgency::from_str_name(&format!("WORK_URGENCY_{}", name.to_uppercase())));
+    let order =
+        WorkOrder::from_str_name(&format!("WORK_ORDER_{}", args.order.to_uppercase())).unwrap_or_default();
     let filter = v1::WorkFilter {
         office: args.office.unwrap_or_default(),
         states: args.state.into_iter().map(i32::from).collect(),
@@ -161,7 +181,8 @@ async fn list(session: &Session, args: ListArgs) -> Result<(), Failure> {
         page_token: args.page_token,
         counts_only: false,
     };
-    let response = if args.all { every_page!(session, request, cases) } else { session.call(request).await? };
+    let response =
+        if args.all { every_page!(session, request, cases) } else { session.call(request).await? };
     if response.order() != order {
         eprintln!("there are too many cases to sort by deadline, so the oldest come first");
     }
@@ -178,8 +199,15 @@ async fn list(session: &Session, args: ListArgs) -> Result<(), Failure> {
                 case.transfer_due.clone(),
             ]
         });
-        let mut lines = vec![table(["CASE", "OFFICE", "SERVICE", "STATE", "APPLICANT", "OFFICER", "DUE", "PASS ON BY"], rows)];
-        lines.extend(r.counts.iter().map(|counts| format!("found: {}{}", if counts.exact { "" } else { "at least " }, counts.total)));
+        let mut lines = vec![table(
+            ["CASE", "OFFICE", "SERVICE", "STATE", "APPLICANT", "OFFICER", "DUE", "PASS ON BY"],
+            rows,
+        )];
+        lines.extend(
+            r.counts.iter().map(|counts| {
+                format!("found: {}{}", if counts.exact { "" } else { "at least " }, counts.total)
+            }),
+        );
         if !r.next_page_token.is_empty() {
             lines.push(format!("more: --page-token {}", r.next_page_token));
         }
@@ -191,7 +219,8 @@ async fn list(session: &Session, args: ListArgs) -> Result<(), Failure> {
 /// Returns the cases to assign, each with the officer who must still have it.
 async fn cases_to_assign(session: &Session, args: &AssignArgs) -> Result<Vec<v1::CaseSummary>, Failure> {
     if args.cases.is_empty() {
-        let filter = Some(v1::WorkFilter { officers: args.from.iter().cloned().collect(), ..Default::default() });
+        let filter =
+            Some(v1::WorkFilter { officers: args.from.iter().cloned().collect(), ..Default::default() });
         let request = v1::ListWorkRequest { filter, page_size: 200, ..Default::default() };
         return Ok(every_page!(session, request, cases).cases);
     }
@@ -200,7 +229,12 @@ async fn cases_to_assign(session: &Session, args: &AssignArgs) -> Result<Vec<v1:
         let case_id = resolve_case_id(session, case.clone()).await?;
         let request = v1::GetCaseRequest { case_id: case_id.clone(), ..Default::default() };
         let v1::Case { number, officer, .. } = session.call(request).await?.case.unwrap_or_default();
-        cases.push(v1::CaseSummary { case_id, number, officer: args.from.clone().unwrap_or(officer), ..Default::default() });
+        cases.push(v1::CaseSummary {
+            case_id,
+            number,
+            officer: args.from.clone().unwrap_or(officer),
+            ..Default::default()
+        });
     }
     Ok(cases)
 }
@@ -238,5 +272,9 @@ async fn assign(session: &Session, args: AssignArgs) -> Result<(), Failure> {
         Format::Json => json!({"assigned": assigned, "refused": refused}).to_string(),
         Format::Table => format!("{} of {} cases are assigned to {}", assigned.len(), cases.len(), args.to),
     });
-    if refused.is_empty() { Ok(()) } else { Err(Failure::Broken(format!("cases not assigned: {}", refused.len()))) }
+    if refused.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::Broken(format!("cases not assigned: {}", refused.len())))
+    }
 }

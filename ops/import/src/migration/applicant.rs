@@ -9,9 +9,15 @@ use std::sync::LazyLock;
 pub(super) static KINDS: LazyLock<Choices<ReceiverKind>> = LazyLock::new(|| {
     Choices::new(&[
         (ReceiverKind::Person, &["физическое лицо", "фл", "физлицо", "физ лицо", "гражданин", "person"]),
-        (ReceiverKind::NonCitizen, &["иностранный гражданин", "иностранец", "лицо без гражданства", "foreigner"]),
+        (
+            ReceiverKind::NonCitizen,
+            &["иностранный гражданин", "иностранец", "лицо без гражданства", "foreigner"],
+        ),
         (ReceiverKind::SoleTrader, &["индивидуальный предприниматель", "ип", "sole trader"]),
-        (ReceiverKind::LegalEntity, &["юридическое лицо", "юл", "юрлицо", "юр лицо", "организация", "legal entity"]),
+        (
+            ReceiverKind::LegalEntity,
+            &["юридическое лицо", "юл", "юрлицо", "юр лицо", "организация", "legal entity"],
+        ),
         (ReceiverKind::ForeignLegalEntity, &["иностранная организация", "foreign entity"]),
     ])
 });
@@ -41,14 +47,21 @@ fn identity(cells: &mut Cells, usual: &str) -> Option<v1::IdentityDocument> {
         return None;
     }
     let named = fold(&cells.text("identity_kind"));
-    let is_named = |kind: &&DocumentKind| [kind.russian, kind.code, kind.english].iter().any(|name| fold(name) == named);
+    let is_named =
+        |kind: &&DocumentKind| [kind.russian, kind.code, kind.english].iter().any(|name| fold(name) == named);
     let kind = match named.as_str() {
         "" | "паспорт" => Some(usual),
-        "паспорт рф" | "паспорт гражданина российской федерации" => Some("passport"),
+        "паспорт рф" | "паспорт гражданина российской федерации" => {
+            Some("passport")
+        }
         _ => DOCUMENT_KINDS.iter().find(is_named).map(|kind| kind.code),
     };
     if kind.is_none() {
-        cells.fault("identity_kind", "такого вида нет: список есть в шаблоне", "unknown: the template lists the kinds");
+        cells.fault(
+            "identity_kind",
+            "такого вида нет: список есть в шаблоне",
+            "unknown: the template lists the kinds",
+        );
     }
     let (series, number) = typed::document(kind?, &format!("{series} {number}")).unwrap_or((series, number));
     Some(v1::IdentityDocument { kind: kind?.to_owned(), series, number, ..Default::default() })
@@ -59,7 +72,11 @@ fn birth_date(cells: &mut Cells) -> String {
     let born = serial_date(&text).map(|day| day.to_string());
     let born = born.or_else(|| BirthDate::parse(without_time(&text)).map(BirthDate::written));
     if born.is_none() && !text.is_empty() {
-        cells.fault("birth_date", "такой даты нет: пишите как 31.01.1990", "no such date: write it as 31.01.1990");
+        cells.fault(
+            "birth_date",
+            "такой даты нет: пишите как 31.01.1990",
+            "no such date: write it as 31.01.1990",
+        );
     }
     born.unwrap_or_default()
 }
@@ -74,7 +91,8 @@ pub(super) fn read(cells: &mut Cells) -> v1::Applicant {
         _ => typed::split_name(whole.strip_prefix("ИП ").unwrap_or(&whole)),
     };
     let name = Some(v1::PersonName { last_name, first_name, middle_name });
-    let inn = cells.identifier("inn", |text| typed::inn_of_entity(text).or(typed::inn_of_person(text)).is_some());
+    let inn =
+        cells.identifier("inn", |text| typed::inn_of_entity(text).or(typed::inn_of_person(text)).is_some());
     let snils = cells.identifier("snils", |text| typed::snils(text).is_some());
     let (ogrn, citizenship) = (cells.optional("ogrn"), cells.optional("citizenship"));
     let contact = Some(v1::Contact {
@@ -83,22 +101,35 @@ pub(super) fn read(cells: &mut Cells) -> v1::Applicant {
         address: cells.optional("address"),
         address_parts: None,
     });
-    let kind = match cells.choice("applicant_kind", &KINDS).unwrap_or_else(|| likely_kind(&whole, &inn, &citizenship)) {
+    let kind = match cells
+        .choice("applicant_kind", &KINDS)
+        .unwrap_or_else(|| likely_kind(&whole, &inn, &citizenship))
+    {
         ReceiverKind::SoleTrader => Kind::SoleTrader(v1::SoleTrader { name, inn, ogrnip: ogrn, contact }),
         ReceiverKind::LegalEntity => {
             let kpp = cells.identifier("kpp", |text| text.len() == 9);
             Kind::LegalEntity(v1::LegalEntity { name: whole, inn, kpp, ogrn, contact, ..Default::default() })
         }
-        ReceiverKind::ForeignLegalEntity => Kind::ForeignEntityRepresentative(v1::ForeignEntityRepresentative {
-            organisation: whole,
-            country: citizenship,
-            registration_number: ogrn,
-            contact,
-            ..Default::default()
-        }),
+        ReceiverKind::ForeignLegalEntity => {
+            Kind::ForeignEntityRepresentative(v1::ForeignEntityRepresentative {
+                organisation: whole,
+                country: citizenship,
+                registration_number: ogrn,
+                contact,
+                ..Default::default()
+            })
+        }
         ReceiverKind::NonCitizen => {
             let (birth_date, identity) = (birth_date(cells), identity(cells, "foreign_passport"));
-            Kind::ForeignPerson(v1::ForeignPerson { name, birth_date, citizenship, identity, snils, contact, ..Default::default() })
+            Kind::ForeignPerson(v1::ForeignPerson {
+                name,
+                birth_date,
+                citizenship,
+                identity,
+                snils,
+                contact,
+                ..Default::default()
+            })
         }
         _ => {
             let (birth_date, identity) = (birth_date(cells), identity(cells, "passport"));
@@ -130,15 +161,22 @@ pub(super) fn write(applicant: v1::Applicant) -> Written {
             (ReceiverKind::Person, full_name(one.name), one.contact, cells.concat())
         }
         Some(Kind::ForeignPerson(one)) => {
-            let cells = [personal(&one.birth_date, one.snils, one.identity), vec![("citizenship", one.citizenship)]];
+            let cells =
+                [personal(&one.birth_date, one.snils, one.identity), vec![("citizenship", one.citizenship)]];
             (ReceiverKind::NonCitizen, full_name(one.name), one.contact, cells.concat())
         }
-        Some(Kind::SoleTrader(one)) => {
-            (ReceiverKind::SoleTrader, full_name(one.name), one.contact, vec![("inn", one.inn), ("ogrn", one.ogrnip)])
-        }
-        Some(Kind::LegalEntity(one)) => {
-            (ReceiverKind::LegalEntity, one.name, one.contact, vec![("inn", one.inn), ("kpp", one.kpp), ("ogrn", one.ogrn)])
-        }
+        Some(Kind::SoleTrader(one)) => (
+            ReceiverKind::SoleTrader,
+            full_name(one.name),
+            one.contact,
+            vec![("inn", one.inn), ("ogrn", one.ogrnip)],
+        ),
+        Some(Kind::LegalEntity(one)) => (
+            ReceiverKind::LegalEntity,
+            one.name,
+            one.contact,
+            vec![("inn", one.inn), ("kpp", one.kpp), ("ogrn", one.ogrn)],
+        ),
         Some(Kind::ForeignEntityRepresentative(one)) => {
             let cells = vec![("citizenship", one.country), ("ogrn", one.registration_number)];
             (ReceiverKind::ForeignLegalEntity, one.organisation, one.contact, cells)

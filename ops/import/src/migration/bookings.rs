@@ -13,8 +13,21 @@ const CODE_DIGITS: usize = 6;
 
 pub(super) static PURPOSES: LazyLock<Choices<VisitPurpose>> = LazyLock::new(|| {
     Choices::new(&[
-        (VisitPurpose::Apply, &["подача документов", "подача", "приём", "приём документов", "подать документы", "apply"]),
-        (VisitPurpose::CollectResult, &["получение результата", "получение", "выдача", "выдача документов", "получение документов", "collect result"]),
+        (
+            VisitPurpose::Apply,
+            &["подача документов", "подача", "приём", "приём документов", "подать документы", "apply"],
+        ),
+        (
+            VisitPurpose::CollectResult,
+            &[
+                "получение результата",
+                "получение",
+                "выдача",
+                "выдача документов",
+                "получение документов",
+                "collect result",
+            ],
+        ),
         (VisitPurpose::AskStatus, &["справка о ходе дела", "ask status"]),
         (VisitPurpose::Other, &["консультация", "другое", "прочее", "other"]),
     ])
@@ -35,10 +48,18 @@ pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::BookingRow {
     let slot = local.and_then(|local| offset(&office, known).to_timestamp(local).ok());
     let (mut code, mut reference) = (typed::digits(&cells.optional("code")), cells.text("reference"));
     if is_digits(&code) && code.len() < CODE_DIGITS {
-        cells.remark("code", "дополнен нулями слева до шести цифр", "leading zeros were added to make six digits");
+        cells.remark(
+            "code",
+            "дополнен нулями слева до шести цифр",
+            "leading zeros were added to make six digits",
+        );
         code = format!("{code:0>CODE_DIGITS$}");
     } else if !code.is_empty() && (!is_digits(&code) || code.len() > CODE_DIGITS) {
-        cells.remark("code", "киоск принимает шесть цифр, поэтому код будет новым", "a kiosk takes six digits, so the code will be new");
+        cells.remark(
+            "code",
+            "киоск принимает шесть цифр, поэтому код будет новым",
+            "a kiosk takes six digits, so the code will be new",
+        );
         reference = format!("{} {reference}", std::mem::take(&mut code)).trim_end().to_owned();
     }
     v1::BookingRow {

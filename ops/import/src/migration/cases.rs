@@ -12,14 +12,63 @@ use std::sync::LazyLock;
 pub(super) static STATES: LazyLock<Choices<(CaseState, bool)>> = LazyLock::new(|| {
     use CaseState as S;
     Choices::new(&[
-        ((S::Accepted, false), &["принято", "принят", "принята", "зарегистрировано", "документы приняты", "принято в МФЦ", "ожидает отправки", "accepted"]),
-        ((S::Interagency, false), &["межведомственные запросы", "направлены межведомственные запросы", "межведомственный запрос", "межвед", "interagency"]),
-        ((S::AtAuthority, false), &["передано в ведомство", "в ведомстве", "направлено в ведомство", "отправлено в ведомство", "передано в орган", "передано в ОГВ", "на рассмотрении", "at authority"]),
-        ((S::Suspended, false), &["приостановлено", "приостановлен", "приостановлена", "приостановка", "suspended"]),
+        (
+            (S::Accepted, false),
+            &[
+                "принято",
+                "принят",
+                "принята",
+                "зарегистрировано",
+                "документы приняты",
+                "принято в МФЦ",
+                "ожидает отправки",
+                "accepted",
+            ],
+        ),
+        (
+            (S::Interagency, false),
+            &[
+                "межведомственные запросы",
+                "направлены межведомственные запросы",
+                "межведомственный запрос",
+                "межвед",
+                "interagency",
+            ],
+        ),
+        (
+            (S::AtAuthority, false),
+            &[
+                "передано в ведомство",
+                "в ведомстве",
+                "направлено в ведомство",
+                "отправлено в ведомство",
+                "передано в орган",
+                "передано в ОГВ",
+                "на рассмотрении",
+                "at authority",
+            ],
+        ),
+        (
+            (S::Suspended, false),
+            &["приостановлено", "приостановлен", "приостановлена", "приостановка", "suspended"],
+        ),
         ((S::Suspended, true), &["приостановлено в МФЦ"]),
         ((S::ResultReceived, false), &["получен результат", "результат получен", "result received"]),
         ((S::Refused, false), &["получен отказ", "отказано ведомством", "отказано", "отказ", "refused"]),
-        ((S::ReadyForIssue, false), &["готово к выдаче", "готов к выдаче", "готова к выдаче", "готово", "на выдаче", "к выдаче", "ожидает выдачи", "ready for issue", "ready"]),
+        (
+            (S::ReadyForIssue, false),
+            &[
+                "готово к выдаче",
+                "готов к выдаче",
+                "готова к выдаче",
+                "готово",
+                "на выдаче",
+                "к выдаче",
+                "ожидает выдачи",
+                "ready for issue",
+                "ready",
+            ],
+        ),
         ((S::ReadyForIssue, true), &["отказ готов к выдаче"]),
         ((S::Unclaimed, false), &["не востребовано", "невостребовано", "unclaimed"]),
         ((S::Unclaimed, true), &["отказ не востребован"]),
@@ -27,7 +76,10 @@ pub(super) static STATES: LazyLock<Choices<(CaseState, bool)>> = LazyLock::new(|
 });
 const CLOSED: [&str; 7] = ["выдан", "закрыт", "заверш", "отозван", "архив", "в архив", "issued"];
 static YES_NO: LazyLock<Choices<bool>> = LazyLock::new(|| {
-    Choices::new(&[(true, &["да", "есть", "1", "истина", "yes", "true"]), (false, &["нет", "0", "ложь", "no", "false"])])
+    Choices::new(&[
+        (true, &["да", "есть", "1", "истина", "yes", "true"]),
+        (false, &["нет", "0", "ложь", "no", "false"]),
+    ])
 });
 
 pub(super) fn state_label(row: &v1::CaseRow) -> String {
@@ -69,10 +121,15 @@ pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::CaseRow {
     if cells.text("service").is_empty() && cells.text("service_code").is_empty() {
         cells.missing("service");
     }
-    let [accepted_on, state_since, deadline, until] = ["accepted_on", "state_since", "deadline", until_column(state)]
-        .map(|name| cells.date(name).map(|day| day.to_string()).unwrap_or_default());
+    let [accepted_on, state_since, deadline, until] =
+        ["accepted_on", "state_since", "deadline", until_column(state)]
+            .map(|name| cells.date(name).map(|day| day.to_string()).unwrap_or_default());
     if deadline.is_empty() {
-        cells.remark("deadline", "не указан и считается по каталогу", "none is given, so it follows from the catalogue");
+        cells.remark(
+            "deadline",
+            "не указан и считается по каталогу",
+            "none is given, so it follows from the catalogue",
+        );
     }
     v1::CaseRow {
         old_number: cells.text("old_number"),

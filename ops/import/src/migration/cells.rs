@@ -59,7 +59,8 @@ impl Cells {
         let mut cells = Self { table, values: Vec::new(), faults: Vec::new(), remarks: Vec::new() };
         for (field, position) in columns {
             let field = &table.fields()[*field];
-            let Some(value) = row.cells.get(*position).filter(|value| value.contains(char::is_alphanumeric)) else {
+            let Some(value) = row.cells.get(*position).filter(|value| value.contains(char::is_alphanumeric))
+            else {
                 continue;
             };
             let shown = if field.kind == Kind::Moment { Some(value.as_str()) } else { row.shown(*position) };
@@ -105,7 +106,11 @@ impl Cells {
 
     fn message(&self, name: &str, ru: &str, en: &str) -> Message {
         let (title, value) = (self.table.column(name).unwrap_or(name), self.text(name));
-        Message::new(ru, en).about(&if value.is_empty() { title.to_owned() } else { format!("{title} {}", quoted(&value)) })
+        Message::new(ru, en).about(&if value.is_empty() {
+            title.to_owned()
+        } else {
+            format!("{title} {}", quoted(&value))
+        })
     }
 
     pub fn fault(&mut self, name: &str, ru: &str, en: &str) {
@@ -163,7 +168,8 @@ fn is_ambiguous(text: &str) -> bool {
 /// Reads the number of days that a date cell shows once it has lost its format.
 pub(super) fn serial_date(text: &str) -> Option<Date> {
     let (days, fraction) = text.split_once(['.', ',']).unwrap_or((text, "0"));
-    let days: i32 = days.parse().ok().filter(|_| days.len() == 5 && is_digits(days) && is_digits(fraction))?;
+    let days: i32 =
+        days.parse().ok().filter(|_| days.len() == 5 && is_digits(days) && is_digits(fraction))?;
     EPOCH.checked_add(days.days()).ok()
 }
 

@@ -11,11 +11,27 @@ use std::{collections::BTreeMap, sync::LazyLock};
 
 pub(super) static ROLES: LazyLock<Choices<&str>> = LazyLock::new(|| {
     Choices::new(&[
-        ("officer", &["специалист", "officer", "сотрудник", "специалист приёма", "универсальный специалист", "оператор"]),
-        ("head", &["руководитель", "head", "руководитель офиса", "начальник", "начальник отдела", "заведующий"]),
+        (
+            "officer",
+            &[
+                "специалист",
+                "officer",
+                "сотрудник",
+                "специалист приёма",
+                "универсальный специалист",
+                "оператор",
+            ],
+        ),
+        (
+            "head",
+            &["руководитель", "head", "руководитель офиса", "начальник", "начальник отдела", "заведующий"],
+        ),
         ("director", &["директор сети", "director"]),
         ("courier", &["курьер", "courier"]),
-        ("call-operator", &["оператор колл-центра", "call-operator", "оператор контакт-центра", "оператор call-центра"]),
+        (
+            "call-operator",
+            &["оператор колл-центра", "call-operator", "оператор контакт-центра", "оператор call-центра"],
+        ),
         ("authority", &["сотрудник ведомства", "authority"]),
         // In a centre's staff list, «администратор» alone is usually the person who meets visitors in the hall.
         ("administrator", &["администратор системы", "administrator", "системный администратор"]),
@@ -80,7 +96,11 @@ pub(super) fn read_office(cells: &mut Cells, known: &Known) -> v1::Office {
         // The cluster derives the offset from the new zone.
         Some(present) if present.time_zone != office.time_zone => office.utc_offset_minutes = 0,
         None if office.time_zone.is_empty() => {
-            cells.fault("time_zone", "нужен новому офису, например МСК+4", "a new office needs one, such as МСК+4");
+            cells.fault(
+                "time_zone",
+                "нужен новому офису, например МСК+4",
+                "a new office needs one, such as МСК+4",
+            );
         }
         _ => {}
     }
@@ -123,7 +143,11 @@ pub(super) fn read_person(cells: &mut Cells, known: &Known) -> v1::OfficePerson 
     if !offices.is_empty() {
         person.offices = offices;
     } else if person.offices.is_empty() && ["officer", "head"].contains(&person.role.as_str()) {
-        cells.remark("offices", "не заполнено: сотрудник не увидит дел", "the cell is empty: the person will see no cases");
+        cells.remark(
+            "offices",
+            "не заполнено: сотрудник не увидит дел",
+            "the cell is empty: the person will see no cases",
+        );
     }
     person
 }

@@ -44,7 +44,9 @@ fn hint(table: Table, field: &Field) -> String {
         "purpose" => return bookings::PURPOSES.labels(),
         "applicant_kind" => return applicant::KINDS.labels(),
         "identity_kind" => return DOCUMENT_KINDS.map(|kind| kind.russian).join("; "),
-        "code" if table == Table::Bookings => "Шесть цифр, которые знает посетитель. Если пусто, код будет новым",
+        "code" if table == Table::Bookings => {
+            "Шесть цифр, которые знает посетитель. Если пусто, код будет новым"
+        }
         "code" | "id" => "Латинские буквы, цифры, точка, дефис",
         "office" | "service" | "authority" => "Название или код в Окне",
         "offices" => "Названия или коды через точку с запятой",
@@ -54,7 +56,9 @@ fn hint(table: Table, field: &Field) -> String {
         "coordinates" => "55.7963, 49.1088",
         "time" => "09:30 по времени офиса",
         "state_since" => "День передачи, готовности или приостановления. Для приостановленных дел обязателен",
-        "deadline" => "Обещанный день готовности, без текущего приостановления. Если пусто, считается по каталогу",
+        "deadline" => {
+            "Обещанный день готовности, без текущего приостановления. Если пусто, считается по каталогу"
+        }
         "reason" => "Причина отказа, или основание приостановления как в каталоге",
         "on_portal" => "«нет», если прежняя система не сообщала о деле на Госуслуги",
         "new_number" => "Заполняется при выгрузке",
@@ -72,7 +76,11 @@ impl Export {
 
     pub(super) fn add(&mut self, mut cells: Written) {
         let cell = |field: &Field| {
-            cells.iter_mut().find(|(name, _)| *name == field.name).map(|(_, text)| std::mem::take(text)).unwrap_or_default()
+            cells
+                .iter_mut()
+                .find(|(name, _)| *name == field.name)
+                .map(|(_, text)| std::mem::take(text))
+                .unwrap_or_default()
         };
         self.rows.push(written_fields(self.table).map(cell).collect());
     }
@@ -89,22 +97,34 @@ impl Export {
         let mut hints = vec![["Столбец", "Обязателен", "Что писать"].map(str::to_owned).to_vec()];
         for field in written_fields(self.table) {
             let is_needed = self.table.required().contains(&field.name)
-                || matches!((self.table, field.name), (_, "name" | "applicant" | "time" | "time_zone") | (Table::Cases, "service"));
+                || matches!(
+                    (self.table, field.name),
+                    (_, "name" | "applicant" | "time" | "time_zone") | (Table::Cases, "service")
+                );
             let needed = if is_needed { "да" } else { "" };
             hints.push(vec![field.headers[0].to_owned(), needed.to_owned(), hint(self.table, field)]);
         }
         let title = self.table.title();
-        write::xlsx(&[(title.of(false), self.rows.as_slice()), (HINTS, hints.as_slice())]).map_err(|error| table_error(&error))
+        write::xlsx(&[(title.of(false), self.rows.as_slice()), (HINTS, hints.as_slice())])
+            .map_err(|error| table_error(&error))
     }
 }
 
 /// Reads a table of one office or of all. Cases are read page by page, so one that changes its state meanwhile may be
 /// missing or repeated.
-pub async fn export(cluster: &impl Catalogue, known: &Known, table: Table, office: Option<&str>) -> Result<Export, CallError> {
+pub async fn export(
+    cluster: &impl Catalogue,
+    known: &Known,
+    table: Table,
+    office: Option<&str>,
+) -> Result<Export, CallError> {
     let (mut export, offices) = (Export::template(table), known.offices(office));
     match table {
         Table::Offices => {
-            offices.iter().filter_map(|code| known.offices.get(*code)).for_each(|one| export.add(directory::write_office(one)));
+            offices
+                .iter()
+                .filter_map(|code| known.offices.get(*code))
+                .for_each(|one| export.add(directory::write_office(one)));
         }
         Table::Staff => {
             for person in known.people.values() {
@@ -135,9 +155,11 @@ async fn add_page(
     page_token: String,
 ) -> Result<String, CallError> {
     if export.table == Table::Bookings {
-        let request = v1::ListBookingsRequest { office, page_size: PAGE_SIZE, page_token, ..Default::default() };
+        let request =
+            v1::ListBookingsRequest { office, page_size: PAGE_SIZE, page_token, ..Default::default() };
         let page = cluster.call(request).await?;
-        let expected = page.bookings.into_iter().filter(|booking| booking.state() == v1::BookingState::Booked);
+        let expected =
+            page.bookings.into_iter().filter(|booking| booking.state() == v1::BookingState::Booked);
         expected.for_each(|booking| export.add(bookings::write(booking, known)));
         return Ok(page.next_page_token);
     }

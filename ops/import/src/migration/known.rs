@@ -53,7 +53,11 @@ pub(super) fn only(codes: &[&str], cells: &mut Cells, name: &str) -> String {
         [] => cells.fault(name, "нет в каталоге", "not in the catalogue"),
         _ => {
             let all = codes[..codes.len().min(NAMESAKES_SHOWN)].join(", ");
-            cells.fault(name, &format!("подходят несколько, укажите одно из: {all}"), &format!("several match, write one of: {all}"));
+            cells.fault(
+                name,
+                &format!("подходят несколько, укажите одно из: {all}"),
+                &format!("several match, write one of: {all}"),
+            );
         }
     }
     String::new()
@@ -80,7 +84,8 @@ impl Known {
         let mut known = Self { version: u64::MAX, ..Self::default() };
         let mut next = Some(String::new());
         while let Some(page_token) = next {
-            let page = cluster.call(v1::ListOfficesRequest { read: None, page_size: PAGE_SIZE, page_token }).await?;
+            let page =
+                cluster.call(v1::ListOfficesRequest { read: None, page_size: PAGE_SIZE, page_token }).await?;
             known.version = known.version.min(page.version);
             page.offices.into_iter().for_each(|office| known.add_office(office));
             next = Some(page.next_page_token).filter(|token| !token.is_empty());
@@ -103,7 +108,10 @@ impl Known {
 
     /// Returns the codes of the offices that a code or name may mean, or of all offices.
     pub fn offices(&self, text: Option<&str>) -> Vec<&str> {
-        text.map_or_else(|| self.offices.keys().map(String::as_str).collect(), |text| self.office_names.find(text))
+        text.map_or_else(
+            || self.offices.keys().map(String::as_str).collect(),
+            |text| self.office_names.find(text),
+        )
     }
 
     pub(super) fn add_office(&mut self, office: v1::Office) {
@@ -120,7 +128,8 @@ impl Known {
     }
 
     pub(super) fn add_service(&mut self, service: &v1::ServiceSummary) {
-        self.services.add(&service.code, &[russian(service.name.as_ref()), russian(service.short_name.as_ref())]);
+        self.services
+            .add(&service.code, &[russian(service.name.as_ref()), russian(service.short_name.as_ref())]);
     }
 
     /// Returns a row's service. The name decides if the code is unknown, because it may be the other system's.
@@ -133,7 +142,11 @@ impl Known {
         };
         let named = self.services.find(&name);
         if !named.is_empty() && !named.contains(&coded) {
-            cells.fault("service_code", "это код другой услуги, чем названа в строке", "the row names another service");
+            cells.fault(
+                "service_code",
+                "это код другой услуги, чем названа в строке",
+                "the row names another service",
+            );
         }
         coded.to_owned()
     }

@@ -40,8 +40,10 @@ impl Plan {
         let report = Report { table, dry_run: true, lines: Vec::new(), notes: Vec::new(), stopped: None };
         let mut plan = Self { report, rows: Vec::new(), version: known.version };
         let fields = table.fields();
-        let columns: Vec<_> = fields.iter().enumerate().map(|(key, one)| Column { key, headers: one.headers }).collect();
-        let required: Vec<_> = (0..fields.len()).filter(|key| table.required().contains(&fields[*key].name)).collect();
+        let columns: Vec<_> =
+            fields.iter().enumerate().map(|(key, one)| Column { key, headers: one.headers }).collect();
+        let required: Vec<_> =
+            (0..fields.len()).filter(|key| table.required().contains(&fields[*key].name)).collect();
         let sheets: Vec<_> = sheets.iter().filter(|sheet| sheet.name != HINTS).collect();
         let mut unread = Vec::new();
         for sheet in &sheets {
@@ -126,13 +128,19 @@ impl Plan {
             let (first, first_row) = *firsts.entry(identity(row)).or_insert((*at, row));
             let mut reject = |line: usize, other: usize, ru: &str, en: &str| {
                 let other = lines[other].place();
-                lines[line].reject(Message::new(format!("{ru}: {}", other.ru), format!("{en}: {}", other.en)));
+                lines[line]
+                    .reject(Message::new(format!("{ru}: {}", other.ru), format!("{en}: {}", other.en)));
             };
             if first != *at && first_row == row {
                 reject(*at, first, "Точный повтор", "An exact duplicate");
             } else if first != *at {
                 for (line, other) in [(*at, first), (first, *at)] {
-                    reject(line, other, "Повтор с другими данными, оставьте одну строку", "A duplicate with other data, keep one row");
+                    reject(
+                        line,
+                        other,
+                        "Повтор с другими данными, оставьте одну строку",
+                        "A duplicate with other data, keep one row",
+                    );
                 }
             }
         }
@@ -145,7 +153,10 @@ fn layout_notes(table: Table, sheet: &Sheet, found: &okno_tables::Table<'_, usiz
     let mut notes = Vec::new();
     let mut list = |ru: &str, en: &str, items: Vec<String>| {
         if !items.is_empty() {
-            notes.push(Message::new(format!("{ru}: {}", items.join(", ")), format!("{en}: {}", items.join(", "))));
+            notes.push(Message::new(
+                format!("{ru}: {}", items.join(", ")),
+                format!("{en}: {}", items.join(", ")),
+            ));
         }
     };
     let renamed = found.columns.iter().filter_map(|(key, position)| {
@@ -154,13 +165,18 @@ fn layout_notes(table: Table, sheet: &Sheet, found: &okno_tables::Table<'_, usiz
         differs.then(|| format!("{} → {}", quoted(header), quoted(field.headers[0])))
     });
     list("Столбцы поняты так", "The columns were read as", renamed.collect());
-    list("Эти столбцы не переносятся", "These columns are not imported", found.unknown.iter().map(|one| quoted(one)).collect());
+    list(
+        "Эти столбцы не переносятся",
+        "These columns are not imported",
+        found.unknown.iter().map(|one| quoted(one)).collect(),
+    );
     let skipped = found.skipped.iter().map(|(row, _)| row.to_string());
     list("Пропущены строки заголовков и итогов", "Rows of titles and totals were skipped", skipped.collect());
     let totals: Vec<_> = found.skipped.iter().filter(|(_, kind)| *kind == Skipped::Total).collect();
     if let [(number, _)] = totals[..]
         && let Some(row) = sheet.rows.iter().find(|row| row.number == *number)
-        && let Some(stated) = stated_count(&row.cells.join(";")).filter(|stated| *stated != found.records.len())
+        && let Some(stated) =
+            stated_count(&row.cells.join(";")).filter(|stated| *stated != found.records.len())
     {
         let count = found.records.len();
         notes.push(Message::new(

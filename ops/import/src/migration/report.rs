@@ -17,7 +17,8 @@ pub enum Fate {
 }
 
 impl Fate {
-    pub const ALL: [Self; 5] = [Self::Created, Self::Changed, Self::Unchanged, Self::Rejected, Self::Unconfirmed];
+    pub const ALL: [Self; 5] =
+        [Self::Created, Self::Changed, Self::Unchanged, Self::Rejected, Self::Unconfirmed];
 
     pub fn title(self) -> Message {
         match self {
@@ -75,16 +76,26 @@ impl Report {
 
     pub fn summary(&self, english: bool) -> String {
         let counts = Fate::ALL.map(|fate| (fate, self.count(fate)));
-        let shown = counts.iter().filter(|(fate, count)| *count > 0 || !matches!(fate, Fate::Changed | Fate::Unconfirmed));
-        let parts: Vec<_> = shown.map(|(fate, count)| format!("{}: {count}", fate.title().of(english))).collect();
-        let (rows, of) = if english { ("Rows in the file", "Of them") } else { ("Строк в файле", "Из них") };
+        let shown = counts
+            .iter()
+            .filter(|(fate, count)| *count > 0 || !matches!(fate, Fate::Changed | Fate::Unconfirmed));
+        let parts: Vec<_> =
+            shown.map(|(fate, count)| format!("{}: {count}", fate.title().of(english))).collect();
+        let (rows, of) = if english {
+            ("Rows in the file", "Of them")
+        } else {
+            ("Строк в файле", "Из них")
+        };
         format!("{rows}: {}. {of} {}.", self.lines.len(), parts.join(", "))
     }
 
     /// Returns what the reader must know besides the summary.
     pub fn advice(&self) -> Option<Message> {
         if self.dry_run {
-            return Some(Message::new("Это проверка: ничего не записано.", "This was a dry run: nothing was written."));
+            return Some(Message::new(
+                "Это проверка: ничего не записано.",
+                "This was a dry run: nothing was written.",
+            ));
         }
         self.stopped.as_ref().map(|_| {
             Message::new(
@@ -153,12 +164,20 @@ impl Report {
         let rows = self.lines.iter().map(|line| {
             let messages: Vec<_> = line.messages.iter().map(|message| message.of(english)).collect();
             let fate = line.fate.title().of(english).to_owned();
-            vec![line.sheet.clone(), line.row.to_string(), line.key.clone(), fate, line.number.clone(), messages.join(". ")]
+            vec![
+                line.sheet.clone(),
+                line.row.to_string(),
+                line.key.clone(),
+                fate,
+                line.number.clone(),
+                messages.join(". "),
+            ]
         });
         let rows: Vec<_> = std::iter::once(header.map(str::to_owned).to_vec()).chain(rows).collect();
         match format {
             FileFormat::Csv => Ok(write::csv(&rows)),
-            FileFormat::Xlsx => write::xlsx(&[(self.table.title().of(english), rows.as_slice())]).map_err(|error| table_error(&error)),
+            FileFormat::Xlsx => write::xlsx(&[(self.table.title().of(english), rows.as_slice())])
+                .map_err(|error| table_error(&error)),
         }
     }
 }

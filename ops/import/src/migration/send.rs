@@ -14,7 +14,12 @@ const OTHERS_AT_ONCE: usize = 4;
 
 /// Imports a plan, or only checks it. Running it again continues an import that was interrupted. `progress` gets the
 /// number of rows that are done, and their total.
-pub async fn run(cluster: &impl Catalogue, plan: Plan, dry_run: bool, progress: impl Fn(usize, usize)) -> Report {
+pub async fn run(
+    cluster: &impl Catalogue,
+    plan: Plan,
+    dry_run: bool,
+    progress: impl Fn(usize, usize),
+) -> Report {
     let mut report = Report { dry_run, ..plan.report };
     let at_once = if report.table == Table::Cases { CASES_AT_ONCE } else { OTHERS_AT_ONCE };
     let (mut rows, mut running, version) = (plan.rows.into_iter(), FuturesUnordered::new(), plan.version);
@@ -35,13 +40,24 @@ pub async fn run(cluster: &impl Catalogue, plan: Plan, dry_run: bool, progress: 
     }
 }
 
-async fn send(cluster: &impl Catalogue, row: Row, seen_version: u64, dry_run: bool) -> Result<v1::ImportOutcome, CallError> {
+async fn send(
+    cluster: &impl Catalogue,
+    row: Row,
+    seen_version: u64,
+    dry_run: bool,
+) -> Result<v1::ImportOutcome, CallError> {
     let outcome = match row {
-        Row::OpenCase(row) if !dry_run => cluster.call(v1::ImportCaseRequest { meta: None, row: Some(row) }).await?.outcome,
-        Row::Booking(row) if !dry_run => cluster.call(v1::ImportBookingRequest { meta: None, row: Some(row) }).await?.outcome,
+        Row::OpenCase(row) if !dry_run => {
+            cluster.call(v1::ImportCaseRequest { meta: None, row: Some(row) }).await?.outcome
+        }
+        Row::Booking(row) if !dry_run => {
+            cluster.call(v1::ImportBookingRequest { meta: None, row: Some(row) }).await?.outcome
+        }
         row => {
-            let outcome = cluster.call(v1::CheckImportRowRequest { read: None, row: Some(row.clone()) }).await?.outcome;
-            let writes = !dry_run && outcome.as_ref().is_some_and(|one| one.effect() != ImportEffect::Unchanged);
+            let outcome =
+                cluster.call(v1::CheckImportRowRequest { read: None, row: Some(row.clone()) }).await?.outcome;
+            let writes =
+                !dry_run && outcome.as_ref().is_some_and(|one| one.effect() != ImportEffect::Unchanged);
             // The row was merged with the entry as it was read, so a later change by somebody else must refuse it.
             let meta = Some(v1::RequestMeta { seen_version, ..Default::default() });
             match row {
@@ -96,7 +112,8 @@ fn refusal(error: &CallError, table: Table) -> Message {
         _ => Some((table.column(key)?, format!(" ({value})"))),
     });
     let (column, expected) = named.unwrap_or_default();
-    let unprefixed = problem.details.keys().find_map(|path| problem.message.strip_prefix(&format!("{path}: ")));
+    let unprefixed =
+        problem.details.keys().find_map(|path| problem.message.strip_prefix(&format!("{path}: ")));
     match unprefixed {
         Some(text) => Message::plain(text),
         None => Message::new(&problem.message, format!("{}{expected}", problem.message)),

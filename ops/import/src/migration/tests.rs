@@ -23,7 +23,8 @@ fn known() -> Known {
         offices: vec!["42-01".into()],
         position: None,
     });
-    for (code, name) in [("copy", "Выдача копии"), ("one", "Справка"), ("two", "Справка")] {
+    for (code, name) in [("copy", "Выдача копии"), ("one", "Справка"), ("two", "Справка")]
+    {
         let name = Some(v1::Text { ru: name.into(), en: String::new() });
         known.add_service(&v1::ServiceSummary { code: code.into(), name, ..Default::default() });
     }
@@ -45,7 +46,10 @@ fn typed_case() -> v1::CaseRow {
 #[test]
 fn a_case_is_read_from_another_systems_headers_and_names() {
     let case = typed_case();
-    assert_eq!([&case.old_number, &case.office, &case.service, &case.officer], ["007/26", "42-01", "copy", "anna"]);
+    assert_eq!(
+        [&case.old_number, &case.office, &case.service, &case.officer],
+        ["007/26", "42-01", "copy", "anna"]
+    );
     assert_eq!([&case.accepted_on, &case.deadline], ["2026-03-02", "2026-03-16"]);
     assert_eq!((case.state(), case.refusal), (v1::CaseState::ReadyForIssue, true));
     let Some(Kind::Person(person)) = case.applicant.unwrap().kind else { panic!("a person") };
@@ -57,7 +61,10 @@ fn an_export_is_read_back_and_has_no_formula() {
     let mut export = Export::template(Table::Cases);
     export.add(cases::write(v1::ExportedCase { row: Some(typed_case()), ..Default::default() }, &known()));
     for format in [FileFormat::Csv, FileFormat::Xlsx] {
-        assert_eq!(plan(Table::Cases, export.to_bytes(format).unwrap()).rows, [(0, Row::OpenCase(typed_case()))]);
+        assert_eq!(
+            plan(Table::Cases, export.to_bytes(format).unwrap()).rows,
+            [(0, Row::OpenCase(typed_case()))]
+        );
     }
     assert!(String::from_utf8(export.to_bytes(FileFormat::Csv).unwrap()).unwrap().contains(";\"=\"\"=1+"));
     for table in Table::ALL {
@@ -105,9 +112,15 @@ fn directory_rows_keep_what_the_table_lacks() {
 
 #[test]
 fn a_bookings_time_is_local_in_every_form() {
-    for moment in ["02.03.2026;13:30", "2 марта 2026;13-30", "02.03.2026 13:30;", "46083,5625;", "46083;1:30:00 PM"] {
+    for moment in
+        ["02.03.2026;13:30", "2 марта 2026;13-30", "02.03.2026 13:30;", "46083,5625;", "46083;1:30:00 PM"]
+    {
         let rows = plan(Table::Bookings, format!("Офис;Дата;Время;Код\n42-01;{moment};52916")).rows;
         let [(_, Row::Booking(booking))] = &rows[..] else { panic!("{moment}") };
-        assert_eq!([&booking.slot.unwrap().to_string(), &booking.code], ["2026-03-02T06:30:00Z", "052916"], "{moment}");
+        assert_eq!(
+            [&booking.slot.unwrap().to_string(), &booking.code],
+            ["2026-03-02T06:30:00Z", "052916"],
+            "{moment}"
+        );
     }
 }

@@ -38,7 +38,8 @@ async fn complex_request(cluster: &Cluster, clerk: &Browser) {
 
     desk.step(&first, Step::Withdraw(Default::default())).await.unwrap();
     eventually("the withdrawal to reach the waiting case", SOON, async || {
-        let found = desk.call(proto::GetComplexRequestRequest { read: None, case_id: second.clone() }).await.unwrap();
+        let found =
+            desk.call(proto::GetComplexRequestRequest { read: None, case_id: second.clone() }).await.unwrap();
         let status = found.request.unwrap().cases[1].predecessors[0].status();
         (status == proto::PredecessorStatus::Withdrawn).then_some(()).ok_or("pending")
     })

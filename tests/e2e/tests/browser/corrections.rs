@@ -29,7 +29,11 @@ async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
     let id = desk.open(1).await.expect("a case");
     desk.add(&id, "0000 777777").await.expect("a document");
     let result = proto::ReceiveResultStep { reference: "17".into(), ..Default::default() };
-    for step in [Step::Accept(Default::default()), Step::SendToAuthority(Default::default()), Step::ReceiveResult(result)] {
+    for step in [
+        Step::Accept(Default::default()),
+        Step::SendToAuthority(Default::default()),
+        Step::ReceiveResult(result),
+    ] {
         desk.step(&id, step).await.expect("a step");
     }
     let (clerk, home) = (officer(&cluster, 1, 1).await, home(&cluster, 1));
@@ -55,7 +59,8 @@ async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
     };
     open_row().await;
     clerk.is_accessible().await;
-    finish(&clerk, &[("reference", "0000 777778"), ("reason", "Опечатка")], "«0000 777777» → «0000 777778»").await;
+    finish(&clerk, &[("reference", "0000 777778"), ("reason", "Опечатка")], "«0000 777777» → «0000 777778»")
+        .await;
     open_row().await;
     clerk.click("#strike summary").await;
     clerk.click("#strike-reason").await;

@@ -22,7 +22,11 @@ async fn an_applicant_is_known_everywhere_and_collects_in_another_office() {
     let (home, colleague) = (home(&cluster, 1), people::writer(0));
     accounts::open(&cluster, &colleague).await;
     accounts::hire(&cluster, COURIER, "Курьеров Кирилл Примерович", "courier").await;
-    cluster.desk("operator", &colleague).call(desk::open(people::BUSY_OFFICE, 7)).await.expect("an earlier case");
+    cluster
+        .desk("operator", &colleague)
+        .call(desk::open(people::BUSY_OFFICE, 7))
+        .await
+        .expect("an earlier case");
 
     let clerk = officer(&cluster, 1, 1).await;
     clerk.go(&format!("{home}/reception")).await;

@@ -10,16 +10,27 @@ use std::time::Duration;
 async fn each_regional_role_does_its_work() {
     let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
-    for (id, role) in [("berezina", "administrator"), ("yasenev", "editor"), ("ivina", "call-operator"), ("kedrova", "director")] {
-        let person = proto::OfficePerson { person_id: id.into(), name: "Примеров Пример".into(), role: role.into(), ..Default::default() };
+    for (id, role) in [
+        ("berezina", "administrator"),
+        ("yasenev", "editor"),
+        ("ivina", "call-operator"),
+        ("kedrova", "director"),
+    ] {
+        let person = proto::OfficePerson {
+            person_id: id.into(),
+            name: "Примеров Пример".into(),
+            role: role.into(),
+            ..Default::default()
+        };
         cluster.admin().call(proto::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
         accounts::open(&cluster, id).await;
     }
-    accounts::open(&cluster, people::HEAD).await;
     let desk = cluster.officer();
     let id = desk.open(1).await.unwrap();
     desk.step(&id, Step::Accept(proto::AcceptStep {})).await.unwrap();
-    desk.step(&id, Step::SendToAuthority(proto::SendToAuthorityStep { register_number: "7".into() })).await.unwrap();
+    desk.step(&id, Step::SendToAuthority(proto::SendToAuthorityStep { register_number: "7".into() }))
+        .await
+        .unwrap();
     let case = office::receipt(&desk, &id, Duration::ZERO).await.unwrap().case;
     let (home, b) = (home(&cluster, 1), Browser::open().await);
 

@@ -12,7 +12,9 @@ async fn a_sick_colleagues_work_reaches_her_substitute() {
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, SICK, "Простудина Вера Примеровна", "officer").await;
     let (pages, second_head) = (cluster.desk("web", "pages"), cluster.desk("operator", people::HEAD));
-    let desk = accounts::sign_in(&pages, proto::AccountKind::Operator, SICK, accounts::PASSWORD).await.expect("signed in");
+    let desk = accounts::sign_in(&pages, proto::AccountKind::Operator, SICK, accounts::PASSWORD)
+        .await
+        .expect("signed in");
     let mut cases = Vec::new();
     for visitor in 1..=4 {
         let case = desk.open(visitor).await.expect("a case");
@@ -58,7 +60,11 @@ async fn a_sick_colleagues_work_reaches_her_substitute() {
     for case in &cases[..2] {
         head.click(&format!("[name=case][value^='{case}']")).await;
     }
-    let meanwhile = proto::AssignCaseRequest { case_id: cases[0].clone(), officer: people::HEAD.into(), ..Default::default() };
+    let meanwhile = proto::AssignCaseRequest {
+        case_id: cases[0].clone(),
+        officer: people::HEAD.into(),
+        ..Default::default()
+    };
     second_head.call(meanwhile).await.expect("assigned");
     head.choose("assignee", people::OFFICER).await;
     head.press("Поручить отмеченные").await;

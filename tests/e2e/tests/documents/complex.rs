@@ -28,7 +28,10 @@ async fn complex_request(cluster: &Cluster) -> String {
     let (officer, run) = (cluster.officer(), |line: String| oknoctl(cluster, &line, &[]));
     let first = accepted(&officer, 1).await;
     let foreign = officer.open(2).await.unwrap();
-    assert_has(&run(format!("complex join {foreign} --with {first}")).unwrap_err(), &["COMPLEX_REQUEST_IMPOSSIBLE"]);
+    assert_has(
+        &run(format!("complex join {foreign} --with {first}")).unwrap_err(),
+        &["COMPLEX_REQUEST_IMPOSSIBLE"],
+    );
     assert_has(&run(format!("complex show {first}")).unwrap(), &["no complex request"]);
     let (second, third) = (officer.open(1).await.unwrap(), officer.open(1).await.unwrap());
     for (case, after) in [(&second, &first), (&third, &second)] {
@@ -38,7 +41,9 @@ async fn complex_request(cluster: &Cluster) -> String {
     let get = proto::GetComplexRequestRequest { read: None, case_id: second.clone() };
     let request = async || officer.call(get.clone()).await.unwrap().request.unwrap();
     let planned = eventually("the numbers", SOON, async || {
-        Some(request().await).filter(|found| found.cases.iter().all(|case| !case.number.is_empty())).ok_or("none")
+        Some(request().await)
+            .filter(|found| found.cases.iter().all(|case| !case.number.is_empty()))
+            .ok_or("none")
     })
     .await;
     let [one, two, three] = &planned.cases[..] else { panic!("{planned:?}") };
@@ -46,7 +51,10 @@ async fn complex_request(cluster: &Cluster) -> String {
     assert_eq!((&planned.number, &planned.ready_by), (&one.number, &three.ready_by));
     assert_eq!(why(cluster.desk("operator", &people::writer(0)).call(get.clone()).await), "OFFICE_FOREIGN");
     let receipt = run(format!("complex receipt {}", two.number)).unwrap();
-    assert_eq!(["Номер дела", "после результата", "Запрос подал"].map(|words| receipt.matches(words).count()), [3, 2, 1]);
+    assert_eq!(
+        ["Номер дела", "после результата", "Запрос подал"].map(|words| receipt.matches(words).count()),
+        [3, 2, 1]
+    );
 
     let pass_on = || Step::SendToAuthority(Default::default());
     assert_eq!(why(officer.step(&second, pass_on()).await), "CASE_WAITING");
@@ -64,7 +72,8 @@ async fn complex_request(cluster: &Cluster) -> String {
 }
 
 async fn complaint(cluster: &Cluster, case: &str) {
-    let (office, run) = (people::QUIET_OFFICE, |line: String| oknoctl(cluster, &format!("complaint {line}"), &[]));
+    let (office, run) =
+        (people::QUIET_OFFICE, |line: String| oknoctl(cluster, &format!("complaint {line}"), &[]));
     let recorded = run(format!("record --office {office} --complainant Примеров --ground other --respondent centre --text <b>Душно --case {case}")).unwrap();
     let id = recorded.split_whitespace().last().unwrap();
     let scan = cluster.file.context.with_file_name("жалоба.png");
@@ -80,7 +89,10 @@ async fn complaint(cluster: &Cluster, case: &str) {
     run(format!("revoke {id} --reason Адресат")).unwrap();
     run(format!("end {id} --outcome forwarded --to Министерство --answer Направлена")).unwrap();
     assert_has(&run(format!("print {id} --answer")).unwrap(), &["Уведомление о направлении", "Министерство"]);
-    let listed = || ["--open", "--pending"].map(|flag| run(format!("list --office {office} {flag}")).unwrap().contains(id));
+    let listed = || {
+        ["--open", "--pending"]
+            .map(|flag| run(format!("list --office {office} {flag}")).unwrap().contains(id))
+    };
     assert_eq!(listed(), [false, true]);
     run(format!("sent {id} --means Письмом")).unwrap();
     assert_eq!(listed(), [false, false]);

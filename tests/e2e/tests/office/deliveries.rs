@@ -13,7 +13,8 @@ const REGISTER: &str = "tikhaya:1";
 
 /// Runs `oknoctl` as the sending office's officer. Returns what it printed.
 fn oknoctl(cluster: &Cluster, line: &str) -> Result<String, String> {
-    let output = bare(&sibling("oknoctl")).arg("--config").arg(&cluster.file.context).args(line.split(' ')).output();
+    let output =
+        bare(&sibling("oknoctl")).arg("--config").arg(&cluster.file.context).args(line.split(' ')).output();
     let output = output.expect("oknoctl can be started");
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     if output.status.success() { Ok(text) } else { Err(text) }
@@ -21,7 +22,8 @@ fn oknoctl(cluster: &Cluster, line: &str) -> Result<String, String> {
 
 /// Returns the reason for which a hand-out is refused.
 async fn issue(desk: &Desk, case: &str) -> Option<String> {
-    let step = Step::Issue(proto::IssueStep { received_by: "Посетителев".into(), ..Default::default() });
+    let step =
+        Step::Issue(proto::IssueStep { received_by: "Посетителев".into(), ..Default::default() });
     desk.step(case, step).await.err().map(|error| error.reason().to_owned())
 }
 
@@ -60,25 +62,43 @@ async fn a_result_is_issued_only_where_its_paper_is() {
     assert_eq!(far.call(own.clone()).await.unwrap().cases, []);
     let number = far.call(everywhere.clone()).await.unwrap().cases.remove(0).number;
     oknoctl(&cluster, &format!("region collect {number} --office {FAR}")).unwrap();
-    assert!(oknoctl(&cluster, &format!("transfer ready --office {HOME} --for-offices")).unwrap().contains(&number));
+    assert!(
+        oknoctl(&cluster, &format!("transfer ready --office {HOME} --for-offices"))
+            .unwrap()
+            .contains(&number)
+    );
 
     // The offline server has not heard of the register and could still issue the paper, so it must stay.
     go_offline(&cluster, &server).await;
     oknoctl(&cluster, &format!("transfer open --office {HOME} --to-office {FAR}")).unwrap();
     oknoctl(&cluster, &format!("transfer add {REGISTER} {number}")).unwrap();
     oknoctl(&cluster, &format!("transfer print {REGISTER}")).unwrap();
-    let refused = oknoctl(&cluster, &format!("transfer hand-over {REGISTER} --given-by Липова --taken-by Курьеров"));
+    let refused =
+        oknoctl(&cluster, &format!("transfer hand-over {REGISTER} --given-by Липова --taken-by Курьеров"));
     assert!(refused.as_ref().is_err_and(|text| text.contains("SENDER_OFFLINE")), "{refused:?}");
     server.link.restore();
     server.settled().await;
     let (transfer_id, given_by, taken_by) = (REGISTER.to_owned(), "Липова".into(), "Курьеров".into());
-    home.call(proto::HandOverTransferRequest { meta: None, transfer_id: transfer_id.clone(), given_by, taken_by }).await.unwrap();
+    home.call(proto::HandOverTransferRequest {
+        meta: None,
+        transfer_id: transfer_id.clone(),
+        given_by,
+        taken_by,
+    })
+    .await
+    .unwrap();
     assert_eq!(issue(&home, &id).await.as_deref(), Some("PAPER_TRAVELLING"));
     assert_eq!(issue(&far, &id).await.as_deref(), Some("OFFICE_FOREIGN"));
-    far.call(proto::CheckOffCaseRequest { transfer_id, case: number.clone(), ..Default::default() }).await.unwrap();
+    far.call(proto::CheckOffCaseRequest { transfer_id, case: number.clone(), ..Default::default() })
+        .await
+        .unwrap();
     assert_eq!(far.call(own).await.unwrap().cases.len(), 1);
     assert_eq!(far.call(everywhere).await.unwrap().cases.len(), 1);
-    assert!(oknoctl(&cluster, &format!("region show {number}")).unwrap().contains("in rechnaya, collected in rechnaya"));
+    assert!(
+        oknoctl(&cluster, &format!("region show {number}"))
+            .unwrap()
+            .contains("in rechnaya, collected in rechnaya")
+    );
     assert_eq!(issue(&home, &id).await.as_deref(), Some("PAPER_ELSEWHERE"));
 
     server.link.cut();
@@ -88,15 +108,23 @@ async fn a_result_is_issued_only_where_its_paper_is() {
 
     let auditor = cluster.desk("auditor", "revizor");
     let day = |days| (jiff::Zoned::now().date() + jiff::Span::new().days(days)).to_string();
-    let query = proto::ReportQuery { report: "cases".into(), from: day(-7), to: day(7), group: vec!["office".into()], filters: Vec::new() };
+    let query = proto::ReportQuery {
+        report: "cases".into(),
+        from: day(-7),
+        to: day(7),
+        group: vec!["office".into()],
+        filters: Vec::new(),
+    };
     let report = auditor.call(proto::GetReportRequest { read: None, query: Some(query) }).await.unwrap();
     let credited = |measure: &str| {
-        let column = report.report.as_ref().unwrap().columns.iter().position(|column| column.code == measure).unwrap();
+        let column =
+            report.report.as_ref().unwrap().columns.iter().position(|column| column.code == measure).unwrap();
         let rows = report.rows.iter().filter(|row| row.cells[column].value == Some(1.0));
         rows.map(|row| row.keys[0].key.as_str()).collect::<Vec<_>>()
     };
     assert_eq!((credited("accepted"), credited("issued")), (vec![HOME], vec![FAR]));
-    let inquiry = proto::ListAuditRecordsRequest { case: id, principal: people::writer(0), ..Default::default() };
+    let inquiry =
+        proto::ListAuditRecordsRequest { case: id, principal: people::writer(0), ..Default::default() };
     eventually("the search is in the audit trail", WITHIN, async || {
         let records = auditor.call(inquiry.clone()).await.unwrap().records;
         records.iter().any(|record| record.method.ends_with("/SearchRegion")).then_some(()).ok_or(records)

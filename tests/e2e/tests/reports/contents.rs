@@ -1,6 +1,7 @@
 //! Tests reports (R-P1 to R-P3, R-P5, R-S1): their agreement with an independent script, the queue's
 //! statistics and the journal; behaviour under failures; access control; and export to files and e-mail.
 
+mod corrections;
 mod day;
 
 use crate::support::region;

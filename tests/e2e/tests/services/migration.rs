@@ -14,7 +14,11 @@ const CASES: u64 = 500;
 
 fn command(cluster: &Cluster, line: &str) -> Command {
     let mut command = bare(&sibling("oknoctl"));
-    command.current_dir(cluster.scratch()).args(["-o", "json", "--config"]).arg(&cluster.file.context).args(line.split(' '));
+    command
+        .current_dir(cluster.scratch())
+        .args(["-o", "json", "--config"])
+        .arg(&cluster.file.context)
+        .args(line.split(' '));
     command
 }
 
@@ -43,13 +47,22 @@ async fn a_region_moves_in_once_and_its_export_is_read_back() {
     ] {
         save("table.csv", text);
         for (flag, expected) in [(" --dry-run", [1, 0, 0]), ("", [1, 0, 0]), ("", [0, 1, 0])] {
-            assert_eq!(counts(&oknoctl(&cluster, &format!("import {table} table.csv{flag}"), 0)), expected, "{table}");
+            assert_eq!(
+                counts(&oknoctl(&cluster, &format!("import {table} table.csv{flag}"), 0)),
+                expected,
+                "{table}"
+            );
         }
     }
 
-    let row = |n, accepted| format!("МФЦ-{n}/26;{QUIET_OFFICE};{SERVICE};{};в ведомстве;{};Пробный Пётр\n", day(accepted), day(9));
+    let row = |n, accepted| {
+        format!("МФЦ-{n}/26;{QUIET_OFFICE};{SERVICE};{};в ведомстве;{};Пробный Пётр\n", day(accepted), day(9))
+    };
     let rows: String = (1..=CASES).map(|n| row(n, -5)).collect();
-    save("cases.csv", &format!("Номер дела;Офис;Услуга;Дата приёма;Состояние;Срок;Заявитель\n{}{rows}", row(0, 3)));
+    save(
+        "cases.csv",
+        &format!("Номер дела;Офис;Услуга;Дата приёма;Состояние;Срок;Заявитель\n{}{rows}", row(0, 3)),
+    );
     let checked = oknoctl(&cluster, "import cases cases.csv --dry-run", 1);
     assert_eq!(counts(&checked), [CASES, 0, 1]);
     assert_eq!(checked["findings"][0]["messages"][0], "Дата приёма: Этот день ещё не наступил");
@@ -58,7 +71,8 @@ async fn a_region_moves_in_once_and_its_export_is_read_back() {
     let officer = cluster.officer();
     let mut interrupted = command(&cluster, "import cases cases.csv").spawn().unwrap();
     eventually("the first case is imported", Duration::from_secs(20), async || {
-        let filter = Some(proto::CaseFilter { by: Some(proto::case_filter::By::Number("мфц 1-26".into())) });
+        let filter =
+            Some(proto::CaseFilter { by: Some(proto::case_filter::By::Number("мфц 1-26".into())) });
         officer.call(proto::ListCasesRequest { filter, ..Default::default() }).await
     })
     .await;
@@ -73,6 +87,10 @@ async fn a_region_moves_in_once_and_its_export_is_read_back() {
     for table in ["offices", "staff", "cases", "bookings"] {
         let rows = oknoctl(&cluster, &format!("export {table} {table}.xlsx"), 0)["rows"].as_u64().unwrap();
         assert!(if table == "cases" { rows == CASES } else { rows > 0 }, "{table}: {rows}");
-        assert_eq!(counts(&oknoctl(&cluster, &format!("import {table} {table}.xlsx"), 0)), [0, rows, 0], "{table}");
+        assert_eq!(
+            counts(&oknoctl(&cluster, &format!("import {table} {table}.xlsx"), 0)),
+            [0, rows, 0],
+            "{table}"
+        );
     }
 }

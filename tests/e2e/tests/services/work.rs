@@ -13,10 +13,20 @@ async fn a_head_reassigns_an_officers_cases_from_the_command_line() {
     let expect = |person: &str, line: &str, code: i32, words: &str| {
         let pair = cluster.identity("operator", person);
         let mut command = bare(&sibling("oknoctl"));
-        command.arg("--config").arg(&cluster.file.context).arg("--cert").arg(&pair.certificate).arg("--key").arg(&pair.key);
+        command
+            .arg("--config")
+            .arg(&cluster.file.context)
+            .arg("--cert")
+            .arg(&pair.certificate)
+            .arg("--key")
+            .arg(&pair.key);
         let output = command.arg("work").args(line.split(' ')).output().expect("oknoctl can be started");
         let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
-        assert!(output.status.code() == Some(code) && text.contains(words), "{line}: {}\n{text}", output.status);
+        assert!(
+            output.status.code() == Some(code) && text.contains(words),
+            "{line}: {}\n{text}",
+            output.status
+        );
     };
     let mut cases = Vec::new();
     for visitor in 1..=4 {

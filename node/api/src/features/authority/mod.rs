@@ -54,7 +54,9 @@ fn convert(backend: &Backend, case: &Case, language: Language) -> v1::AuthorityS
         utc_offset_minutes: office.utc_offset_minutes,
         register_number: match sent.map(|record| &record.step) {
             // A set that went through a channel has the channel's code there.
-            Some(Step::SendToAuthority { register_number }) if case.sending().is_none() => register_number.clone(),
+            Some(Step::SendToAuthority { register_number }) if case.sending().is_none() => {
+                register_number.clone()
+            }
             _ => String::new(),
         },
         sent_at: sent.and_then(|record| timestamp(record.stamp.at_ms)),
@@ -85,8 +87,12 @@ async fn list(
     Ok(v1::ListAuthoritySetsResponse {
         meta,
         sets: cases.iter().map(|case| convert(&backend, case, context.language)).collect(),
-        next_page_token: next.map(|next| backend.next_page(&context, b"", &cursor_bytes(&next))).unwrap_or_default(),
-        authority_name: authority.map_or("", |one| one.name.of(context.language == Language::English)).to_owned(),
+        next_page_token: next
+            .map(|next| backend.next_page(&context, b"", &cursor_bytes(&next)))
+            .unwrap_or_default(),
+        authority_name: authority
+            .map_or("", |one| one.name.of(context.language == Language::English))
+            .to_owned(),
         department: person.position.department,
     })
 }
@@ -119,10 +125,17 @@ async fn get(
         set: Some(convert(&backend, case, context.language)),
         documents: documents
             .iter()
-            .map(|one| v1::SetDocument { files: Vec::new(), ..set_document(case, one, service, context.language) })
+            .map(|one| v1::SetDocument {
+                files: Vec::new(),
+                ..set_document(case, one, service, context.language)
+            })
             .collect(),
         incomplete_reason: case.incomplete_reason(&catalogue).to_owned(),
-        actions: actions.into_iter().filter(|(_, possible)| *possible).map(|(action, _)| action.into()).collect(),
+        actions: actions
+            .into_iter()
+            .filter(|(_, possible)| *possible)
+            .map(|(action, _)| action.into())
+            .collect(),
     })
 }
 
@@ -139,7 +152,9 @@ async fn handle(
         v1::AuthorityAction::Return => AuthorityAction::Return { reason },
         v1::AuthorityAction::Result => AuthorityAction::Result { reference },
         v1::AuthorityAction::Refusal => AuthorityAction::Refusal { reason, reference },
-        v1::AuthorityAction::Unspecified => return Err(Failure::field("action", "обязательное поле", "required")),
+        v1::AuthorityAction::Unspecified => {
+            return Err(Failure::field("action", "обязательное поле", "required"));
+        }
     };
     let command = Command::Authority(Box::new(action));
     let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;

@@ -9,7 +9,7 @@ use crate::{
     node_backend::NodeBackend,
     rpc::Routes,
 };
-use okno_domain::{case::Case, directory::Role, rows::applicant_key, typed};
+use okno_domain::{case::Case, directory::Role, people::applicant_key, typed};
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
 use std::sync::Arc;

@@ -43,7 +43,9 @@ pub(super) async fn correct(
     let command = Command::Correct {
         lodged: Box::new(lodged),
         on: date_opt("registered_on", message.registered_on())?.unwrap_or(on),
-        seen: message.seen_corrections.unwrap_or(complaint.corrections().last().map_or(0, |last| last.number)),
+        seen: message
+            .seen_corrections
+            .unwrap_or(complaint.corrections().last().map_or(0, |last| last.number)),
         reason: typed::line(&message.reason),
     };
     let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
@@ -82,7 +84,8 @@ pub(super) async fn remove_file(
     message: v1::RemoveComplaintFileRequest,
 ) -> Result<v1::RemoveComplaintFileResponse, Failure> {
     let target = complaint_ref(&message.complaint_id)?;
-    let command = Command::RemoveFile { file: file_id("file", &message.file)?, reason: typed::line(&message.reason) };
+    let command =
+        Command::RemoveFile { file: file_id("file", &message.file)?, reason: typed::line(&message.reason) };
     let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
     Ok(v1::RemoveComplaintFileResponse { meta })
 }
@@ -94,7 +97,10 @@ pub(super) async fn record_sent(
     message: v1::RecordComplaintAnswerSentRequest,
 ) -> Result<v1::RecordComplaintAnswerSentResponse, Failure> {
     let target = complaint_ref(&message.complaint_id)?;
-    let command = Command::RecordSent { means: typed::line(&message.means), on: date_opt("sent_on", &message.sent_on)? };
+    let command = Command::RecordSent {
+        means: typed::line(&message.means),
+        on: date_opt("sent_on", &message.sent_on)?,
+    };
     let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
     Ok(v1::RecordComplaintAnswerSentResponse { meta })
 }

@@ -6,7 +6,10 @@ use crate::{
     wire::{Converted, actor, date_text, deadline, from_wire, invalid_enum, timestamp, to_wire},
 };
 use okno_domain::{
-    complaint::{Complaint, Correction, DeadlineStatus, Ended, Ground, Outcome, Recipient, Recorded, Respondent, Superseded},
+    complaint::{
+        Complaint, Correction, DeadlineStatus, Ended, Ground, Outcome, Recipient, Recorded, Respondent,
+        Superseded,
+    },
     typed,
 };
 use okno_proto::v1;
@@ -82,22 +85,22 @@ fn record(recorded: &Recorded) -> v1::Complaint {
 }
 
 fn add_decision(message: &mut v1::Complaint, ended: &Ended) {
-        let outcome = match &ended.outcome {
-            Outcome::Upheld => v1::ComplaintOutcome::Upheld,
-            Outcome::PartlyUpheld => v1::ComplaintOutcome::PartlyUpheld,
-            Outcome::Rejected => v1::ComplaintOutcome::Rejected,
-            Outcome::Unanswered => v1::ComplaintOutcome::Unanswered,
-            Outcome::Forwarded { to } => {
-                message.forwarded_to.clone_from(to);
-                v1::ComplaintOutcome::Forwarded
-            }
-        };
-        message.outcome = outcome.into();
-        message.answer.clone_from(&ended.answer);
-        message.reference.clone_from(&ended.reference);
-        message.ended_on = ended.on.to_string();
-        message.end_recorded_at = timestamp(ended.at_ms);
-        message.ended_by = actor(&ended.by, "", "");
+    let outcome = match &ended.outcome {
+        Outcome::Upheld => v1::ComplaintOutcome::Upheld,
+        Outcome::PartlyUpheld => v1::ComplaintOutcome::PartlyUpheld,
+        Outcome::Rejected => v1::ComplaintOutcome::Rejected,
+        Outcome::Unanswered => v1::ComplaintOutcome::Unanswered,
+        Outcome::Forwarded { to } => {
+            message.forwarded_to.clone_from(to);
+            v1::ComplaintOutcome::Forwarded
+        }
+    };
+    message.outcome = outcome.into();
+    message.answer.clone_from(&ended.answer);
+    message.reference.clone_from(&ended.reference);
+    message.ended_on = ended.on.to_string();
+    message.end_recorded_at = timestamp(ended.at_ms);
+    message.ended_by = actor(&ended.by, "", "");
     message.remedy_by = date_text(ended.remedy_by);
 }
 

@@ -21,7 +21,7 @@ use okno_domain::{
     entity::{EntityRef, Kind},
     ids,
     number::{CaseNumber, InvalidNumber},
-    refusal::{OFFICE_FOREIGN, COMPLAINT_AGAINST_CALLER, COMPLAINT_UNKNOWN, refuse},
+    refusal::{COMPLAINT_AGAINST_CALLER, COMPLAINT_UNKNOWN, OFFICE_FOREIGN, refuse},
     typed,
 };
 use okno_infra::identity;
@@ -57,7 +57,8 @@ impl Backend {
 
     fn is_against_caller(&self, context: &CallContext, complaint: &Complaint) -> bool {
         let caller = context.caller();
-        caller.kind == identity::Kind::Operator && complaint.is_against(&caller.id, &self.query.world().directory)
+        caller.kind == identity::Kind::Operator
+            && complaint.is_against(&caller.id, &self.query.world().directory)
     }
 
     /// Returns false if the caller has no need of the complainant's contacts. An officer needs them only to forward a
@@ -66,7 +67,8 @@ impl Backend {
         let (caller, world) = (context.caller(), self.query.world());
         let person = world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator);
         let recorder = complaint.head().recorded.as_ref().map(|recorded| &recorded.by.id);
-        let is_bystander = person.is_some_and(|person| person.role == Role::Officer && recorder != Some(&person.id));
+        let is_bystander =
+            person.is_some_and(|person| person.role == Role::Officer && recorder != Some(&person.id));
         !is_bystander || complaint.recipient(&world.directory).is_some() || !world.directory.is_strict()
     }
 
@@ -79,7 +81,11 @@ impl Backend {
     }
 
     /// Loads a complaint that the caller may read, and records the read.
-    fn readable_complaint(&self, context: &CallContext, target: &EntityRef) -> Result<Read<Complaint>, Failure> {
+    fn readable_complaint(
+        &self,
+        context: &CallContext,
+        target: &EntityRef,
+    ) -> Result<Read<Complaint>, Failure> {
         let found = self.blocking_read(|| self.query.snapshot()?.entity::<Complaint>(&target.id))?;
         let found = found.ok_or_else(|| Failure::Refused(refuse(COMPLAINT_UNKNOWN)))?;
         self.own_office(context, &found.value.recorded().map_err(Failure::Refused)?.lodged.office)?;
@@ -92,7 +98,12 @@ impl Backend {
     }
 
     /// Checks that the caller may list the complaints of an office, or of all. Returns the office, or `None` for all.
-    fn complaint_office(&self, context: &CallContext, office: &str, all: bool) -> Result<Option<String>, Failure> {
+    fn complaint_office(
+        &self,
+        context: &CallContext,
+        office: &str,
+        all: bool,
+    ) -> Result<Option<String>, Failure> {
         if !all {
             return self.own_office(context, office).map(Some);
         }
@@ -241,7 +252,10 @@ async fn list_complaints(
     let office = backend.complaint_office(&context, &message.office, message.all_offices)?;
     let (open_only, pending_only) = (message.open_only, message.pending_only);
     let pending = if pending_only { " pending" } else { "" };
-    let filter = format!("complaints office={} days={from}..{to} open={open_only}{pending}", office.as_deref().unwrap_or("*"));
+    let filter = format!(
+        "complaints office={} days={from}..{to} open={open_only}{pending}",
+        office.as_deref().unwrap_or("*")
+    );
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
     backend.record_read(&context, &filter)?;
@@ -249,7 +263,9 @@ async fn list_complaints(
     let which = registers::ComplaintFilter { office: office.as_deref(), from, to, open_only, pending_only };
     let found =
         backend.blocking_read(|| backend.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
-    if found.items.is_empty() && let Some(office) = &office {
+    if found.items.is_empty()
+        && let Some(office) = &office
+    {
         backend.expect_office(&context, office).await?;
     }
     let shown = found.items.iter().filter(|(_, one)| !backend.is_against_caller(&context, one));
@@ -273,7 +289,13 @@ async fn get_complaint_counts(
     let (mut all, mut grounds) = (v1::ComplaintCount::default(), BTreeMap::new());
     backend.blocking_read(|| {
         let (snapshot, mut after) = (backend.query.snapshot()?, None);
-        let which = registers::ComplaintFilter { office: office.as_deref(), from, to, open_only: false, pending_only: false };
+        let which = registers::ComplaintFilter {
+            office: office.as_deref(),
+            from,
+            to,
+            open_only: false,
+            pending_only: false,
+        };
         loop {
             let found = snapshot.complaints(which, after.as_ref(), COUNT_BATCH)?;
             for (_, complaint) in &found.items {
@@ -298,7 +320,9 @@ async fn get_complaint_counts(
             "expected a shorter period",
         ));
     }
-    if all.registered == 0 && let Some(office) = &office {
+    if all.registered == 0
+        && let Some(office) = &office
+    {
         backend.expect_office(&context, office).await?;
     }
     Ok(v1::GetComplaintCountsResponse { meta, all: Some(all), grounds: grounds.into_values().collect() })

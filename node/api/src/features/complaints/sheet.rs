@@ -73,7 +73,8 @@ pub(super) async fn render(
     if message.answer && found.value.head().ended.is_none() {
         return Err(Failure::Refused(refuse(COMPLAINT_OPEN)));
     }
-    let mut data = filled(&found.value, &backend.query.world(), backend.wall_ms()).map_err(Failure::Refused)?;
+    let mut data =
+        filled(&found.value, &backend.query.world(), backend.wall_ms()).map_err(Failure::Refused)?;
     if !backend.sees_contact(&context, &found.value) {
         data.contact.clear();
     }

@@ -29,7 +29,10 @@ fn request_number(cases: &[Case]) -> Option<String> {
 }
 
 fn ready_by(case: &Case) -> Option<Date> {
-    case.head().deadline().filter(|_| case.complex_status() != Status::Withdrawn).map(|deadline| deadline.date)
+    case.head()
+        .deadline()
+        .filter(|_| case.complex_status() != Status::Withdrawn)
+        .map(|deadline| deadline.date)
 }
 
 /// Returns the request, or `None` if the cases do not form one.
@@ -91,10 +94,14 @@ pub fn receipt(cases: &[Case], world: &World) -> Option<form::Receipt> {
 pub fn describe(event: &complex::Event, language: Language) -> EventText {
     let (russian, english) = match event.change {
         Change::Joined => ("Дело включено в комплексный запрос", "the case joined a complex request"),
-        Change::FollowerAdded => ("Результата ждёт другое дело комплексного запроса", "another case waits for the result"),
+        Change::FollowerAdded => {
+            ("Результата ждёт другое дело комплексного запроса", "another case waits for the result")
+        }
         Change::Waived => ("Решено не ждать других дел: ", "the case stopped waiting: "),
         Change::Reported { before, after } => match (before, after) {
-            (Status::Pending, Status::Pending) => ("Изменился срок ожидаемого дела", "a predecessor's deadline moved"),
+            (Status::Pending, Status::Pending) => {
+                ("Изменился срок ожидаемого дела", "a predecessor's deadline moved")
+            }
             (_, Status::Pending) => ("Ожидаемое дело снова в работе", "a predecessor is in progress again"),
             (_, Status::Result) => ("Получен результат ожидаемого дела", "a predecessor has its result"),
             (_, Status::Refused) => ("По ожидаемому делу отказано", "a predecessor was refused"),

@@ -47,10 +47,13 @@ async fn join(
     message: v1::JoinComplexRequestRequest,
 ) -> Result<v1::JoinComplexRequestResponse, Failure> {
     let id_of = |field, text: &str| {
-        case_ref(text).map(|case| case.id).map_err(|_| Failure::field(field, "ожидается UUID дела", "expected a case's UUID"))
+        case_ref(text)
+            .map(|case| case.id)
+            .map_err(|_| Failure::field(field, "ожидается UUID дела", "expected a case's UUID"))
     };
     let (target, with) = (case_ref(&message.case_id)?, id_of("with_case_id", &message.with_case_id)?);
-    let after = message.after_case_ids.iter().map(|id| id_of("after_case_ids", id)).collect::<Result<Vec<_>, _>>()?;
+    let after =
+        message.after_case_ids.iter().map(|id| id_of("after_case_ids", id)).collect::<Result<Vec<_>, _>>()?;
     backend.read_barrier(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
     backend.expect_officer(&context, &case)?;
@@ -59,9 +62,15 @@ async fn join(
     backend.wait_for_number::<Case>(&context, &with, &mut None, |one| one.head().number.is_some()).await;
     let cases = backend.cases_beside(&context, &backend.unchecked_case(&context, &with)?.value)?;
     let is_first = case.links().membership.is_none() && backend.cases_beside(&context, &case)?.len() > 1;
-    let offset = backend.query.world().directory.office(&case.head().office).map_or(0, |office| office.utc_offset_minutes);
-    let membership =
-        case.membership_in(&cases, &after, is_first, local_date(backend.wall_ms(), offset)).map_err(Failure::Refused)?;
+    let offset = backend
+        .query
+        .world()
+        .directory
+        .office(&case.head().office)
+        .map_or(0, |office| office.utc_offset_minutes);
+    let membership = case
+        .membership_in(&cases, &after, is_first, local_date(backend.wall_ms(), offset))
+        .map_err(Failure::Refused)?;
     let number = membership.number.to_string();
     let command = Command::Complex(complex::Command::Join(Box::new(membership)));
     let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
@@ -75,7 +84,8 @@ async fn stop_waiting(
     message: v1::StopWaitingRequest,
 ) -> Result<v1::StopWaitingResponse, Failure> {
     let command = Command::Complex(complex::Command::StopWaiting { reason: typed::line(&message.reason) });
-    let (_, meta) = backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
     Ok(v1::StopWaitingResponse { meta })
 }
 

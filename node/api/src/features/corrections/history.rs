@@ -122,18 +122,22 @@ pub(crate) fn describe(amended: &Amended, language: Language) -> EventText {
                 facts.push(pick(language, "изменён вид документа", "the kind was changed").to_owned());
             }
             let number = before.number;
-            let heading = (format!("Исправлен документ № {number}"), format!("Document {number} was corrected"));
+            let heading =
+                (format!("Исправлен документ № {number}"), format!("Document {number} was corrected"));
             ("document_corrected", heading, number, (after.kind.as_str(), before.kind.as_str()), facts)
         }
         Change::Struck(document) => {
-            let fields = document_fields(document, language).into_iter().filter(|(_, value)| !value.is_empty());
+            let fields =
+                document_fields(document, language).into_iter().filter(|(_, value)| !value.is_empty());
             let facts = fields.map(|(label, value)| format!("{label} «{value}»")).collect();
             let number = document.number;
-            let heading = (format!("Вычеркнут документ № {number}"), format!("Document {number} was struck out"));
+            let heading =
+                (format!("Вычеркнут документ № {number}"), format!("Document {number} was struck out"));
             ("document_struck", heading, number, (document.kind.as_str(), ""), facts)
         }
         Change::Result { before, after } => {
-            let facts = differences(result_fields(&before.step, language), result_fields(&after.step, language));
+            let facts =
+                differences(result_fields(&before.step, language), result_fields(&after.step, language));
             let heading = ("Исправлен результат".to_owned(), "The result was corrected".to_owned());
             ("result_corrected", heading, before.number, ("", ""), facts)
         }

@@ -40,7 +40,9 @@ async fn revoke_step(
 ) -> Result<v1::RevokeStepResponse, Failure> {
     let command = Action::Revoke { step: message.step_number }.because(typed::line(&message.reason));
     match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
-        (Reply::Advanced(done), meta) => Ok(v1::RevokeStepResponse { meta, state: convert::state(done.state).into() }),
+        (Reply::Advanced(done), meta) => {
+            Ok(v1::RevokeStepResponse { meta, state: convert::state(done.state).into() })
+        }
         _ => Err(unexpected_reply()),
     }
 }
@@ -54,11 +56,15 @@ async fn extend_term(
     let length = match &message.length {
         Some(WireLength::Term(term)) => Length::By(term_from("term", term)?),
         Some(WireLength::Until(until)) => Length::Until(date("until", until)?),
-        None => return Err(Failure::field("term", "укажите число дней или дату", "expected `term` or `until`")),
+        None => {
+            return Err(Failure::field("term", "укажите число дней или дату", "expected `term` or `until`"));
+        }
     };
     let command = Action::Extend(length).because(typed::line(&message.ground));
     match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
-        (Reply::Advanced(done), meta) => Ok(v1::ExtendTermResponse { meta, deadline: date_text(done.deadline) }),
+        (Reply::Advanced(done), meta) => {
+            Ok(v1::ExtendTermResponse { meta, deadline: date_text(done.deadline) })
+        }
         _ => Err(unexpected_reply()),
     }
 }
@@ -90,8 +96,10 @@ async fn strike_document(
     request: WriteRequest,
     message: v1::StrikeDocumentRequest,
 ) -> Result<v1::StrikeDocumentResponse, Failure> {
-    let command = Action::StrikeDocument { document: message.document_number }.because(typed::line(&message.reason));
-    let (_, meta) = backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    let command =
+        Action::StrikeDocument { document: message.document_number }.because(typed::line(&message.reason));
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
     Ok(v1::StrikeDocumentResponse { meta })
 }
 
@@ -101,8 +109,12 @@ async fn correct_result(
     request: WriteRequest,
     message: v1::CorrectResultRequest,
 ) -> Result<v1::CorrectResultResponse, Failure> {
-    let action = Action::CorrectResult { reference: message.reference.as_deref().map(typed::line), text: message.text };
+    let action = Action::CorrectResult {
+        reference: message.reference.as_deref().map(typed::line),
+        text: message.text,
+    };
     let command = action.because(typed::line(&message.reason));
-    let (_, meta) = backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
     Ok(v1::CorrectResultResponse { meta })
 }

@@ -47,7 +47,8 @@ pub async fn list(
 ) -> Result<v1::ListAbsencesResponse, Failure> {
     required("office", &message.office)?;
     let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
-    let office = directory.office_typed(&message.office).ok_or_else(|| super::unknown(&directory, &message.office))?;
+    let office =
+        directory.office_typed(&message.office).ok_or_else(|| super::unknown(&directory, &message.office))?;
     backend.check_office(&context, &office.code)?;
     let mut absences = Vec::new();
     for person in directory.people().filter(|person| person.works_on_cases_in(&office.code)) {
@@ -59,7 +60,8 @@ pub async fn list(
             first_day: absence.first_day.to_string(),
             last_day: absence.last_day.to_string(),
             substitute: absence.substitute.clone(),
-            substitute_name: directory.person(&absence.substitute).map(|one| one.name.clone()).unwrap_or_default(),
+            substitute_name:
+                directory.person(&absence.substitute).map(|one| one.name.clone()).unwrap_or_default(),
             current: absence.covers(today),
         }));
     }

@@ -47,12 +47,15 @@ pub fn office(office: &Office) -> v1::Office {
 }
 
 fn details_from(details: v1::OfficeDetails) -> OfficeDetails {
-    let v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } = details;
-    OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }.normalised()
+    let v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } =
+        details;
+    OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }
+        .normalised()
 }
 
 fn details(details: &OfficeDetails) -> v1::OfficeDetails {
-    let OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } = details.clone();
+    let OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } =
+        details.clone();
     v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }
 }
 
@@ -91,12 +94,25 @@ pub fn person_from(person: Option<v1::OfficePerson>) -> Converted<Person> {
     let person = person.ok_or_else(|| missing("person"))?;
     let role = Role::parse(&person.role).ok_or_else(|| {
         let roles = Role::ALL.map(Role::name).join(", ");
-        Failure::field("person.role", &format!("ожидается одна из ролей: {roles}"), &format!("expected one of {roles}"))
+        Failure::field(
+            "person.role",
+            &format!("ожидается одна из ролей: {roles}"),
+            &format!("expected one of {roles}"),
+        )
     })?;
     let v1::StaffPosition { post, authority, department } = person.position.unwrap_or_default();
-    let position =
-        Position { post: typed::line(&post), authority: typed::code(&authority), department: plain_name(department) };
-    Ok(Person { id: person.person_id, name: plain_name(person.name), role, offices: person.offices, position })
+    let position = Position {
+        post: typed::line(&post),
+        authority: typed::code(&authority),
+        department: plain_name(department),
+    };
+    Ok(Person {
+        id: person.person_id,
+        name: plain_name(person.name),
+        role,
+        offices: person.offices,
+        position,
+    })
 }
 
 pub fn person(person: &Person) -> v1::OfficePerson {
@@ -106,7 +122,11 @@ pub fn person(person: &Person) -> v1::OfficePerson {
         name: person.name.clone(),
         role: person.role.name().to_owned(),
         offices: person.offices.clone(),
-        position: (person.position != Position::default()).then_some(v1::StaffPosition { post, authority, department }),
+        position: (person.position != Position::default()).then_some(v1::StaffPosition {
+            post,
+            authority,
+            department,
+        }),
     }
 }
 

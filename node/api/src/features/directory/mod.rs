@@ -293,9 +293,18 @@ async fn put_person(
     if keeps_position {
         // Released clients do not know the position, and must not erase it.
         backend.read_barrier(&context, None).await?;
-        let old = backend.query.world().directory.person(&person.id).map(|old| old.position.clone()).unwrap_or_default();
-        person.position =
-            if person.role == Role::Authority { old } else { Position { post: old.post, ..Position::default() } };
+        let old = backend
+            .query
+            .world()
+            .directory
+            .person(&person.id)
+            .map(|old| old.position.clone())
+            .unwrap_or_default();
+        person.position = if person.role == Role::Authority {
+            old
+        } else {
+            Position { post: old.post, ..Position::default() }
+        };
     } else if person.position != Position::default() {
         backend.require_level(&context, level::SERVICES).await?;
     }

@@ -20,7 +20,9 @@ use okno_domain::{
     number::{CaseNumber, InvalidNumber},
     office_sync::HallOwner,
     refusal::{CASE_NOT_ON_TRANSFER, SENDER_OFFLINE, TRANSFER_EXISTS, TRANSFER_UNKNOWN, refuse},
-    transfer::{AuthorityResponse, Command, LineStatus, Purpose, Reply, State, Transfer, parse_id, transfer_id},
+    transfer::{
+        AuthorityResponse, Command, LineStatus, Purpose, Reply, State, Transfer, parse_id, transfer_id,
+    },
     typed,
 };
 use okno_infra::identity;
@@ -91,7 +93,8 @@ impl Backend {
     /// Returns the offices that the caller serves, if it is a courier.
     fn courier_scope(&self, context: &CallContext) -> Option<Scope> {
         let (caller, world) = (context.caller(), self.query.world());
-        let person = world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator)?;
+        let person =
+            world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator)?;
         (person.role == Role::Courier)
             .then(|| Scope::Offices(person.offices.clone()).through(context.through_office()))
     }
@@ -244,7 +247,8 @@ pub async fn hand_over(
     let id = id_from(&backend, &message.transfer_id)?;
     backend.read_barrier(&context, None).await?;
     // The register itself answers every other call, also the retry of one that has succeeded.
-    if backend.transfer(&id).is_ok_and(|found| found.destination().is_some() && found.state() == State::Open) {
+    if backend.transfer(&id).is_ok_and(|found| found.destination().is_some() && found.state() == State::Open)
+    {
         backend.expect_sender_informed(&backend.readable_transfer(&context, &id)?)?;
     }
     let command = Command::HandOver {
@@ -359,7 +363,8 @@ pub async fn list(
     backend.check_scope(&context, &backend.transfer_scope(&context)?, &office)?;
     if message.incoming {
         let meta = backend.read_meta();
-        let found = backend.blocking_read(|| backend.query.snapshot()?.incoming_transfers(&office, INCOMING_MAX))?;
+        let found =
+            backend.blocking_read(|| backend.query.snapshot()?.incoming_transfers(&office, INCOMING_MAX))?;
         let transfers = found.iter().map(convert::transfer).collect();
         return Ok(v1::ListTransfersResponse { meta, transfers, next_page_token: String::new() });
     }

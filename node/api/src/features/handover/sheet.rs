@@ -71,13 +71,12 @@ pub async fn print(
     let sheet = data::Register {
         number: root.number.clone(),
         date: today.strftime("%d.%m.%Y").to_string(),
-        office: data::Office {
-            name: office.map(|office| office.name.clone()).unwrap_or_default(),
-            address: office.map(|office| office.address.clone()).unwrap_or_default(),
-        },
+        office: sheets::office(&world.directory, transfer.office()),
         authority: match transfer.destination().map(|code| sheets::office(&world.directory, code)) {
             Some(receiver) => sheets::joined([receiver.name, receiver.address]),
-            None => world.catalogue.authority(&root.authority).map_or(&root.authority, |one| &one.name.ru).clone(),
+            None => {
+                world.catalogue.authority(&root.authority).map_or(&root.authority, |one| &one.name.ru).clone()
+            }
         },
         service: only.map(|row| row.service.clone()).unwrap_or_default(),
         officer: world.directory.person(&officer).map_or(&officer, |person| &person.name).clone(),

@@ -32,7 +32,10 @@ pub(super) async fn check(
     let decision = preview(backend, context, (&this, &queue), &Command::ImportBooking(Box::new(old)))?;
     let Reply::Booking(booking) = decision.reply else { return Err(unexpected_reply()) };
     if queue.booking(&booking.booking).is_some() {
-        return Ok(v1::ImportOutcome { number: booking.booking.code.clone(), ..outcome(ImportEffect::Unchanged) });
+        return Ok(v1::ImportOutcome {
+            number: booking.booking.code.clone(),
+            ..outcome(ImportEffect::Unchanged)
+        });
     }
     let hindrance = as_caller(backend, context, &this, |domain| Ok(queue.hindrance(&booking, domain)))?;
     let remark = hindrance.map(|_| {
@@ -41,7 +44,10 @@ pub(super) async fn check(
             "The office is closed at that time, or no window serves the service",
         )
     });
-    Ok(v1::ImportOutcome { remarks: remark.into_iter().map(str::to_owned).collect(), ..outcome(ImportEffect::Created) })
+    Ok(v1::ImportOutcome {
+        remarks: remark.into_iter().map(str::to_owned).collect(),
+        ..outcome(ImportEffect::Created)
+    })
 }
 
 pub(super) async fn import(
@@ -57,7 +63,9 @@ pub(super) async fn import(
     if outcome.effect() == ImportEffect::Created {
         let command = Command::ImportBooking(Box::new(convert::old_booking_from(&row)?));
         match backend.command_to::<Queue>(&context, request, queue_ref(&row), command).await? {
-            (Reply::Booking(booking), written) => (outcome.number, meta) = (booking.booking.code.clone(), written),
+            (Reply::Booking(booking), written) => {
+                (outcome.number, meta) = (booking.booking.code.clone(), written)
+            }
             _ => return Err(unexpected_reply()),
         }
     }

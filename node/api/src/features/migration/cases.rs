@@ -70,7 +70,8 @@ pub(super) async fn check(
 ) -> Result<(Option<EntityRef>, v1::ImportOutcome), Failure> {
     let language = context.language;
     backend.ensure_key().await;
-    let id = backend.query.world().directory.key().map(|key| key.imported_case_id(&old.office, &old.old_number));
+    let id =
+        backend.query.world().directory.key().map(|key| key.imported_case_id(&old.office, &old.old_number));
     let no_key = || Failure::not_applied("NODE_BEHIND", Duration::from_secs(1), "the cluster has no key yet");
     let this = EntityRef { kind: Kind::Case, id: id.ok_or_else(no_key)? };
     let command = Command::Import(Box::new(old.clone()));
@@ -82,9 +83,14 @@ pub(super) async fn check(
     }
     let tombstone = backend.query.snapshot().and_then(|snapshot| snapshot.tombstone(&this));
     if tombstone.map_err(|error| backend.storage_failure(error))?.is_some() {
-        let remark = language
-            .pick("Дело уже переносилось, и его данные уничтожены", "The case was imported before, and has been erased");
-        return Ok((None, v1::ImportOutcome { remarks: vec![remark.to_owned()], ..outcome(ImportEffect::Unchanged) }));
+        let remark = language.pick(
+            "Дело уже переносилось, и его данные уничтожены",
+            "The case was imported before, and has been erased",
+        );
+        return Ok((
+            None,
+            v1::ImportOutcome { remarks: vec![remark.to_owned()], ..outcome(ImportEffect::Unchanged) },
+        ));
     }
     // The row may come from this cluster's own export, or name another office than it did before.
     let namesakes = by_old_number(backend, &old.old_number)?.into_iter();
@@ -99,8 +105,7 @@ pub(super) async fn check(
     for event in preview(backend, context, (&this, &Case::empty(&this.id)), &command)?.events {
         match event {
             Event::Opened(opened) => created.warnings = opened.warnings,
-            Event::Imported(imported)
-                if matches!(&imported.life, Lifecycle::Suspended(pause) if pause.reason.is_empty()) =>
+            Event::Imported(imported) if matches!(&imported.life, Lifecycle::Suspended(pause) if pause.reason.is_empty()) =>
             {
                 let remark = language.pick(
                     "Причины нет среди оснований услуги: дело приостановлено без основания",
@@ -119,9 +124,10 @@ pub(super) async fn check(
 fn unchanged(case: &Case, old: &OldCase, language: Language) -> v1::ImportOutcome {
     let root = case.head();
     let first = case.imported().map(|imported| (imported.life.state(), &imported.due));
-    let agrees = first.into_iter().chain(root.due.as_ref().map(|due| (case.state(), due))).any(|(state, due)| {
-        state == old.state && old.deadline.is_none_or(|day| day == due.deadlines.ready.date)
-    });
+    let agrees =
+        first.into_iter().chain(root.due.as_ref().map(|due| (case.state(), due))).any(|(state, due)| {
+            state == old.state && old.deadline.is_none_or(|day| day == due.deadlines.ready.date)
+        });
     let remark = language.pick(
         "Дело уже есть, но с другим офисом, заявителем, состоянием или сроком. Оно не изменено",
         "The case exists with another office, applicant, state or deadline. It was not changed",
@@ -189,7 +195,8 @@ pub(super) async fn export(
         return Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english));
     }
     backend.record_read(&context, &format!("export office={office}"))?;
-    let page = backend.page(&context, message.page_size, EXPORT_PAGE, office.as_bytes(), &message.page_token)?;
+    let page =
+        backend.page(&context, message.page_size, EXPORT_PAGE, office.as_bytes(), &message.page_token)?;
     // A position is the index of a state, followed by the cursor within that state, if any.
     let position = page.after.as_deref().unwrap_or(&[0]);
     let (&at, cursor) = position.split_first().ok_or_else(Failure::page_token_stale)?;
@@ -207,7 +214,9 @@ pub(super) async fn export(
     Ok(v1::ExportCasesResponse {
         meta: backend.read_meta_at(found.applied_index),
         cases: cases.into_iter().map(|case| convert::exported(case, &world.catalogue, offset)).collect(),
-        next_page_token: next.map(|next| backend.next_page(&context, office.as_bytes(), &next)).unwrap_or_default(),
+        next_page_token: next
+            .map(|next| backend.next_page(&context, office.as_bytes(), &next))
+            .unwrap_or_default(),
         blocked: u32::try_from(blocked.len()).unwrap_or(u32::MAX),
     })
 }
@@ -238,7 +247,11 @@ pub(crate) async fn find_by_old_number(
 
 /// Returns the id of the caller's only case that had this number in another system, unless one of the caller's cases has
 /// it as its own number.
-pub(crate) async fn id_by_old_number(backend: &Backend, context: &CallContext, text: &str) -> Result<Option<String>, Failure> {
+pub(crate) async fn id_by_old_number(
+    backend: &Backend,
+    context: &CallContext,
+    text: &str,
+) -> Result<Option<String>, Failure> {
     backend.read_barrier(context, None).await?;
     let mut cases = by_old_number(backend, text)?;
     if cases.is_empty() {

@@ -116,8 +116,16 @@ pub(crate) fn describe(imported: &Imported, language: Language) -> EventText {
     event_text(
         "imported",
         language,
-        format!("Перенесено из прежней системы: № {number} от {}, {}", day.strftime("%d.%m.%Y"), state.text_ru()),
+        format!(
+            "Перенесено из прежней системы: № {number} от {}, {}",
+            day.strftime("%d.%m.%Y"),
+            state.text_ru()
+        ),
         format!("imported from the previous system: number {number} of {day}, {}", state.name()),
-        [("old_number", number.clone()), ("accepted_on", day.to_string()), ("state", state.name().to_owned())],
+        [
+            ("old_number", number.clone()),
+            ("accepted_on", day.to_string()),
+            ("state", state.name().to_owned()),
+        ],
     )
 }

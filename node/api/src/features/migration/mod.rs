@@ -76,7 +76,11 @@ fn preview<E: Entity>(
 }
 
 /// Catches up with the cluster, and refuses everybody but administrators before anything is read.
-async fn admit(backend: &Backend, context: &CallContext, read: Option<&v1::ReadOptions>) -> Result<(), Failure> {
+async fn admit(
+    backend: &Backend,
+    context: &CallContext,
+    read: Option<&v1::ReadOptions>,
+) -> Result<(), Failure> {
     backend.read_barrier(context, read).await?;
     as_caller(backend, context, &directory_ref(), access::administrator)?;
     backend.require_level(context, level::SERVICES).await

@@ -22,7 +22,9 @@ pub fn location(case: &Case) -> Option<v1::CaseLocation> {
 pub fn describe(event: &Located, language: Language) -> EventText {
     let (change, russian, english) = match event.change {
         LocationChange::Chosen => ("chosen", "Выбран офис выдачи", "the result will be collected in"),
-        LocationChange::Addressed => ("addressed", "Документы готовят к отправке в офис", "the paper will go to"),
+        LocationChange::Addressed => {
+            ("addressed", "Документы готовят к отправке в офис", "the paper will go to")
+        }
         LocationChange::Arrived => ("arrived", "Документы поступили в офис", "the paper has arrived in"),
     };
     let name = &event.office_name;

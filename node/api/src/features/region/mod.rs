@@ -48,9 +48,10 @@ pub(crate) fn search(backend: &Backend, filter: &CaseFilter) -> Result<(Vec<Case
     let world = backend.query.world();
     let offices = world.directory.offices().map(|office| office.code.clone());
     let (filters, limit): (Vec<_>, _) = match filter {
-        CaseFilter::Name { name, .. } => {
-            (offices.map(|office| CaseFilter::Name { office, name: name.clone().by_beginning() }).collect(), FOUND_MAX)
-        }
+        CaseFilter::Name { name, .. } => (
+            offices.map(|office| CaseFilter::Name { office, name: name.clone().by_beginning() }).collect(),
+            FOUND_MAX,
+        ),
         CaseFilter::Phone { phone, .. } => {
             (offices.map(|office| CaseFilter::Phone { office, phone: phone.clone() }).collect(), FOUND_MAX)
         }
@@ -72,7 +73,8 @@ pub(crate) fn search(backend: &Backend, filter: &CaseFilter) -> Result<(Vec<Case
     Ok(newest(cases, more))
 }
 
-fn newest(mut cases: Vec<Case>, more: bool) -> (Vec<Case>, bool) {
+/// Keeps the newest of the cases that are not blocked, and says whether there are more.
+pub(crate) fn newest(mut cases: Vec<Case>, more: bool) -> (Vec<Case>, bool) {
     cases.retain(|case| !case.restrictions().is_blocked());
     cases.sort_by_cached_key(|case| {
         Reverse((case.head().opened.as_ref().map(|stamp| stamp.at_ms), case.id().to_owned()))
@@ -143,6 +145,7 @@ async fn choose_issuing_office(
 ) -> Result<v1::ChooseIssuingOfficeResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let office = backend.resolve_office(&typed::code(required("office", &message.office)?));
-    let (_, meta) = backend.command_to::<Case>(&context, request, target, Command::ChooseIssuer { office }).await?;
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, target, Command::ChooseIssuer { office }).await?;
     Ok(v1::ChooseIssuingOfficeResponse { meta })
 }

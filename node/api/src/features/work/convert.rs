@@ -34,7 +34,10 @@ pub fn comment(comment: &Comment, directory: &Directory) -> v1::CaseComment {
 }
 
 pub fn counts(page: &Page) -> v1::WorkCounts {
-    let states = page.states.iter().map(|(own, cases)| v1::WorkStateCount { state: state(*own).into(), cases: *cases });
+    let states = page
+        .states
+        .iter()
+        .map(|(own, cases)| v1::WorkStateCount { state: state(*own).into(), cases: *cases });
     let officers = page.officers.iter().map(|(officer, load)| v1::OfficerLoad {
         officer: String::from_utf8_lossy(officer).into_owned(),
         cases: load.cases,
@@ -53,9 +56,15 @@ pub fn counts(page: &Page) -> v1::WorkCounts {
 /// Describes an event. A comment's text is left out, because portals and connectors read the history too.
 pub fn describe(event: &Event, language: Language) -> EventText {
     let (kind, russian, english, number) = match event {
-        Event::Indexed => ("listed", "Дело внесено в рабочие списки", "the case is added to work lists", None),
-        Event::Commented(comment) => ("commented", "Добавлен комментарий", "comment added", Some(comment.number)),
-        Event::CommentRead { comment } => ("comment_read", "Комментарий прочитан", "comment read", Some(*comment)),
+        Event::Indexed => {
+            ("listed", "Дело внесено в рабочие списки", "the case is added to work lists", None)
+        }
+        Event::Commented(comment) => {
+            ("commented", "Добавлен комментарий", "comment added", Some(comment.number))
+        }
+        Event::CommentRead { comment } => {
+            ("comment_read", "Комментарий прочитан", "comment read", Some(*comment))
+        }
     };
     let number = number.map(|number| number.to_string()).unwrap_or_default();
     event_text(kind, language, russian.into(), english.into(), [("comment", number)])

@@ -97,7 +97,9 @@ pub async fn list_work(
     Ok(v1::ListWorkResponse {
         meta,
         cases: found.cases.iter().map(summary).collect(),
-        next_page_token: next.map(|next| backend.next_page(&context, canonical.as_bytes(), &next)).unwrap_or_default(),
+        next_page_token: next
+            .map(|next| backend.next_page(&context, canonical.as_bytes(), &next))
+            .unwrap_or_default(),
         counts: after.is_empty().then(|| convert::counts(&found)),
         order,
         officer_names: officers.map(|id| (id.to_owned(), convert::name(id, &world.directory))).collect(),
@@ -108,10 +110,15 @@ pub async fn list_work(
 fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter, Failure> {
     for (path, count) in [("filter.officers", given.officers.len()), ("filter.states", given.states.len())] {
         if count > CHOICES_MAX {
-            return Err(Failure::field(path, &format!("не более {CHOICES_MAX}"), &format!("expected at most {CHOICES_MAX}")));
+            return Err(Failure::field(
+                path,
+                &format!("не более {CHOICES_MAX}"),
+                &format!("expected at most {CHOICES_MAX}"),
+            ));
         }
     }
-    let state = |number: &i32| state_from("filter.states", *number)?.ok_or_else(|| invalid_enum("filter.states"));
+    let state =
+        |number: &i32| state_from("filter.states", *number)?.ok_or_else(|| invalid_enum("filter.states"));
     let filter = Filter {
         states: given.states.iter().map(state).collect::<Result<_, Failure>>()?,
         service: Some(typed::code(&given.service)).filter(|code| !code.is_empty()),
@@ -122,7 +129,11 @@ fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter, Fail
         ..Filter::default()
     };
     if filter.opened_from.zip(filter.opened_to).is_some_and(|(from, to)| to < from) {
-        return Err(Failure::field("filter.opened_to", "конец периода раньше его начала", "the period ends before it begins"));
+        return Err(Failure::field(
+            "filter.opened_to",
+            "конец периода раньше его начала",
+            "the period ends before it begins",
+        ));
     }
     Ok(filter)
 }
@@ -134,8 +145,12 @@ fn expect_known(filter: &Filter, world: &World) -> Result<(), Failure> {
         let known = world.catalogue.services().map(|service| service.code.as_str());
         return Err(Failure::Refused(with_known(refuse(SERVICE_UNKNOWN), "service", code, known)));
     }
-    if let Some(id) = filter.officers.iter().find(|id| !id.is_empty() && world.directory.person(id).is_none()) {
-        let known = world.directory.people().filter(|person| filter.offices.keys().any(|own| person.works_on_cases_in(own)));
+    if let Some(id) = filter.officers.iter().find(|id| !id.is_empty() && world.directory.person(id).is_none())
+    {
+        let known = world
+            .directory
+            .people()
+            .filter(|person| filter.offices.keys().any(|own| person.works_on_cases_in(own)));
         let known = known.map(|person| person.id.as_str());
         return Err(Failure::Refused(with_known(refuse(DIRECTORY_ENTRY_UNKNOWN), "person", id, known)));
     }

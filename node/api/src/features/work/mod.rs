@@ -47,7 +47,9 @@ async fn assign_case(
         even_if_absent: message.even_if_absent,
     }));
     match backend.command_to::<Case>(&context, request, target, command).await? {
-        (Reply::TakenOver { officer, before }, meta) => Ok(v1::AssignCaseResponse { meta, officer, officer_before: before }),
+        (Reply::TakenOver { officer, before }, meta) => {
+            Ok(v1::AssignCaseResponse { meta, officer, officer_before: before })
+        }
         _ => Err(unexpected_reply()),
     }
 }
@@ -105,7 +107,9 @@ async fn list_unread_comments(
     let today = local_date(backend.platform.now_ms(), office.map_or(0, |office| office.utc_offset_minutes));
     let mut found = Vec::new();
     for addressee in directory.substituted_by(caller, today).chain([caller]) {
-        found.extend(backend.blocking_read(|| backend.query.snapshot()?.unread_comments(addressee, UNREAD_MAX + 1, readable))?);
+        found.extend(backend.blocking_read(|| {
+            backend.query.snapshot()?.unread_comments(addressee, UNREAD_MAX + 1, readable)
+        })?);
     }
     if found.is_empty() {
         context.audit.nothing_disclosed()?;
@@ -117,5 +121,9 @@ async fn list_unread_comments(
         case: Some(summary(case)),
         comment: Some(convert::comment(comment, directory)),
     });
-    Ok(v1::ListUnreadCommentsResponse { meta, comments: comments.collect(), truncated: found.len() > UNREAD_MAX })
+    Ok(v1::ListUnreadCommentsResponse {
+        meta,
+        comments: comments.collect(),
+        truncated: found.len() > UNREAD_MAX,
+    })
 }

@@ -72,16 +72,49 @@ pub fn address(code: &str) -> String {
 }
 
 /// Returns the form's name, the label, the hint and the value of each of an office's details.
-fn detail_fields(l: Language, details: &mut v1::OfficeDetails) -> [(&'static str, &'static str, &'static str, &mut String); 9] {
+fn detail_fields(
+    l: Language,
+    details: &mut v1::OfficeDetails,
+) -> [(&'static str, &'static str, &'static str, &mut String); 9] {
     [
-        ("office.details.phone", l.t("Телефон для заявителей", "Telephone for applicants"), l.t("Один номер с кодом города", "One number with its area code"), &mut details.phone),
-        ("office.details.email", l.t("Электронная почта", "E-mail"), l.t("Один адрес: mfc@example.org", "One address: mfc@example.org"), &mut details.email),
-        ("office.details.coordinates", l.t("Координаты", "Coordinates"), l.t("Широта и долгота: 55.7963, 49.1088", "Latitude and longitude: 55.7963, 49.1088"), &mut details.coordinates),
+        (
+            "office.details.phone",
+            l.t("Телефон для заявителей", "Telephone for applicants"),
+            l.t("Один номер с кодом города", "One number with its area code"),
+            &mut details.phone,
+        ),
+        (
+            "office.details.email",
+            l.t("Электронная почта", "E-mail"),
+            l.t("Один адрес: mfc@example.org", "One address: mfc@example.org"),
+            &mut details.email,
+        ),
+        (
+            "office.details.coordinates",
+            l.t("Координаты", "Coordinates"),
+            l.t("Широта и долгота: 55.7963, 49.1088", "Latitude and longitude: 55.7963, 49.1088"),
+            &mut details.coordinates,
+        ),
         ("office.details.legal_name", l.t("Юридическое лицо", "Legal entity"), "", &mut details.legal_name),
-        ("office.details.legal_address", l.t("Юридический адрес", "Legal address"), "", &mut details.legal_address),
-        ("office.details.inn", "ИНН", l.t("10 цифр, последняя — контрольная", "10 digits, the last of which is a check digit"), &mut details.inn),
+        (
+            "office.details.legal_address",
+            l.t("Юридический адрес", "Legal address"),
+            "",
+            &mut details.legal_address,
+        ),
+        (
+            "office.details.inn",
+            "ИНН",
+            l.t("10 цифр, последняя — контрольная", "10 digits, the last of which is a check digit"),
+            &mut details.inn,
+        ),
         ("office.details.kpp", "КПП", l.t("9 знаков", "9 characters"), &mut details.kpp),
-        ("office.details.ogrn", "ОГРН", l.t("13 цифр, последняя — контрольная", "13 digits, the last of which is a check digit"), &mut details.ogrn),
+        (
+            "office.details.ogrn",
+            "ОГРН",
+            l.t("13 цифр, последняя — контрольная", "13 digits, the last of which is a check digit"),
+            &mut details.ogrn,
+        ),
         ("office.details.founder", l.t("Учредитель", "Founder"), "", &mut details.founder),
     ]
 }
@@ -98,7 +131,8 @@ fn form(l: Language, office: &v1::Office, adding: bool) -> Markup {
         // An unlisted zone takes the place of the listed one with its offset.
         match ZONES.iter().position(|(minutes, ..)| *minutes == office.utc_offset_minutes) {
             Some(index) => zones[index].0.clone_from(&now),
-            None => zones.insert(0, (now.clone(), format!("UTC{:+}", f64::from(office.utc_offset_minutes) / 60.0))),
+            None => zones
+                .insert(0, (now.clone(), format!("UTC{:+}", f64::from(office.utc_offset_minutes) / 60.0))),
         }
     }
     let zones = zones.iter().map(|(value, words)| (value.as_str(), words.as_str()));

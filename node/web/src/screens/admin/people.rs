@@ -139,12 +139,28 @@ fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Markup {
     }
 }
 
-async fn form(admin: &Admin, person: &v1::OfficePerson, offices: &[v1::Office], adding: bool) -> PageResult<Markup> {
+async fn form(
+    admin: &Admin,
+    person: &v1::OfficePerson,
+    offices: &[v1::Office],
+    adding: bool,
+) -> PageResult<Markup> {
     let (l, position) = (admin.l, person.position.clone().unwrap_or_default());
     let authorities = admin.call(v1::ListAuthoritiesRequest::default()).await?.authorities;
     let authorities = authorities.iter().map(|one| (one.code.as_str(), labels::text(l, one.name.as_ref())));
-    let roles = ["officer", "head", "director", "courier", "call-operator", "authority", "administrator", "editor", "auditor", "security"]
-        .map(|role| (role, labels::role(l, role)));
+    let roles = [
+        "officer",
+        "head",
+        "director",
+        "courier",
+        "call-operator",
+        "authority",
+        "administrator",
+        "editor",
+        "auditor",
+        "security",
+    ]
+    .map(|role| (role, labels::role(l, role)));
     Ok(html! {
         (field(Field { name: "person.name", label: l.t("Фамилия, имя, отчество", "Name"), value: &person.name, required: true, focus: adding, ..Field::default() }))
         @if adding {
@@ -195,7 +211,8 @@ fn from_form(l: Language, fields: &Fields) -> PageResult<v1::OfficePerson> {
     if ["officer", "head", "courier"].contains(&role) && offices.is_empty() {
         return Err(PageError::new(l, l.t("Отметьте хотя бы один офис", "Tick at least one office")));
     }
-    let of_authority = |name: &str| if role == "authority" { fields.get(name).to_owned() } else { String::new() };
+    let of_authority =
+        |name: &str| if role == "authority" { fields.get(name).to_owned() } else { String::new() };
     let position = v1::StaffPosition {
         post: okno_application::typed::line(fields.get("person.position.post")),
         authority: of_authority("person.position.authority"),

@@ -146,7 +146,8 @@ pub async fn find_in(signed: &SignedIn, area: Area, typed: &str) -> PageResult<S
             Ok(page) => {
                 found.erased |= page.erased;
                 found.more |= page.more;
-                found.exact |= matches!(kind, SearchKind::Number | SearchKind::OldNumber) && !page.cases.is_empty();
+                found.exact |=
+                    matches!(kind, SearchKind::Number | SearchKind::OldNumber) && !page.cases.is_empty();
                 found.cases.extend(page.cases.into_iter().filter(|case| known.insert(case.case_id.clone())));
             }
             Err(error) if error.is("SESSION_OVER") => return Err(error),
@@ -203,7 +204,10 @@ impl SearchResults {
 pub fn list_unavailable(l: Language, error: &PageError) -> Markup {
     let upgrading = error.is("FIELD_INVALID") || error.is("FEATURE_LEVEL_LOW");
     empty_message(if upgrading {
-        l.t("Поиск по имени и телефону появится, когда закончится обновление системы", "Search by name and telephone comes when the system has been upgraded")
+        l.t(
+            "Поиск по имени и телефону появится, когда закончится обновление системы",
+            "Search by name and telephone comes when the system has been upgraded",
+        )
     } else {
         &error.text
     })

@@ -109,9 +109,15 @@ fn unsent(signed: &SignedIn, one: &v1::Complaint) -> Markup {
     }
 }
 
-pub fn section(signed: &SignedIn, one: &v1::Complaint, corrections: &[v1::ComplaintCorrection], place: &Place) -> Markup {
+pub fn section(
+    signed: &SignedIn,
+    one: &v1::Complaint,
+    corrections: &[v1::ComplaintCorrection],
+    place: &Place,
+) -> Markup {
     let l = signed.l;
-    let revoked = corrections.iter().filter_map(|one| one.before.as_ref()).rfind(|before| before.ended_by.is_some());
+    let revoked =
+        corrections.iter().filter_map(|one| one.before.as_ref()).rfind(|before| before.ended_by.is_some());
     html! {
         section.panel #decision {
             @if one.outcome() != Outcome::Unspecified {
@@ -128,10 +134,15 @@ pub fn section(signed: &SignedIn, one: &v1::Complaint, corrections: &[v1::Compla
     }
 }
 
-pub async fn end(signed: SignedIn, Path(id): Path<Uuid>, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+pub async fn end(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
     let outcome = Outcome::try_from(form.number::<i32>("outcome")).unwrap_or_default();
     // For other outcomes the field is hidden, so ignore whatever was typed into it.
-    let only_for = |outcomes: &[Outcome], name| if outcomes.contains(&outcome) { form.get(name) } else { String::new() };
+    let only_for =
+        |outcomes: &[Outcome], name| if outcomes.contains(&outcome) { form.get(name) } else { String::new() };
     let end = v1::EndComplaintRequest {
         meta: forms::meta(&form.get("request"), 0),
         complaint_id: id.to_string(),
@@ -146,14 +157,23 @@ pub async fn end(signed: SignedIn, Path(id): Path<Uuid>, Form(form): Form<FormPa
     Ok(to_page(id))
 }
 
-pub async fn revoke(signed: SignedIn, Path(id): Path<Uuid>, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+pub async fn revoke(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
     let meta = forms::meta(&form.get("request"), 0);
-    let revoke = v1::RevokeComplaintDecisionRequest { meta, complaint_id: id.to_string(), reason: form.get("reason") };
+    let revoke =
+        v1::RevokeComplaintDecisionRequest { meta, complaint_id: id.to_string(), reason: form.get("reason") };
     signed.call(revoke).await.map_err(attach_to_field)?;
     Ok(to_page(id))
 }
 
-pub async fn sent(signed: SignedIn, Path(id): Path<Uuid>, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+pub async fn sent(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
     let sent = v1::RecordComplaintAnswerSentRequest {
         meta: forms::meta(&form.get("request"), 0),
         complaint_id: id.to_string(),

@@ -57,7 +57,10 @@ async fn applicant_of(signed: &SignedIn, number: &str) -> Option<(String, String
     let party = people::write(cases::case(signed, &found.case_id).await.ok()?.applicants.first()?);
     let address = people::address(&party);
     let contacts = [address.as_str(), party.get("email"), party.get("phone")];
-    Some((people::name(&party), contacts.into_iter().filter(|one| !one.is_empty()).collect::<Vec<_>>().join(", ")))
+    Some((
+        people::name(&party),
+        contacts.into_iter().filter(|one| !one.is_empty()).collect::<Vec<_>>().join(", "),
+    ))
 }
 
 pub async fn new(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
@@ -78,7 +81,9 @@ pub async fn new(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult
 pub async fn record(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
     signed.require_role(CASE_ROLES)?;
     if form.has("respondent") && form.get("respondent").is_empty() {
-        let text = signed.l.t("Выберите: от этого зависит, кто рассмотрит жалобу", "Choose one: it determines who decides");
+        let text = signed
+            .l
+            .t("Выберите: от этого зависит, кто рассмотрит жалобу", "Choose one: it determines who decides");
         return Err(PageError::new(signed.l, "").with_field("respondent", text));
     }
     let record = v1::RecordComplaintRequest {
@@ -115,7 +120,11 @@ pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> 
     Ok(page::full(&signed, &title, content))
 }
 
-pub async fn correct(signed: SignedIn, Path(id): Path<Uuid>, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+pub async fn correct(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
     let sent = |name| form.has(name).then(|| form.get(name));
     let correct = v1::CorrectComplaintRequest {
         meta: forms::meta(&form.get("request"), 0),
@@ -133,7 +142,9 @@ pub async fn correct(signed: SignedIn, Path(id): Path<Uuid>, Form(form): Form<Fo
         seen_corrections: Some(form.number("seen")),
     };
     // The number of corrections has no field that could show its refusal.
-    let placed = |error: PageError| if error.details.contains_key("seen_corrections") { error } else { attach_to_field(error) };
+    let placed = |error: PageError| {
+        if error.details.contains_key("seen_corrections") { error } else { attach_to_field(error) }
+    };
     signed.call(correct).await.map_err(placed)?;
     Ok(to_page(id))
 }

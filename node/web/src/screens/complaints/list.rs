@@ -62,7 +62,8 @@ pub async fn open(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResul
         ..Default::default()
     };
     let found = signed.call(list).await?;
-    let (open, unsent): (Vec<_>, Vec<_>) = found.complaints.into_iter().partition(|one| one.outcome() == Outcome::Unspecified);
+    let (open, unsent): (Vec<_>, Vec<_>) =
+        found.complaints.into_iter().partition(|one| one.outcome() == Outcome::Unspecified);
     let title = l.t("Жалобы на рассмотрении", "Open complaints");
     let content = html! {
         div.bar { h1 { (title) } @if !signed.is("director") { a.button href="/complaints/new" { (l.t("Записать жалобу", "Record a complaint")) } } }
@@ -136,4 +137,3 @@ pub async fn period(signed: SignedIn, Query(query): Query<FormPairs>) -> PageRes
     };
     Ok(page::full(&signed, title, content))
 }
-

@@ -19,7 +19,9 @@ use axum::{
     routing::{get, post},
 };
 use maud::{Markup, html};
-use okno_client::v1::{self, ComplaintGround as Ground, ComplaintOutcome as Outcome, ComplaintRespondent as Respondent};
+use okno_client::v1::{
+    self, ComplaintGround as Ground, ComplaintOutcome as Outcome, ComplaintRespondent as Respondent,
+};
 use std::sync::Arc;
 
 const ROLES: &[&str] = &["officer", "head", "director"];
@@ -73,7 +75,10 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/files/complaints/{id}", files::upload_route(view::attach))
 }
 
-async fn load(signed: &SignedIn, id: uuid::Uuid) -> PageResult<(v1::Complaint, Vec<v1::ComplaintCorrection>)> {
+async fn load(
+    signed: &SignedIn,
+    id: uuid::Uuid,
+) -> PageResult<(v1::Complaint, Vec<v1::ComplaintCorrection>)> {
     signed.require_role(ROLES)?;
     let found = signed.call(v1::GetComplaintRequest { read: None, complaint_id: id.to_string() }).await?;
     Ok((found.complaint.unwrap_or_default(), found.corrections))
@@ -110,7 +115,12 @@ fn drop_down<T: Copy + Into<i32>>(
         .map(|(one, russian, english)| ((*one).into().to_string(), l.t(russian, english)))
         .collect();
     let none = [("", l.t("— выберите —", "— choose —"))];
-    choice(name, label, &value.to_string(), none.into_iter().chain(all.iter().map(|(value, text)| (value.as_str(), *text))))
+    choice(
+        name,
+        label,
+        &value.to_string(),
+        none.into_iter().chain(all.iter().map(|(value, text)| (value.as_str(), *text))),
+    )
 }
 
 /// Renders the term that the centre has to meet next, or the last one that it had.

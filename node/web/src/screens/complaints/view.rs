@@ -98,7 +98,10 @@ fn correction(l: Language, correction: &v1::ComplaintCorrection, place: &Place) 
         (l.t("Отменено решение", "Decision revoked"), decision::recorded(l, &before, place))
     } else {
         let ground = fact(l.t("На что", "About"), label_of(l, &GROUNDS, &before.ground()));
-        (l.t("Исправлена запись", "Record corrected"), html! { dl { (ground) (facts(l, &before, place)) } p.written { (before.text) } })
+        (
+            l.t("Исправлена запись", "Record corrected"),
+            html! { dl { (ground) (facts(l, &before, place)) } p.written { (before.text) } },
+        )
     };
     let at = time::moment(correction.at.as_ref(), place.office.utc_offset_minutes);
     html! {
@@ -113,17 +116,25 @@ fn correction(l: Language, correction: &v1::ComplaintCorrection, place: &Place) 
 pub async fn show(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> {
     let (l, (one, corrections)) = (signed.l, load(&signed, id).await?);
     let office = v1::GetOfficeRequest { read: None, code: one.office.clone() };
-    let (office, mut people) = tokio::try_join!(signed.call(office), names::people(&signed.visit, &one.office))?;
+    let (office, mut people) =
+        tokio::try_join!(signed.call(office), names::people(&signed.visit, &one.office))?;
     // The director is on no office's list. Somebody who has left the directory is shown by id.
-    let actors: Vec<_> = [&one.ended_by, &one.sent_by].into_iter().chain(corrections.iter().map(|one| &one.by)).flatten().collect();
+    let actors: Vec<_> = [&one.ended_by, &one.sent_by]
+        .into_iter()
+        .chain(corrections.iter().map(|one| &one.by))
+        .flatten()
+        .collect();
     for actor in actors {
         if !people.contains_key(&actor.id) {
             let found = signed.call(v1::GetPersonRequest { read: None, person_id: actor.id.clone() }).await;
-            people.extend(found.ok().and_then(|found| found.person).map(|person| (person.person_id, person.name)));
+            people.extend(
+                found.ok().and_then(|found| found.person).map(|person| (person.person_id, person.name)),
+            );
         }
     }
     let place = Place { office: office.office.unwrap_or_default(), people };
-    let provisional = one.deadline.as_ref().filter(|_| one.ended_by.is_none()).map_or("", |deadline| &deadline.provisional);
+    let provisional =
+        one.deadline.as_ref().filter(|_| one.ended_by.is_none()).map_or("", |deadline| &deadline.provisional);
     let title = format!("{} № {}", l.t("Жалоба", "Complaint"), one.number);
     let content = html! {
         h1 { (title) }
@@ -167,7 +178,11 @@ pub async fn print(
     signed.require_role(ROLES)?;
     let (l, answer) = (signed.l, sheet == "answer");
     let sheet = signed.call(v1::RenderComplaintRequest { read: None, complaint_id, answer }).await?.sheet;
-    let title = if answer { l.t("Ответ на жалобу", "Answer to a complaint") } else { l.t("Расписка о приёме жалобы", "Acknowledgement of a complaint") };
+    let title = if answer {
+        l.t("Ответ на жалобу", "Answer to a complaint")
+    } else {
+        l.t("Расписка о приёме жалобы", "Acknowledgement of a complaint")
+    };
     Ok(prints::printed(&signed, title, &sheet, html! {}, &query))
 }
 
@@ -181,7 +196,11 @@ pub async fn attach(Path(id): Path<Uuid>, form: UploadForm) -> PageResult<Redire
     Ok(to_page(id))
 }
 
-pub async fn remove_file(signed: SignedIn, Path(id): Path<Uuid>, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+pub async fn remove_file(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
     let remove = v1::RemoveComplaintFileRequest {
         meta: forms::meta(&form.get("request"), 0),
         complaint_id: id.to_string(),

@@ -27,7 +27,10 @@ pub async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> 
     let (l, case) = (signed.l, load(&signed, &id).await?);
     let title = format!("{} № {number}", l.t("Исправить документ", "Correct document"));
     let Some(document) = case.documents.iter().find(|document| document.number == number) else {
-        let gone = l.t("Такого документа в деле нет. Возможно, его уже вычеркнули.", "The case has no such document. It may have been struck out.");
+        let gone = l.t(
+            "Такого документа в деле нет. Возможно, его уже вычеркнули.",
+            "The case has no such document. It may have been struck out.",
+        );
         return Ok(frame(&signed, &case, &title, note(l, false, gone)));
     };
     let catalogue = Catalogue::of(&signed, &case).await?;
@@ -36,7 +39,8 @@ pub async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> 
     // In both lists the present choice has the empty value, which changes nothing.
     let kinds = std::iter::once(("", name(l, &catalogue, document))).chain(others);
     let ways = WAYS.map(|(value, form, handling, label)| {
-        let is_present = handling == document.handling() && (handling != DocumentHandling::Unspecified || form == document.form());
+        let is_present = handling == document.handling()
+            && (handling != DocumentHandling::Unspecified || form == document.form());
         (if is_present { "" } else { value }, l.t(label.0, label.1))
     });
     let action = path(&case, &format!("documents/{number}"));
@@ -81,14 +85,20 @@ pub struct Row {
     reason: String,
 }
 
-pub async fn save(signed: SignedIn, Path((id, number)): Path<(String, u32)>, Form(row): Form<Row>) -> PageResult {
+pub async fn save(
+    signed: SignedIn,
+    Path((id, number)): Path<(String, u32)>,
+    Form(row): Form<Row>,
+) -> PageResult {
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let Ok(sheets) = edited(row.sheets, &row.shown_sheets).map(|sheets| sheets.trim().parse()).transpose() else {
+    let Ok(sheets) = edited(row.sheets, &row.shown_sheets).map(|sheets| sheets.trim().parse()).transpose()
+    else {
         let message = l.t("Сколько листов? Число, например 2", "How many sheets? A number such as 2");
         return Err(PageError::new(l, "").with_field("sheets", message));
     };
-    let (form, handling) = WAYS.iter().find(|way| way.0 == row.form).map(|way| (way.1, way.2)).unwrap_or_default();
+    let (form, handling) =
+        WAYS.iter().find(|way| way.0 == row.form).map(|way| (way.1, way.2)).unwrap_or_default();
     let request = v1::CorrectDocumentRequest {
         meta: forms::meta(&row.request, 0),
         case_id: id.clone(),
@@ -105,9 +115,15 @@ pub async fn save(signed: SignedIn, Path((id, number)): Path<(String, u32)>, For
     Ok(back_to(&id))
 }
 
-pub async fn strike(signed: SignedIn, Path((id, number)): Path<(String, u32)>, Form(row): Form<Row>) -> PageResult {
+pub async fn strike(
+    signed: SignedIn,
+    Path((id, number)): Path<(String, u32)>,
+    Form(row): Form<Row>,
+) -> PageResult {
     signed.require_role(CASE_ROLES)?;
     let (meta, case_id) = (forms::meta(&row.request, 0), id.clone());
-    signed.call(v1::StrikeDocumentRequest { meta, case_id, document_number: number, reason: row.reason }).await?;
+    signed
+        .call(v1::StrikeDocumentRequest { meta, case_id, document_number: number, reason: row.reason })
+        .await?;
     Ok(back_to(&id))
 }

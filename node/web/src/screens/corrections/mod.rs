@@ -38,7 +38,10 @@ pub fn routes() -> Router<Arc<App>> {
 
 fn may_correct(signed: &SignedIn, case: &v1::Case) -> bool {
     let is_open_to_change = !case.blocked && case.state() != CaseState::Draft;
-    is_open_to_change && signed.has_editions() && !signed.visit.is_offline() && signed.require_role(CASE_ROLES).is_ok()
+    is_open_to_change
+        && signed.has_editions()
+        && !signed.visit.is_offline()
+        && signed.require_role(CASE_ROLES).is_ok()
 }
 
 /// Renders the corrections that the case allows now.
@@ -47,8 +50,11 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
         return html! {};
     }
     let l = signed.l;
-    let is_undecided = matches!(case.state(), CaseState::Accepted | CaseState::Interagency | CaseState::AtAuthority);
-    let is_decision = |step: &v1::StepRecord| ["receive-result", "receive-refusal", "register-result"].contains(&step.step.as_str());
+    let is_undecided =
+        matches!(case.state(), CaseState::Accepted | CaseState::Interagency | CaseState::AtAuthority);
+    let is_decision = |step: &v1::StepRecord| {
+        ["receive-result", "receive-refusal", "register-result"].contains(&step.step.as_str())
+    };
     let has_result = case.steps.iter().any(is_decision) && case.state() != CaseState::Archived;
     html! {
         section #corrections.panel.unprinted {

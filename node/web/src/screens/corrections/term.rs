@@ -68,13 +68,23 @@ impl Extension {
         let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
         let (days, until) = (self.days.trim(), self.until.trim());
         if days.is_empty() == until.is_empty() {
-            return Err(wrong("days", l.t("Впишите что-то одно: число дней или дату", "Type either the days or the date")));
+            return Err(wrong(
+                "days",
+                l.t("Впишите что-то одно: число дней или дату", "Type either the days or the date"),
+            ));
         }
         if days.is_empty() {
             let day = time::parse_date(until).map(|day| Length::Until(day.to_string()));
-            return day.ok_or_else(|| wrong("until", l.t("Такой даты нет. Пример: 21.11.2027", "There is no such date. Example: 21.11.2027")));
+            return day.ok_or_else(|| {
+                wrong(
+                    "until",
+                    l.t("Такой даты нет. Пример: 21.11.2027", "There is no such date. Example: 21.11.2027"),
+                )
+            });
         }
-        let days: u16 = days.parse().map_err(|_| wrong("days", l.t("Впишите число, например 10", "Type a number, such as 10")))?;
+        let days: u16 = days
+            .parse()
+            .map_err(|_| wrong("days", l.t("Впишите число, например 10", "Type a number, such as 10")))?;
         let kind = if self.kind == "calendar" { DayKind::Calendar } else { DayKind::Working };
         Ok(Length::Term(v1::Term { days: days.into(), kind: kind.into() }))
     }

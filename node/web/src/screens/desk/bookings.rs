@@ -194,7 +194,12 @@ pub struct BookingForm {
 
 impl BookingForm {
     /// Books the chosen slot.
-    pub async fn book(self, signed: &SignedIn, office: &str, purpose: VisitPurpose) -> PageResult<v1::Booking> {
+    pub async fn book(
+        self,
+        signed: &SignedIn,
+        office: &str,
+        purpose: VisitPurpose,
+    ) -> PageResult<v1::Booking> {
         let request = v1::BookSlotRequest {
             meta: forms::meta(&self.request, 0),
             office: office.to_owned(),
@@ -244,7 +249,13 @@ pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> Page
 
 /// Renders the days with free slots for a service, and the slots of `day` as a [`BookingForm`]. The links and the
 /// form lead to `path`.
-pub async fn slot_picker(signed: &SignedIn, office: &v1::Office, code: &str, day: &str, path: &str) -> PageResult<Markup> {
+pub async fn slot_picker(
+    signed: &SignedIn,
+    office: &v1::Office,
+    code: &str,
+    day: &str,
+    path: &str,
+) -> PageResult<Markup> {
     let (l, service) = (signed.l, service::of(signed, code).await?);
     let today = time::today(office.utc_offset_minutes);
     let free = try_join_all(days(today).map(async |date| {
@@ -282,7 +293,8 @@ pub async fn slot_picker(signed: &SignedIn, office: &v1::Office, code: &str, day
 }
 
 pub async fn book(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResult {
-    let booked = form.book(&signed, &signed.office()?.code, VisitPurpose::Apply).await?.booking.unwrap_or_default();
+    let booked =
+        form.book(&signed, &signed.office()?.code, VisitPurpose::Apply).await?.booking.unwrap_or_default();
     let params = [("day", booked.day.as_str()), ("booked", booked.code.as_str())];
     Ok(Redirect::to(&url_with("/desk/bookings", &params)).into_response())
 }

@@ -59,10 +59,12 @@ fn awaits_courier(transfer: &v1::Transfer) -> bool {
 async fn show(signed: SignedIn) -> PageResult<Markup> {
     signed.require_role(&["courier"])?;
     let l = signed.l;
-    let lists: Vec<_> = signed.me.works_in.iter().map(|office| signed.call(unfinished(&office.code))).collect();
+    let lists: Vec<_> =
+        signed.me.works_in.iter().map(|office| signed.call(unfinished(&office.code))).collect();
     let (places, lists) = tokio::try_join!(Places::load(&signed), try_join_all(lists))?;
     let all: Vec<_> = lists.into_iter().flat_map(|list| list.transfers).collect();
-    let is_carried = |one: &&v1::Transfer| one.state() == TransferState::HandedOver && !one.to_office.is_empty();
+    let is_carried =
+        |one: &&v1::Transfer| one.state() == TransferState::HandedOver && !one.to_office.is_empty();
     let sections: [(_, _, Vec<_>); 2] = [
         ("pick-up", l.t("Забрать", "To pick up"), all.iter().filter(|one| awaits_courier(one)).collect()),
         ("deliver", l.t("В пути", "On the way"), all.iter().filter(is_carried).collect()),
@@ -98,9 +100,19 @@ async fn register(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup
     let transfer = found.transfer.unwrap_or_default();
     // A courier takes paper from an office, and gives it to an authority.
     let (own, other, label, button) = if transfer.to_office.is_empty() {
-        ("given_by", "taken_by", l.t("Кто принял в ведомстве", "Taken for the authority by"), l.t("Отметить передачу", "Record the handover"))
+        (
+            "given_by",
+            "taken_by",
+            l.t("Кто принял в ведомстве", "Taken for the authority by"),
+            l.t("Отметить передачу", "Record the handover"),
+        )
     } else {
-        ("taken_by", "given_by", l.t("Кто передал вам документы", "Given to you by"), l.t("Забрать документы", "Take the paper"))
+        (
+            "taken_by",
+            "given_by",
+            l.t("Кто передал вам документы", "Given to you by"),
+            l.t("Забрать документы", "Take the paper"),
+        )
     };
     let heading = title(l, &transfer);
     let content = html! {
@@ -138,7 +150,11 @@ struct Signers {
     taken_by: String,
 }
 
-async fn hand_over(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Signers>) -> PageResult<Redirect> {
+async fn hand_over(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<Signers>,
+) -> PageResult<Redirect> {
     let Signers { request, given_by, taken_by } = form;
     let meta = forms::meta(&request, 0);
     signed.call(v1::HandOverTransferRequest { meta, transfer_id: id, given_by, taken_by }).await?;

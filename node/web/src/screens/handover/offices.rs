@@ -28,7 +28,11 @@ pub fn routes() -> Router<Arc<App>> {
 
 /// Returns the office in which a waiting result is collected.
 pub fn issuer(ready: &v1::ReadyCase) -> &str {
-    ready.case.as_ref().and_then(|case| case.location.as_ref()).map_or("", |location| &location.issuing_office)
+    ready
+        .case
+        .as_ref()
+        .and_then(|case| case.location.as_ref())
+        .map_or("", |location| &location.issuing_office)
 }
 
 /// Renders the registers that are on their way here, and the results that must go to other offices.
@@ -37,14 +41,17 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
         return Ok(html! {});
     }
     let (l, own) = (signed.l, signed.office()?);
-    let incoming = v1::ListTransfersRequest { office: own.code.clone(), incoming: true, ..Default::default() };
+    let incoming =
+        v1::ListTransfersRequest { office: own.code.clone(), incoming: true, ..Default::default() };
     let (incoming, waiting) =
         tokio::try_join!(signed.call(incoming), ready(signed, &own.code, "", TransferPurpose::Office))?;
     let mut by_office: BTreeMap<&str, usize> = BTreeMap::new();
     for one in &waiting {
         *by_office.entry(issuer(one)).or_default() += 1;
     }
-    let open = |office: &str| under_way.iter().find(|one| one.state() == TransferState::Open && one.to_office == office);
+    let open = |office: &str| {
+        under_way.iter().find(|one| one.state() == TransferState::Open && one.to_office == office)
+    };
     let purpose = html! { input type="hidden" name="purpose" value=(i32::from(TransferPurpose::Office)); };
     let others = office_choices(names).into_iter().filter(|(code, _)| *code != own.code);
     Ok(html! {
@@ -111,7 +118,11 @@ pub fn receive_form(l: Language, here: &str, scan: &ScanOutcome) -> Markup {
     }
 }
 
-async fn receive(signed: SignedIn, Path(id): Path<String>, Form(form): Form<ReturnForm>) -> PageResult<Markup> {
+async fn receive(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<ReturnForm>,
+) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let (l, ready) = (signed.l, !form.ready.is_empty());
     let request = v1::CheckOffCaseRequest {
@@ -125,12 +136,18 @@ async fn receive(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Retu
         let line = answer.line.unwrap_or_default();
         let (state, case) = (line.state(), line.case.unwrap_or_default());
         let words = match (state, case.state()) {
-            (TransferLineState::Delivered, CaseState::ReadyForIssue) => l.t("принято, готово к выдаче", "received and ready"),
+            (TransferLineState::Delivered, CaseState::ReadyForIssue) => {
+                l.t("принято, готово к выдаче", "received and ready")
+            }
             (TransferLineState::Delivered, _) => l.t("принято", "received"),
             _ => l.t("приём записывается", "being recorded"),
         };
         let left = answer.transfer.unwrap_or_default().out;
-        format!("{}: {words}. {} {left}", labels::number(&case.number), l.t("Осталось принять:", "Left to receive:"))
+        format!(
+            "{}: {words}. {} {left}",
+            labels::number(&case.number),
+            l.t("Осталось принять:", "Left to receive:")
+        )
     });
     register::render(&signed, &id, &ScanOutcome { ready, ..ScanOutcome::of(l, &form.case, done)? }).await
 }

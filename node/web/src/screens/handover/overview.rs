@@ -75,7 +75,8 @@ async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> 
     signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = unfinished(office);
-    let (titles, names, listed) = tokio::try_join!(Titles::load(signed), office_names(signed), signed.call(request))?;
+    let (titles, names, listed) =
+        tokio::try_join!(Titles::load(signed), office_names(signed), signed.call(request))?;
     // Between two barcode scans, skip the lists of ready cases, which are slow because they go through all of
     // the office's cases.
     let scanning = outcome.note.is_some();
@@ -156,7 +157,12 @@ fn waiting(
     }
 }
 
-fn registers(signed: &SignedIn, titles: &Titles, names: &Names, transfers: &[v1::Transfer]) -> PageResult<Markup> {
+fn registers(
+    signed: &SignedIn,
+    titles: &Titles,
+    names: &Names,
+    transfers: &[v1::Transfer],
+) -> PageResult<Markup> {
     let (l, offset) = (signed.l, signed.office()?.utc_offset_minutes);
     if transfers.is_empty() {
         return Ok(empty_message(l.t("Таких реестров нет", "There are no such registers")));
@@ -191,7 +197,8 @@ async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Mar
     let l = signed.l;
     let office = signed.office()?.code.clone();
     let request = v1::ListTransfersRequest { office, page_token: query.page, ..Default::default() };
-    let (titles, names, listed) = tokio::try_join!(Titles::load(&signed), office_names(&signed), signed.call(request))?;
+    let (titles, names, listed) =
+        tokio::try_join!(Titles::load(&signed), office_names(&signed), signed.call(request))?;
     let heading = l.t("Все реестры передачи", "All transfer registers");
     let content = html! {
         h1 { (heading) }

@@ -2,8 +2,8 @@
 //! that return.
 
 use super::{
-    ReturnForm, ScanOutcome, case_link, check_off, lacking, line_label, offices, overview::ready, return_form,
-    scanner_field, state_label, title,
+    ReturnForm, ScanOutcome, case_link, check_off, lacking, line_label, offices, overview::ready,
+    return_form, scanner_field, state_label, title,
 };
 use crate::{
     error::{PageError, PageResult},

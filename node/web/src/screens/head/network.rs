@@ -31,7 +31,8 @@ async fn row(signed: &SignedIn, office: &str, name: &str, phone: &str) -> PageRe
     let request = v1::ListWorkRequest { filter, counts_only: true, ..Default::default() };
     let counts = signed.call(request).await?.counts.unwrap_or_default();
     let sum = |count: fn(&v1::OfficerLoad) -> u32| counts.officers.iter().map(count).sum::<u32>();
-    let cells = [("", counts.total), ("overdue", sum(|one| one.overdue)), ("transfer", sum(|one| one.transfer))];
+    let cells =
+        [("", counts.total), ("overdue", sum(|one| one.overdue)), ("transfer", sum(|one| one.transfer))];
     Ok(html! { tr {
         th scope="row" { (name) }
         @for (urgency, count) in cells {
@@ -56,7 +57,8 @@ pub async fn show(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResul
         }
         rows.extend(try_join_all(calls).await?);
     }
-    let complaints = every!(signed.call, ListComplaintsRequest { all_offices: true, pending_only: true }, complaints);
+    let complaints =
+        every!(signed.call, ListComplaintsRequest { all_offices: true, pending_only: true }, complaints);
     let warnings = early_warnings::top(&signed.visit, "").await;
     let (title, pages) = (l.t("Сеть сегодня", "The network today"), offices.len().div_ceil(OFFICES_PER_PAGE));
     let content = html! {

@@ -78,39 +78,58 @@ impl Jobs {
     }
 
     /// Reads an upload, and starts its check or import in place of the job `id`.
-    pub async fn start(self: Arc<Self>, signed: &SignedIn, id: String, upload: Upload, dry_run: bool) -> PageResult<()> {
+    pub async fn start(
+        self: Arc<Self>,
+        signed: &SignedIn,
+        id: String,
+        upload: Upload,
+        dry_run: bool,
+    ) -> PageResult<()> {
         let (l, client) = (signed.l, signed.client.clone());
-        let busy = l.t("Сейчас идёт другой перенос. Повторите, когда он закончится", "Another import is running. Try again when it has ended");
+        let busy = l.t(
+            "Сейчас идёт другой перенос. Повторите, когда он закончится",
+            "Another import is running. Try again when it has ended",
+        );
         let turn = self.turn.clone().try_acquire_owned().map_err(|_| PageError::new(l, busy))?;
         let known = Known::fetch(&Remote { client: &client, endpoint: None }).await;
         let (known, file) = (known.map_err(|error| PageError::of(l, &error))?, upload.clone());
-        let (plan, turn) = blocking(l, move || Ok((Plan::of_upload(file.table, &file.bytes, &known)?, turn))).await?;
+        let (plan, turn) =
+            blocking(l, move || Ok((Plan::of_upload(file.table, &file.bytes, &known)?, turn))).await?;
 
         let (sender, mut progress) = watch::channel(Progress::Running { done: 0, all: 0 });
         {
             let mut kept = self.kept();
             kept.retain(|job| job.id != id);
             kept.truncate(JOBS_MAX);
-            kept.insert(0, Job { id, person: signed.me.id.clone(), upload, dry_run, progress: progress.clone() });
+            kept.insert(
+                0,
+                Job { id, person: signed.me.id.clone(), upload, dry_run, progress: progress.clone() },
+            );
         }
         tokio::spawn(async move {
             let show = |done, all| {
                 sender.send_replace(Progress::Running { done, all });
             };
-            let report = migration::run(&Remote { client: &client, endpoint: None }, plan, dry_run, show).await;
+            let report =
+                migration::run(&Remote { client: &client, endpoint: None }, plan, dry_run, show).await;
             drop(turn);
             sender.send_replace(Progress::Finished(Arc::new(report)));
             // The channel closes earlier if another job displaces this one.
             let _ = tokio::time::timeout(JOB_LIFETIME, sender.closed()).await;
             self.kept().retain(|job| !job.progress.same_channel(&sender.subscribe()));
         });
-        let _ = tokio::time::timeout(SHORT_JOB, progress.wait_for(|now| matches!(now, Progress::Finished(_)))).await;
+        let _ =
+            tokio::time::timeout(SHORT_JOB, progress.wait_for(|now| matches!(now, Progress::Finished(_))))
+                .await;
         Ok(())
     }
 }
 
 /// Reads or writes a file on a blocking thread.
-pub async fn blocking<T: Send + 'static>(l: Language, work: impl FnOnce() -> Result<T, Message> + Send + 'static) -> PageResult<T> {
+pub async fn blocking<T: Send + 'static>(
+    l: Language,
+    work: impl FnOnce() -> Result<T, Message> + Send + 'static,
+) -> PageResult<T> {
     let failed = |_| Err(Message::new("Файл не удалось обработать", "The file could not be processed"));
     let done = tokio::task::spawn_blocking(work).await.unwrap_or_else(failed);
     done.map_err(|cause| PageError::new(l, cause.of(l == Language::English)))

@@ -49,12 +49,19 @@ async fn start(signed: SignedIn) -> PageResult<Markup> {
     Ok(view::start(&signed))
 }
 
-async fn check(signed: SignedIn, Extension(jobs): Extension<Arc<Jobs>>, mut form: Multipart) -> PageResult<Redirect> {
+async fn check(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    mut form: Multipart,
+) -> PageResult<Redirect> {
     signed.require_role(ROLES)?;
     let l = signed.l;
     let incomplete = |_| {
         let ru = "Файл не дошёл целиком. Если он больше 10 МБ, разделите его или перенесите командой oknoctl import";
-        PageError::new(l, l.t(ru, "The file did not arrive whole. If it has over 10 MB, split it or use oknoctl import"))
+        PageError::new(
+            l,
+            l.t(ru, "The file did not arrive whole. If it has over 10 MB, split it or use oknoctl import"),
+        )
     };
     let (mut table, mut file) = (None, None);
     while let Some(part) = form.next_field().await.map_err(incomplete)? {
@@ -71,7 +78,11 @@ async fn check(signed: SignedIn, Extension(jobs): Extension<Arc<Jobs>>, mut form
     Ok(Redirect::to(&job_path(&id)))
 }
 
-async fn confirm(signed: SignedIn, Extension(jobs): Extension<Arc<Jobs>>, Path(id): Path<String>) -> PageResult<Redirect> {
+async fn confirm(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult<Redirect> {
     let job = jobs.find(&signed, &id)?;
     // A second click finds the import running or done, and only shows it.
     if let Progress::Finished(report) = job.progress()
@@ -83,17 +94,31 @@ async fn confirm(signed: SignedIn, Extension(jobs): Extension<Arc<Jobs>>, Path(i
     Ok(Redirect::to(&job_path(&id)))
 }
 
-async fn show(signed: SignedIn, Extension(jobs): Extension<Arc<Jobs>>, Path(id): Path<String>) -> PageResult<Markup> {
+async fn show(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult<Markup> {
     Ok(view::job(&signed, &job_path(&id), &jobs.find(&signed, &id)?))
 }
 
-async fn progress(signed: SignedIn, Extension(jobs): Extension<Arc<Jobs>>, Path(id): Path<String>) -> PageResult<Markup> {
+async fn progress(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult<Markup> {
     Ok(view::progress(signed.l, &jobs.find(&signed, &id)?.progress()))
 }
 
-async fn report(signed: SignedIn, Extension(jobs): Extension<Arc<Jobs>>, Path(id): Path<String>) -> PageResult {
+async fn report(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult {
     let l = signed.l;
-    let Progress::Finished(report) = jobs.find(&signed, &id)?.progress() else { return Err(PageError::not_found(l)) };
+    let Progress::Finished(report) = jobs.find(&signed, &id)?.progress() else {
+        return Err(PageError::not_found(l));
+    };
     workbook(l, "report", move || report.to_bytes(FileFormat::Xlsx, l == Language::English)).await
 }
 
@@ -104,20 +129,31 @@ fn table_of(signed: &SignedIn, name: &str) -> PageResult<Table> {
 
 async fn template(signed: SignedIn, Path(name): Path<String>) -> PageResult {
     let table = table_of(&signed, &name)?;
-    workbook(signed.l, &format!("{name}-template"), move || Export::template(table).to_bytes(FileFormat::Xlsx)).await
+    workbook(signed.l, &format!("{name}-template"), move || {
+        Export::template(table).to_bytes(FileFormat::Xlsx)
+    })
+    .await
 }
 
 async fn export(signed: SignedIn, Path(name): Path<String>) -> PageResult {
     let (table, l) = (table_of(&signed, &name)?, signed.l);
     let remote = Remote { client: &signed.client, endpoint: None };
     let known = Known::fetch(&remote).await.map_err(|error| PageError::of(l, &error))?;
-    let export = migration::export(&remote, &known, table, None).await.map_err(|error| PageError::of(l, &error))?;
+    let export =
+        migration::export(&remote, &known, table, None).await.map_err(|error| PageError::of(l, &error))?;
     workbook(l, &name, move || export.to_bytes(FileFormat::Xlsx)).await
 }
 
-async fn workbook(l: Language, name: &str, write: impl FnOnce() -> Result<Vec<u8>, Message> + Send + 'static) -> PageResult {
+async fn workbook(
+    l: Language,
+    name: &str,
+    write: impl FnOnce() -> Result<Vec<u8>, Message> + Send + 'static,
+) -> PageResult {
     let headers = [
-        (header::CONTENT_TYPE, "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet".to_owned()),
+        (
+            header::CONTENT_TYPE,
+            "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet".to_owned(),
+        ),
         (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.xlsx\"")),
     ];
     Ok((headers, blocking(l, write).await?).into_response())

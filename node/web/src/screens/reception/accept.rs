@@ -11,8 +11,8 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::{complex, notices},
     screens::scans::case,
+    screens::{complex, notices},
 };
 use axum::{
     Form,
@@ -160,7 +160,8 @@ async fn fill(
         }
         complex::chosen(signed, &sent.request, &case_id, &sent.fields).await?;
         notices::chosen(signed, &sent.request, &case_id, &sent.fields).await?;
-        crate::screens::region::chosen(signed, &sent.request, case, sent.fields.get("issuing_office")).await?;
+        crate::screens::region::chosen(signed, &sent.request, case, sent.fields.get("issuing_office"))
+            .await?;
     }
     // Use this submission's request id rather than the one stored in the draft, so that a retry is decided
     // afresh after a refusal such as a missing calendar.

@@ -53,7 +53,10 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
         return Ok(Redirect::to(&format!("/{page}/{id}")).into_response());
     }
     // Every case stores its own receipt, which records what was accepted and promised.
-    let (stored, request_of_case) = tokio::try_join!(prints::stored_sheet(&signed, &id, "receipt", query.print), complex::of(&signed, &id))?;
+    let (stored, request_of_case) = tokio::try_join!(
+        prints::stored_sheet(&signed, &id, "receipt", query.print),
+        complex::of(&signed, &id)
+    )?;
     let sheet = match request_of_case {
         Some(_) => prints::sheet(l, &complex::receipt(&signed, &id).await?, query.print),
         None => stored,

@@ -46,7 +46,11 @@ pub(super) const fn is_finished(state: CaseState) -> bool {
 pub(super) fn place(l: Language, state: CaseState, location: &v1::CaseLocation, names: &Names) -> String {
     let holder = named(names, &location.holding_office);
     if !location.in_transit_to.is_empty() {
-        format!("{} {holder} → {}", l.t("У курьера:", "With a courier:"), named(names, &location.in_transit_to))
+        format!(
+            "{} {holder} → {}",
+            l.t("У курьера:", "With a courier:"),
+            named(names, &location.in_transit_to)
+        )
     } else if !location.transfer_id.is_empty() {
         format!("{holder}, {}", l.t("ждут курьера", "waiting for a courier"))
     } else if state == CaseState::AtAuthority {
@@ -78,7 +82,13 @@ pub fn blocks(signed: &SignedIn, case: &v1::Case, step: &str) -> bool {
 }
 
 /// Renders the rows of a description list that name a case's offices.
-pub(super) fn facts(l: Language, owner: &str, state: CaseState, location: &v1::CaseLocation, names: &Names) -> Markup {
+pub(super) fn facts(
+    l: Language,
+    owner: &str,
+    state: CaseState,
+    location: &v1::CaseLocation,
+    names: &Names,
+) -> Markup {
     html! {
         dt { (l.t("Дело заведено", "Opened in")) } dd { (named(names, owner)) }
         @if is_finished(state) {
@@ -148,7 +158,12 @@ pub async fn chosen(signed: &SignedIn, request: &str, case: &v1::Case, office: &
     if office.is_empty() || office == current {
         return Ok(());
     }
-    choose(signed, &case.case_id, ChoiceForm { request: request.to_owned(), issuing_office: office.to_owned() }).await
+    choose(
+        signed,
+        &case.case_id,
+        ChoiceForm { request: request.to_owned(), issuing_office: office.to_owned() },
+    )
+    .await
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -164,7 +179,11 @@ pub(super) async fn choose(signed: &SignedIn, id: &str, form: ChoiceForm) -> Pag
     signed.call(v1::ChooseIssuingOfficeRequest { meta, case_id, office: form.issuing_office }).await.map(drop)
 }
 
-async fn change(signed: SignedIn, Path(id): Path<String>, Form(form): Form<ChoiceForm>) -> PageResult<Redirect> {
+async fn change(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<ChoiceForm>,
+) -> PageResult<Redirect> {
     choose(&signed, &id, form).await?;
     Ok(Redirect::to(&format!("/cases/{id}#offices")))
 }

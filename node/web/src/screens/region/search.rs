@@ -114,7 +114,11 @@ async fn card(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     Ok(page::full(&signed, &title, content))
 }
 
-async fn collect_here(signed: SignedIn, Path(id): Path<String>, Form(form): Form<ChoiceForm>) -> PageResult<Redirect> {
+async fn collect_here(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<ChoiceForm>,
+) -> PageResult<Redirect> {
     paper::choose(&signed, &id, form).await?;
     Ok(Redirect::to(&format!("/region/cases/{id}")))
 }

@@ -111,13 +111,20 @@ impl Posted {
     fn check(&self, signed: &SignedIn) -> PageResult<()> {
         signed.require_role(&["head"])?;
         match self.get("assignee") {
-            "" => Err(PageError::new(signed.l, signed.l.t("Выберите, кому поручить.", "Choose whom to assign to."))),
+            "" => Err(PageError::new(
+                signed.l,
+                signed.l.t("Выберите, кому поручить.", "Choose whom to assign to."),
+            )),
             _ => Ok(()),
         }
     }
 }
 
-pub async fn one(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Vec<(String, String)>>) -> PageResult {
+pub async fn one(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> PageResult {
     let posted = Posted(fields);
     posted.check(&signed)?;
     posted.assign(&signed, &id, posted.get("seen")).await?;
@@ -153,19 +160,30 @@ pub async fn many(signed: SignedIn, Form(fields): Form<Vec<(String, String)>>) -
         (ticked.by_ref().take(PAGE_SIZE as usize).collect(), ticked.next().is_some())
     };
     if cases.is_empty() {
-        return Err(PageError::new(l, match all {
-            true => l.t("Эти дела уже поручены другим или завершены. Обновите список.", "These cases have already been reassigned or finished. Reload the list."),
-            false => l.t("Отметьте хотя бы одно дело.", "Select at least one case."),
-        }));
+        return Err(PageError::new(
+            l,
+            match all {
+                true => l.t(
+                    "Эти дела уже поручены другим или завершены. Обновите список.",
+                    "These cases have already been reassigned or finished. Reload the list.",
+                ),
+                false => l.t("Отметьте хотя бы одно дело.", "Select at least one case."),
+            },
+        ));
     }
     let mut refused = Vec::new();
     for batch in cases.chunks(CONCURRENCY) {
-        let calls: Vec<_> = batch.iter().map(|case| posted.assign(&signed, &case.case_id, &case.officer)).collect();
+        let calls: Vec<_> =
+            batch.iter().map(|case| posted.assign(&signed, &case.case_id, &case.officer)).collect();
         for (case, outcome) in batch.iter().zip(join_all(calls).await) {
             match outcome {
                 Ok(()) => {}
                 // These would repeat for every case.
-                Err(error) if error.status != StatusCode::UNPROCESSABLE_ENTITY || error.is("OFFICER_ABSENT") => return Err(error),
+                Err(error)
+                    if error.status != StatusCode::UNPROCESSABLE_ENTITY || error.is("OFFICER_ABSENT") =>
+                {
+                    return Err(error);
+                }
                 Err(error) => refused.push((case, error.text)),
             }
         }

@@ -39,7 +39,13 @@ fn read_button(l: Language, case_id: &str, comment: &v1::CaseComment, on_first_p
         input type="hidden" name="comment" value=(comment.number);
         input type="hidden" name="on_first_page" value=(on_first_page.to_string());
     };
-    action_form(&format!("/cases/{case_id}/comments/read"), l.t("Отметить прочитанным", "Mark as read"), "", "small", fields)
+    action_form(
+        &format!("/cases/{case_id}/comments/read"),
+        l.t("Отметить прочитанным", "Mark as read"),
+        "",
+        "small",
+        fields,
+    )
 }
 
 pub fn section(signed: &SignedIn, case: &v1::Case, comments: &[v1::CaseComment], team: &Team) -> Markup {
@@ -100,14 +106,24 @@ pub struct NewComment {
 pub async fn add(signed: SignedIn, Path(id): Path<String>, Form(form): Form<NewComment>) -> PageResult {
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let wrong = |text: &str| PageError::new(l, l.t("Комментарий не добавлен.", "The comment was not added.")).with_field("comment_text", text);
+    let wrong = |text: &str| {
+        PageError::new(l, l.t("Комментарий не добавлен.", "The comment was not added."))
+            .with_field("comment_text", text)
+    };
     if form.comment_text.trim().is_empty() {
         return Err(wrong(l.t("Напишите текст.", "Write the text.")));
     }
     let meta = forms::meta(&form.request, 0);
-    let request = v1::AddCommentRequest { meta, case_id: id.clone(), text: form.comment_text, addressee: form.comment_to };
+    let request = v1::AddCommentRequest {
+        meta,
+        case_id: id.clone(),
+        text: form.comment_text,
+        addressee: form.comment_to,
+    };
     match signed.call(request).await {
-        Err(error) if error.is("FIELD_TOO_LONG") => Err(wrong(l.t("Сократите текст до 1000 знаков.", "Shorten the text to 1,000 characters."))),
+        Err(error) if error.is("FIELD_TOO_LONG") => {
+            Err(wrong(l.t("Сократите текст до 1000 знаков.", "Shorten the text to 1,000 characters.")))
+        }
         outcome => outcome.map(|_| Redirect::to(&format!("/cases/{id}#comments")).into_response()),
     }
 }
@@ -120,9 +136,19 @@ pub struct ReadComment {
     on_first_page: bool,
 }
 
-pub async fn mark_read(signed: SignedIn, Path(id): Path<String>, Form(form): Form<ReadComment>) -> PageResult {
+pub async fn mark_read(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<ReadComment>,
+) -> PageResult {
     signed.require_role(CASE_ROLES)?;
     let back = if form.on_first_page { "/today".to_owned() } else { format!("/cases/{id}#comments") };
-    signed.call(v1::MarkCommentReadRequest { meta: forms::meta(&form.request, 0), case_id: id, number: form.comment }).await?;
+    signed
+        .call(v1::MarkCommentReadRequest {
+            meta: forms::meta(&form.request, 0),
+            case_id: id,
+            number: form.comment,
+        })
+        .await?;
     Ok(Redirect::to(&back).into_response())
 }

@@ -69,12 +69,21 @@ impl Filter {
             (_, Some(day)) => Ok(day.to_string()),
             (text, None) => Err(PageError::new(
                 l,
-                format!("«{text}»: {}", l.t("такой даты нет. Введите её как 31.12.2026.", "there is no such date. Type it as 31.12.2026.")),
+                format!(
+                    "«{text}»: {}",
+                    l.t(
+                        "такой даты нет. Введите её как 31.12.2026.",
+                        "there is no such date. Type it as 31.12.2026."
+                    )
+                ),
             )),
         };
         let (opened_from, opened_to) = (day(&self.from)?, day(&self.to)?);
         if !opened_to.is_empty() && opened_to < opened_from {
-            return Err(PageError::new(l, l.t("Конец периода раньше его начала.", "The period ends before it begins.")));
+            return Err(PageError::new(
+                l,
+                l.t("Конец периода раньше его начала.", "The period ends before it begins."),
+            ));
         }
         let urgency = match self.urgency.as_str() {
             "overdue" => WorkUrgency::Overdue,
@@ -90,7 +99,9 @@ impl Filter {
         let states = STATES.into_iter().map(i32::from);
         let filter = v1::WorkFilter {
             office: self.office.clone(),
-            states: states.filter(|state| self.state == ANY_STATE || self.state == state.to_string()).collect(),
+            states: states
+                .filter(|state| self.state == ANY_STATE || self.state == state.to_string())
+                .collect(),
             service: self.chosen.clone(),
             officers: match self.officer.as_str() {
                 "" => Vec::new(),
@@ -108,8 +119,10 @@ impl Filter {
     pub(super) fn form(&self, l: Language, offices: &[(&str, &str)], team: &Team) -> Markup {
         let numbers = STATES.map(|state| (i32::from(state).to_string(), labels::case(l, state)));
         let states = [("", l.t("Все незавершённые", "All unfinished")), (ANY_STATE, l.t("Любое", "Any"))];
-        let states = states.into_iter().chain(numbers.iter().map(|(number, label)| (number.as_str(), *label)));
-        let mut officers = vec![("", l.t("Любой сотрудник", "Anyone")), (NOBODY, l.t("Не назначен", "Nobody"))];
+        let states =
+            states.into_iter().chain(numbers.iter().map(|(number, label)| (number.as_str(), *label)));
+        let mut officers =
+            vec![("", l.t("Любой сотрудник", "Anyone")), (NOBODY, l.t("Не назначен", "Nobody"))];
         officers.extend(team.people.iter().map(|person| (person.person_id.as_str(), person.name.as_str())));
         if officers.iter().all(|(id, _)| *id != self.officer) {
             officers.push((&self.officer, l.t("Сотрудник не из этого офиса", "Someone outside this office")));
@@ -125,7 +138,8 @@ impl Filter {
             ("oldest", l.t("Сначала старые", "Oldest first")),
             ("deadline", l.t("Сначала срочные", "Most urgent first")),
         ];
-        let text = |name: &str, label: &str, value: &str| field(Field { name, label, value, ..Field::default() });
+        let text =
+            |name: &str, label: &str, value: &str| field(Field { name, label, value, ..Field::default() });
         html! {
             form #filter.panel.unprinted method="get" action="/cases" aria-label=(l.t("Отбор дел", "Filter")) {
                 @if offices.len() > 1 { (choice("office", l.t("Офис", "Office"), &self.office, offices.iter().copied())) }
@@ -150,7 +164,8 @@ mod tests {
     #[test]
     fn typed_dates_are_read_and_impossible_ones_are_named() {
         let period = |from: &str, to: &str| {
-            let request = Filter { from: from.into(), to: to.into(), ..Filter::default() }.request(Language::English, 1);
+            let request = Filter { from: from.into(), to: to.into(), ..Filter::default() }
+                .request(Language::English, 1);
             request.map(|request| request.filter.unwrap_or_default().opened_from).map_err(|error| error.text)
         };
         assert_eq!(period(" 1.2.2026", ""), Ok("2026-02-01".into()));

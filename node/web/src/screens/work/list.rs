@@ -20,7 +20,11 @@ const SERVICES_MAX: usize = 12;
 
 /// Returns the offices whose cases this person may list.
 pub async fn offices(signed: &SignedIn) -> PageResult<Vec<v1::Office>> {
-    Ok(if signed.is("director") { every!(signed.call, ListOfficesRequest {}, offices) } else { signed.me.works_in.clone() })
+    Ok(if signed.is("director") {
+        every!(signed.call, ListOfficesRequest {}, offices)
+    } else {
+        signed.me.works_in.clone()
+    })
 }
 
 /// Renders the filter's form and one page of its cases.
@@ -30,8 +34,10 @@ pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> Pag
     if filter.office.is_empty() && !signed.is("director") {
         filter.office.clone_from(&signed.office()?.code);
     }
-    let team = if filter.office.is_empty() { Team::default() } else { Team::load(signed, &filter.office).await? };
-    let listed: Vec<_> = offices.iter().filter(|one| filter.office.is_empty() || one.code == filter.office).cloned().collect();
+    let team =
+        if filter.office.is_empty() { Team::default() } else { Team::load(signed, &filter.office).await? };
+    let listed: Vec<_> =
+        offices.iter().filter(|one| filter.office.is_empty() || one.code == filter.office).cloned().collect();
     let body = match choose_service(signed, &mut filter).await? {
         Some(question) => question,
         None => match cases(signed, &filter, token, &listed, &team).await {
@@ -41,7 +47,8 @@ pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> Pag
         },
     };
     let all = signed.is("director").then_some(("", l.t("Все офисы", "All offices")));
-    let choices: Vec<_> = all.into_iter().chain(offices.iter().map(|one| (one.code.as_str(), one.name.as_str()))).collect();
+    let choices: Vec<_> =
+        all.into_iter().chain(offices.iter().map(|one| (one.code.as_str(), one.name.as_str()))).collect();
     Ok(html! { (filter.form(l, &choices, &team)) section #list { (body) } })
 }
 
@@ -52,7 +59,8 @@ async fn choose_service(signed: &SignedIn, filter: &mut Filter) -> PageResult<Op
     if filter.service.trim().is_empty() {
         return Ok(None);
     }
-    let (services, titles) = tokio::try_join!(names::service_list(&signed.visit), names::service_titles(&signed.visit))?;
+    let (services, titles) =
+        tokio::try_join!(names::service_list(&signed.visit), names::service_titles(&signed.visit))?;
     let found = services.ranked(&filter.service);
     if let Some(service) = found.iter().find(|service| found.len() == 1 || service.code == before) {
         filter.chosen.clone_from(&service.code);
@@ -70,7 +78,13 @@ async fn choose_service(signed: &SignedIn, filter: &mut Filter) -> PageResult<Op
     }))
 }
 
-async fn cases(signed: &SignedIn, filter: &Filter, token: &str, offices: &[v1::Office], team: &Team) -> PageResult<Markup> {
+async fn cases(
+    signed: &SignedIn,
+    filter: &Filter,
+    token: &str,
+    offices: &[v1::Office],
+    team: &Team,
+) -> PageResult<Markup> {
     let l = signed.l;
     let first = filter.request(l, PAGE_SIZE)?;
     let order = first.order;
@@ -81,8 +95,10 @@ async fn cases(signed: &SignedIn, filter: &Filter, token: &str, offices: &[v1::O
         found => found?,
     };
     let (services, people) = (services?, found.officer_names.into_iter().collect());
-    let selectable = signed.is("head") && can_write(signed) && found.cases.iter().any(|case| !is_finished(case.state()));
-    let table = CaseTable { l, services: &services, people: &people, offices, selectable }.render(&found.cases);
+    let selectable =
+        signed.is("head") && can_write(signed) && found.cases.iter().any(|case| !is_finished(case.state()));
+    let table =
+        CaseTable { l, services: &services, people: &people, offices, selectable }.render(&found.cases);
     let cut_short = !found.next_page_token.is_empty() && found.cases.len() < PAGE_SIZE as usize;
     Ok(html! {
         @if let Some(counts) = &found.counts { (summary(l, filter, counts)) }

@@ -19,8 +19,11 @@ pub struct Team {
 
 impl Team {
     pub async fn load(signed: &SignedIn, office: &str) -> PageResult<Self> {
-        let people = async { PageResult::Ok(every!(signed.call, ListPeopleRequest { office: office.to_owned() }, people)) };
-        let (mut people, absences): (Vec<v1::OfficePerson>, _) = tokio::try_join!(people, absences(signed, office))?;
+        let people = async {
+            PageResult::Ok(every!(signed.call, ListPeopleRequest { office: office.to_owned() }, people))
+        };
+        let (mut people, absences): (Vec<v1::OfficePerson>, _) =
+            tokio::try_join!(people, absences(signed, office))?;
         people.retain(|person| matches!(person.role.as_str(), "officer" | "head"));
         people.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(Self { people, absences })
@@ -71,7 +74,8 @@ async fn absences(signed: &SignedIn, office: &str) -> PageResult<Vec<v1::Absence
         return Ok(Vec::new());
     };
     let today = time::today(own.utc_offset_minutes).to_string();
-    let mut absences = signed.call(v1::ListAbsencesRequest { read: None, office: office.to_owned() }).await?.absences;
+    let mut absences =
+        signed.call(v1::ListAbsencesRequest { read: None, office: office.to_owned() }).await?.absences;
     absences.retain(|absence| absence.last_day >= today);
     absences.sort_by(|one, other| one.first_day.cmp(&other.first_day));
     Ok(absences)

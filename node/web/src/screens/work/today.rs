@@ -32,15 +32,27 @@ async fn counts(signed: &SignedIn, filter: v1::WorkFilter) -> PageResult<v1::Wor
 pub async fn reminder(signed: &SignedIn, office: &str) -> Markup {
     let l = signed.l;
     let urgent = async { counts(signed, duties(signed, office, &Team::load(signed, office).await?)).await };
-    let Ok((counts, unread)) = tokio::try_join!(urgent, signed.call(v1::ListUnreadCommentsRequest::default())) else {
+    let Ok((counts, unread)) =
+        tokio::try_join!(urgent, signed.call(v1::ListUnreadCommentsRequest::default()))
+    else {
         return html! {};
     };
     let items: [(&str, usize); 3] = [
         (l.t("Вам написали", "Comments for you"), unread.comments.len()),
-        (l.t("Пора передать в ведомство", "Due to be passed on"), counts.officers.iter().map(|load| load.transfer as usize).sum()),
-        (l.t("Срок сегодня или прошёл", "Due today or overdue"), counts.officers.iter().map(|load| load.due as usize).sum()),
+        (
+            l.t("Пора передать в ведомство", "Due to be passed on"),
+            counts.officers.iter().map(|load| load.transfer as usize).sum(),
+        ),
+        (
+            l.t("Срок сегодня или прошёл", "Due today or overdue"),
+            counts.officers.iter().map(|load| load.due as usize).sum(),
+        ),
     ];
-    let items: Vec<_> = items.iter().filter(|(_, number)| *number > 0).map(|(label, number)| format!("{label}: {number}")).collect();
+    let items: Vec<_> = items
+        .iter()
+        .filter(|(_, number)| *number > 0)
+        .map(|(label, number)| format!("{label}: {number}"))
+        .collect();
     html! { @if !items.is_empty() { p #reminder.note { a href="/today" { (items.join(" · ")) } } } }
 }
 
@@ -50,13 +62,28 @@ pub async fn show(signed: SignedIn) -> PageResult<Markup> {
     let team = Team::load(&signed, &office.code).await?;
     let all = duties(&signed, &office.code, &team);
     let urgent = |urgency: WorkUrgency| v1::WorkFilter { urgency: urgency.into(), ..all.clone() };
-    let in_states = |states: &[CaseState]| v1::WorkFilter { states: states.iter().copied().map(i32::from).collect(), ..all.clone() };
+    let in_states = |states: &[CaseState]| v1::WorkFilter {
+        states: states.iter().copied().map(i32::from).collect(),
+        ..all.clone()
+    };
     let sections = [
         ("transfer", l.t("Пора передать в ведомство", "Due to be passed on"), urgent(WorkUrgency::Transfer)),
         ("due", l.t("Срок сегодня или прошёл", "Due today or overdue"), urgent(WorkUrgency::Due)),
-        ("results", l.t("Подготовить к выдаче", "To prepare for handing out"), in_states(&[CaseState::ResultReceived, CaseState::Refused])),
-        ("accepted", l.t("Приняты и ждут следующего шага", "Accepted and awaiting the next step"), in_states(&[CaseState::Accepted])),
-        ("drafts", l.t("Заявления, которые ещё не приняты", "Applications not yet accepted"), in_states(&[CaseState::Draft])),
+        (
+            "results",
+            l.t("Подготовить к выдаче", "To prepare for handing out"),
+            in_states(&[CaseState::ResultReceived, CaseState::Refused]),
+        ),
+        (
+            "accepted",
+            l.t("Приняты и ждут следующего шага", "Accepted and awaiting the next step"),
+            in_states(&[CaseState::Accepted]),
+        ),
+        (
+            "drafts",
+            l.t("Заявления, которые ещё не приняты", "Applications not yet accepted"),
+            in_states(&[CaseState::Draft]),
+        ),
     ];
     let calls: Vec<_> = sections
         .iter()
@@ -73,7 +100,13 @@ pub async fn show(signed: SignedIn) -> PageResult<Markup> {
     )?;
     let others = other_work(&signed, &office.code).await;
     let people = team.names();
-    let table = CaseTable { l, services: &services, people: &people, offices: std::slice::from_ref(office), selectable: false };
+    let table = CaseTable {
+        l,
+        services: &services,
+        people: &people,
+        offices: std::slice::from_ref(office),
+        selectable: false,
+    };
     let title = l.t("Сегодня", "Today");
     let content = html! {
         h1 { (title) ", " (time::long_day(time::today(office.utc_offset_minutes), l)) }
@@ -104,13 +137,21 @@ pub async fn show(signed: SignedIn) -> PageResult<Markup> {
 async fn other_work(signed: &SignedIn, office: &str) -> Markup {
     let (l, is_head) = (signed.l, signed.is("head"));
     let complaints = async {
-        let request = v1::ListComplaintsRequest { office: office.to_owned(), pending_only: true, ..Default::default() };
-        if is_head { signed.call(request).await.unwrap_or_default() } else { v1::ListComplaintsResponse::default() }
+        let request =
+            v1::ListComplaintsRequest { office: office.to_owned(), pending_only: true, ..Default::default() };
+        if is_head {
+            signed.call(request).await.unwrap_or_default()
+        } else {
+            v1::ListComplaintsResponse::default()
+        }
     };
     let requests = signed.call(v1::ListInternalRequestsRequest { read: None, office: office.to_owned() });
     let (requests, complaints) = tokio::join!(requests, complaints);
-    let addressees = requests.unwrap_or_default().requests.into_iter().filter_map(|one| one.request?.addressee);
-    let requests = addressees.filter(|to| is_head || (to.kind() == v1::AddresseeKind::Officer && to.name == signed.me.id)).count();
+    let addressees =
+        requests.unwrap_or_default().requests.into_iter().filter_map(|one| one.request?.addressee);
+    let requests = addressees
+        .filter(|to| is_head || (to.kind() == v1::AddresseeKind::Officer && to.name == signed.me.id))
+        .count();
     html! {
         @if requests > 0 { p.note { a href="/requests/internal" { (l.t("Внутренние запросы без ответа: ", "Unanswered internal requests: ")) (requests) } } }
         @if !complaints.complaints.is_empty() {
@@ -124,7 +165,10 @@ async fn other_work(signed: &SignedIn, office: &str) -> Markup {
 
 /// Renders the number of cases of each officer in `duties`. Every number leads to its list.
 fn workloads(l: Language, duties: &v1::WorkFilter, counts: &v1::WorkCounts, team: &Team) -> Markup {
-    let listed = team.people.iter().filter(|person| duties.officers.is_empty() || duties.officers.contains(&person.person_id));
+    let listed = team
+        .people
+        .iter()
+        .filter(|person| duties.officers.is_empty() || duties.officers.contains(&person.person_id));
     let mut rows: Vec<_> = listed.map(|person| (person.person_id.as_str(), person.name.as_str())).collect();
     for load in &counts.officers {
         if load.officer.is_empty() {

@@ -28,13 +28,20 @@ fn table(cases: u32) -> String {
         let (service, snils) = (people::SERVICE, people::snils(n));
         format!("МФЦ-{n};{office};{service};{accepted};{state};{deadline};Посетителев Пример Образцович;{snils};+7900{n:07}\n")
     });
-    format!("Номер дела;Офис;Услуга;Дата приёма;Состояние;Срок;Заявитель;СНИЛС;Телефон\n{}", rows.collect::<String>())
+    format!(
+        "Номер дела;Офис;Услуга;Дата приёма;Состояние;Срок;Заявитель;СНИЛС;Телефон\n{}",
+        rows.collect::<String>()
+    )
 }
 
 /// Starts `oknoctl`. The task returns its report and its time.
 fn oknoctl(cluster: &Cluster, arguments: [&str; 3]) -> tokio::task::JoinHandle<(Value, Duration)> {
     let mut command = bare(&sibling("oknoctl"));
-    command.current_dir(cluster.scratch()).args(["-o", "json", "--config"]).arg(&cluster.file.context).args(arguments);
+    command
+        .current_dir(cluster.scratch())
+        .args(["-o", "json", "--config"])
+        .arg(&cluster.file.context)
+        .args(arguments);
     tokio::task::spawn_blocking(move || {
         let begun = Instant::now();
         let output = command.output().expect("oknoctl can be started");
@@ -57,7 +64,8 @@ pub async fn import(cases: u32) -> Value {
     let (report, imported_in) = importing.await.expect("the import succeeds");
     assert_eq!(report["new"], cases);
     eprintln!("{cases} cases imported in {} s beside {}", imported_in.as_secs(), summary(&with));
-    let (export, exported_in) = oknoctl(&cluster, ["export", "cases", "export.csv"]).await.expect("an export");
+    let (export, exported_in) =
+        oknoctl(&cluster, ["export", "cases", "export.csv"]).await.expect("an export");
     assert_eq!(export["rows"], cases);
     json!({
         "measurement": "import",

@@ -18,8 +18,14 @@ async fn revoked_steps_leave_the_reports_and_stay_in_the_history() {
         }
     };
     let figure = async |report, measure: &str| cells(&head, query(report, "none")).await["total"][measure];
-    let (revoke, ask) = ("revoke CASE --reason Ошибка", "advance CASE request-interagency --authority fns --subject ИНН");
-    run(&["add-document CASE --kind passport", "add-document CASE --kind application", "advance CASE accept"]).await;
+    let (revoke, ask) =
+        ("revoke CASE --reason Ошибка", "advance CASE request-interagency --authority fns --subject ИНН");
+    run(&[
+        "add-document CASE --kind passport",
+        "add-document CASE --kind application",
+        "advance CASE accept",
+    ])
+    .await;
     run(&[ask, ask, revoke, revoke]).await;
     assert_eq!(figure("requests", "requests").await, Some(0.0));
     run(&[
@@ -33,7 +39,10 @@ async fn revoked_steps_leave_the_reports_and_stay_in_the_history() {
     .await;
     assert_eq!((figure("cases", "refusals").await, figure("terms", "done").await), (Some(1.0), Some(1.0)));
 
-    let request = || proto::RevokeStepRequest { case_id: id.clone(), reason: "Ошибка".into(), ..Default::default() };
+    let request =
+        || proto::RevokeStepRequest {
+            case_id: id.clone(), reason: "Ошибка".into(), ..Default::default()
+        };
     let (one, other) = tokio::join!(officer.call(request()), head.call(request()));
     let refusals = [one, other].into_iter().filter_map(|answer| Some(answer.err()?.problem().reason.clone()));
     assert_eq!(Vec::from_iter(refusals), ["STEP_NOT_LAST"]);
@@ -41,7 +50,10 @@ async fn revoked_steps_leave_the_reports_and_stay_in_the_history() {
     run(&[&format!("{revoke} --step {}", case.revocable_step)]).await;
     assert_eq!((figure("cases", "refusals").await, figure("terms", "done").await), (Some(0.0), Some(0.0)));
     let case = officer.case(&id).await.expect("the case");
-    assert_eq!((case.state(), case.reason.as_str(), case.revoked_steps.len()), (CaseState::AtAuthority, "", 8));
+    assert_eq!(
+        (case.state(), case.reason.as_str(), case.revoked_steps.len()),
+        (CaseState::AtAuthority, "", 8)
+    );
 
     let issue = "advance CASE issue --to Примеров";
     let correct = "correct-result CASE --reference 18 --reason Опечатка";
@@ -56,6 +68,16 @@ async fn revoked_steps_leave_the_reports_and_stay_in_the_history() {
     assert_eq!((case.reference.as_str(), case.documents.len(), case.documents[0].sheets), ("18", 1, 3));
     let history = proto::GetCaseHistoryRequest { case_id: id.clone(), ..Default::default() };
     let events = officer.call(history).await.expect("the history").events;
-    let kinds = ["stepped", "step_revoked", "term_extended", "document_corrected", "document_struck", "result_corrected"];
-    assert_eq!(kinds.map(|kind| events.iter().filter(|event| event.kind == kind).count()), [10, 5, 1, 1, 1, 1]);
+    let kinds = [
+        "stepped",
+        "step_revoked",
+        "term_extended",
+        "document_corrected",
+        "document_struck",
+        "result_corrected",
+    ];
+    assert_eq!(
+        kinds.map(|kind| events.iter().filter(|event| event.kind == kind).count()),
+        [10, 5, 1, 1, 1, 1]
+    );
 }
