@@ -6,7 +6,10 @@ use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::cases::{case_ref, case_unknown},
+    features::{
+        cases::{case_ref, case_unknown},
+        migration::cases::id_by_old_number,
+    },
     middleware::CallContext,
     node_backend::NodeBackend,
     wire::required,
@@ -125,6 +128,8 @@ impl Backend {
     /// Finds a case in the caller's offices by its id, or by its typed or scanned number.
     async fn case_typed(&self, context: &CallContext, text: &str) -> ApiResult<Case> {
         required("case", text)?;
+        let imported = id_by_old_number(self, context, text).await?;
+        let text = imported.as_deref().unwrap_or(text);
         let by = match (case_ref(text), text.trim().parse::<CaseNumber>()) {
             (Ok(target), _) => Ok(target.id),
             (_, Ok(number)) => Err(CaseFilter::Number(number)),
