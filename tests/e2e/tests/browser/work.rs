@@ -11,7 +11,9 @@ async fn a_sick_colleagues_work_reaches_her_substitute() {
     let cluster = centre().await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, SICK, "Простудина Вера Примеровна", "officer").await;
-    let (pages, second_head) = (cluster.desk("web", "pages"), cluster.desk("operator", people::HEAD));
+    let deputy = people::writer(0);
+    accounts::hire(&cluster, &deputy, "Заместителев Пример Примерович", "head").await;
+    let (pages, second_head) = (cluster.desk("web", "pages"), cluster.desk("operator", &deputy));
     let desk = accounts::sign_in(&pages, proto::AccountKind::Operator, SICK, accounts::PASSWORD)
         .await
         .expect("signed in");

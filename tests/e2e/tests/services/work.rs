@@ -1,15 +1,20 @@
 //! A head lists, assigns and comments on cases with `oknoctl work`.
 
 use okno_e2e::{
+    accounts,
     cluster::{Cluster, bare, sibling},
-    people::{BUSY_OFFICE, HEAD, OFFICER, SERVICE},
+    people::{BUSY_OFFICE, OFFICER, SERVICE},
     queue,
 };
+
+/// An employee who has a certificate, and whom the test makes a head.
+const HEAD: &str = "officer-01";
 
 #[tokio::test]
 async fn a_head_reassigns_an_officers_cases_from_the_command_line() {
     let cluster = Cluster::start(1).await;
     queue::wait_level(&cluster).await;
+    accounts::hire(&cluster, HEAD, "Заместителев Пример Примерович", "head").await;
     let expect = |person: &str, line: &str, code: i32, words: &str| {
         let pair = cluster.identity("operator", person);
         let mut command = bare(&sibling("oknoctl"));
