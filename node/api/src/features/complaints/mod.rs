@@ -80,7 +80,7 @@ impl Backend {
         shown
     }
 
-    /// Loads a complaint that the caller may read, and records the read.
+    /// Loads a complaint that the caller may read. A handler that returns its content must record the read.
     fn readable_complaint(
         &self,
         context: &CallContext,
@@ -93,7 +93,6 @@ impl Backend {
             self.record_denial(context, COMPLAINT_AGAINST_CALLER.code);
             return Err(Failure::Refused(refuse(COMPLAINT_AGAINST_CALLER)));
         }
-        self.record_read(context, &target.to_string())?;
         Ok(found)
     }
 
@@ -234,6 +233,7 @@ async fn get_complaint(
     let target = complaint_ref(&message.complaint_id)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let found = backend.readable_complaint(&context, &target)?;
+    backend.record_read(&context, &target.to_string())?;
     let with_contact = backend.sees_contact(&context, &found.value);
     Ok(v1::GetComplaintResponse {
         meta: backend.read_meta_at(found.applied_index),

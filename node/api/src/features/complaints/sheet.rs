@@ -70,6 +70,7 @@ pub(super) async fn render(
     let target = complaint_ref(&message.complaint_id)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let found = backend.readable_complaint(&context, &target)?;
+    backend.record_read(&context, &target.to_string())?;
     if message.answer && found.value.head().ended.is_none() {
         return Err(Failure::Refused(refuse(COMPLAINT_OPEN)));
     }

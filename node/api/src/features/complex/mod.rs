@@ -55,9 +55,10 @@ async fn join(
     let after =
         message.after_case_ids.iter().map(|id| id_of("after_case_ids", id)).collect::<Result<Vec<_>, _>>()?;
     backend.read_barrier(&context, None).await?;
-    let case = backend.readable_case(&context, &target.id)?.value;
+    let case = backend.unchecked_case(&context, &target.id)?.value;
+    backend.check_case(&context, &case)?;
     backend.expect_officer(&context, &case)?;
-    backend.readable_case(&context, &with)?;
+    backend.check_case(&context, &backend.unchecked_case(&context, &with)?.value)?;
     // The queue assigns the number shortly after a case is opened.
     backend.wait_for_number::<Case>(&context, &with, &mut None, |one| one.head().number.is_some()).await;
     let cases = backend.cases_beside(&context, &backend.unchecked_case(&context, &with)?.value)?;
