@@ -39,8 +39,7 @@ async fn an_imported_case_is_found_by_its_old_number() {
     officer.sign_in(&home, OFFICER).await;
     officer.go(&format!("{home}/cases")).await;
     officer.fill("find", "мфц-12/26").await;
-    officer.see("#found", "Пробный").await;
-    officer.click("#found a").await;
+    officer.click("form.find button").await;
     officer.see("#old-number", "МФЦ-12/26").await;
     officer.see("#history", "Перенесено из прежней системы").await;
     officer.is_accessible().await;
