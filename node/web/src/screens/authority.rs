@@ -39,6 +39,8 @@ struct Fields {
     number: String,
     after: String,
     /// The action to confirm or take. On the list, it is the action that was just taken.
+    // A control named `action` would hide the address of its form from scripts.
+    #[serde(rename = "step")]
     action: i32,
     reason: String,
     reference: String,
@@ -130,7 +132,7 @@ fn sending(l: Language, set: &v1::AuthoritySet) -> Markup {
 fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Markup {
     html! { @if !sets.is_empty() { section id=(id) {
         h2 { (title) " " span.count { (sets.len()) } }
-        table {
+        table.cases {
             thead { tr {
                 th { (l.t("Дело", "Case")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) }
                 th { (l.t("Откуда", "From")) } th { (l.t("Срок решения", "Decision due")) }
@@ -167,7 +169,7 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
         (documents(l, &found.documents))
         @if found.actions.contains(&query.action) { (confirmation(l, &path, query.action())) }
         @else { p #actions { @for (n, action) in found.actions().enumerate() {
-            a.button.second[n > 0] href=(format!("{path}?action={}", i32::from(action))) { (words(l, action).0) } " "
+            a.button.second[n > 0] href=(format!("{path}?step={}", i32::from(action))) { (words(l, action).0) } " "
         } } }
     };
     Ok(page::full(&signed, &title, content))
@@ -193,7 +195,7 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
     let has_reason = matches!(action, AuthorityAction::Return | AuthorityAction::Refusal);
     html! { form.panel method="post" action=(path) {
         (request())
-        input type="hidden" name="action" value=(i32::from(action));
+        input type="hidden" name="step" value=(i32::from(action));
         h2 { (label) }
         @if has_reason { (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, focus: true, ..Field::default() })) }
         @if matches!(action, AuthorityAction::Result | AuthorityAction::Refusal) {
@@ -226,5 +228,5 @@ async fn handle(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Field
             None => error,
         }
     })?;
-    Ok(Redirect::to(&format!("/authority?action={}", form.action)))
+    Ok(Redirect::to(&format!("/authority?step={}", form.action)))
 }

@@ -4,11 +4,13 @@ use super::table::fixture::certificate;
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
     cluster::{Cluster, bare, sibling},
-    eventually, office,
+    desk, eventually, office,
     people::{self, QUIET_OFFICE},
     queue,
 };
 use std::time::Duration;
+
+const PHONE: &str = "+79990000000";
 
 /// Runs `oknoctl` as `identity`, checks its exit code, and returns all that it printed.
 async fn ctl(cluster: &Cluster, identity: &str, arguments: &str, code: i32) -> String {
@@ -56,7 +58,11 @@ async fn regional_roles_reach_their_work_and_nothing_else() {
 
     let mut cases = Vec::new();
     for n in 1..=2 {
-        let id = officer.open(n).await.unwrap();
+        let contact = Some(proto::Contact { phone: PHONE.into(), ..Default::default() });
+        let kind = Some(proto::applicant::Kind::Person(proto::Person { contact, ..people::person(n) }));
+        let applicants = vec![proto::Applicant { kind, ..Default::default() }];
+        let open = proto::OpenCaseRequest { applicants, ..desk::open(QUIET_OFFICE, n) };
+        let id = officer.call(open).await.unwrap().case_id;
         officer.step(&id, Step::Accept(proto::AcceptStep {})).await.unwrap();
         officer.step(&id, Step::SendToAuthority(Default::default())).await.unwrap();
         cases.push(office::receipt(&officer, &id, Duration::ZERO).await.unwrap().case);
@@ -93,8 +99,7 @@ async fn regional_roles_reach_their_work_and_nothing_else() {
     let left = ctl(&cluster, "operator/inspector", "authority list", 0).await;
     assert!(!left.contains(number) && left.contains(&cases[1].number), "{left}");
 
-    let phone = people::person(1).contact.unwrap().phone;
-    for query in [number.clone(), people::snils(1), phone] {
+    for query in [number.clone(), people::snils(1), PHONE.to_owned()] {
         let found = ctl(&cluster, "operator/calls", &format!("enquiry {}", query.replace(' ', "")), 0).await;
         assert!(found.contains(number) && found.contains("+70000000001"), "{found}");
     }
