@@ -38,11 +38,20 @@ pub fn title(l: Language, case: &v1::Case) -> String {
     }
 }
 
-/// Returns the office whose staff the user may list: the case's, or the user's own for another office's case.
-pub fn staff_office<'a>(signed: &'a SignedIn, case: &'a v1::Case) -> &'a str {
-    match signed.office() {
-        Ok(own) if !region::works_in(signed, &case.office) => &own.code,
-        _ => &case.office,
+/// Adds the names of those who acted on the case from outside the office. Somebody unknown is shown by id.
+async fn name_outsiders(
+    signed: &SignedIn,
+    events: &[v1::JournalEvent],
+    people: &mut BTreeMap<String, String>,
+) {
+    for event in events {
+        let Some(actor) = &event.actor else { continue };
+        if actor.kind != "operator" || people.contains_key(&actor.id) {
+            continue;
+        }
+        let found = signed.call(v1::GetPersonRequest { read: None, person_id: actor.id.clone() }).await;
+        let person = found.ok().and_then(|found| found.person);
+        people.insert(actor.id.clone(), person.map_or_else(|| actor.id.clone(), |person| person.name));
     }
 }
 
@@ -54,9 +63,10 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     }
     let l = signed.l;
     let (case, events) = tokio::try_join!(case(&signed, &id), history::events(&signed, &id))?;
-    let (catalogue, people) =
-        tokio::join!(Catalogue::of(&signed, &case), people(&signed, staff_office(&signed, &case)));
+    let (catalogue, mut people) =
+        tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
     let catalogue = catalogue?;
+    name_outsiders(&signed, events.as_deref().unwrap_or_default(), &mut people).await;
     let offset =
         if editable { offset(&signed, &case.office) } else { names::region_offset(&signed.visit).await? };
     let panels = match editable {

@@ -8,7 +8,7 @@ use super::{
     CASE_ROLES, applicant, case,
     catalogue::Catalogue,
     history, internal,
-    page::{staff_office, title},
+    page::title,
     people,
     step_forms::{self, Fields},
 };
@@ -194,7 +194,7 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
     let (l, back, step) = (signed.l, format!("/cases/{id}"), step.as_str());
     let case = case(&signed, &id).await?;
     let (catalogue, people) =
-        tokio::join!(Catalogue::of(&signed, &case), people(&signed, staff_office(&signed, &case)));
+        tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
     let catalogue = catalogue?;
     if !available(&signed, &case, &catalogue.service).contains(&step) || is_handing_out(step, &case) {
         // The case has moved on, and its page shows where.
