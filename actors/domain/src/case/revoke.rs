@@ -228,6 +228,12 @@ impl Case {
         if let (Step::Extend(extension), Some(due)) = (&last.step, &mut earlier.root.due) {
             due.deadlines = extension.before.clone();
         }
+        // The return restarted the term for passing the case on, which is not recalculated at the authority.
+        if let (StepKind::ReturnForCorrection, Some(due)) = (of, &mut earlier.root.due) {
+            let returned = earlier.steps.iter().rfind(|(_, record)| record.step.kind() == of);
+            let start = returned.map_or(due.accepted_on, |(_, record)| place.date(record.stamp.at_ms));
+            due.transfer = self.transfer_day(self.term_start(start), &place)?;
+        }
         let revocation = Step::Revoke { step: last.number, of, reason: reason.to_owned() };
         let mut decision = self.corrective_step(earlier, revocation, request, context)?;
         if self.state().is_over() && !state.is_over() {

@@ -2,13 +2,16 @@
 
 use super::{assert_as_the_script_counts, cells, query};
 use okno_client::v1::{self as proto, CaseState};
-use okno_e2e::{cluster::Cluster, members::oknoctl, people, queue};
+use okno_e2e::{cluster::Cluster, members::oknoctl, people, pki, queue};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn revoked_steps_leave_the_reports_and_stay_in_the_history() {
     let cluster = Cluster::start(1).await;
     queue::wait_level(&cluster).await;
-    let (officer, head) = (cluster.officer(), cluster.desk("operator", people::HEAD));
+    let uri = format!("okno://{}/operator/{}", cluster.file.cluster, people::HEAD);
+    let leaf = pki::Leaf::client(&uri, pki::fresh_serial());
+    let pair = cluster.authority("clients").issue(cluster.scratch(), people::HEAD, &leaf);
+    let (officer, head) = (cluster.officer(), cluster.desk_with(&pair));
     let id = officer.open(1).await.expect("a case");
     let run = async |lines: &[&str]| {
         for line in lines {
@@ -62,7 +65,7 @@ async fn revoked_steps_leave_the_reports_and_stay_in_the_history() {
     assert_eq!(figure("cases", "issued").await, Some(0.0));
     run(&[issue]).await;
     assert_eq!((figure("cases", "issued").await, figure("terms", "done").await), (Some(1.0), Some(1.0)));
-    assert_as_the_script_counts(&cluster).await;
+    assert_as_the_script_counts(&cluster, 200).await;
 
     let case = officer.case(&id).await.expect("the case");
     assert_eq!((case.reference.as_str(), case.documents.len(), case.documents[0].sheets), ("18", 1, 3));
