@@ -152,6 +152,9 @@ impl Writer<'_> {
         for step in case.steps().filter(|step| step.from != step.to) {
             self.fact(&format!("steps.{}", step.number), &self.day(step.stamp.at_ms), step.to.text_ru());
         }
+        if let Some(reason) = &case.links().waived {
+            self.text("waiver", "Почему дело не ждало результата другой услуги", reason, alone);
+        }
         // Comments often name staff, so they are withheld and counted.
         for comment in case.comments() {
             self.text(&format!("comments.{}", comment.number), "Комментарий", &comment.text, false);

@@ -63,8 +63,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     }
     let l = signed.l;
     let (case, events) = tokio::try_join!(case(&signed, &id), history::events(&signed, &id))?;
-    let (catalogue, mut people) =
-        tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
+    let (catalogue, mut people) = tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
     let catalogue = catalogue?;
     name_outsiders(&signed, events.as_deref().unwrap_or_default(), &mut people).await;
     let offset =

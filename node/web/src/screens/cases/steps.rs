@@ -193,8 +193,7 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
     signed.require_role(CASE_ROLES)?;
     let (l, back, step) = (signed.l, format!("/cases/{id}"), step.as_str());
     let case = case(&signed, &id).await?;
-    let (catalogue, people) =
-        tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
+    let (catalogue, people) = tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
     let catalogue = catalogue?;
     if !available(&signed, &case, &catalogue.service).contains(&step) || is_handing_out(step, &case) {
         // The case has moved on, and its page shows where.
