@@ -359,7 +359,6 @@ pub enum Step {
     RegisterResult,
     CompleteOnTheSpot,
     RefuseAcceptance,
-    Revoke { step: u32 },
 }
 
 /// The purpose of a visit.

@@ -19,7 +19,7 @@ pub const SCANS_MAX: usize = 10;
 /// The maximum length of a name, reason or reference, in characters.
 pub const LINE_MAX: usize = 300;
 
-/// The kind of items that a transfer register delivers.
+/// The kind of items that a transfer register delivers to the authority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Purpose {
     /// The document sets of accepted cases. A result or a refusal comes back for each.
@@ -27,8 +27,6 @@ pub enum Purpose {
     Sets,
     /// Results that nobody collected. Nothing comes back.
     Unclaimed,
-    /// The paper of cases that go to another office, which checks each one off.
-    Office,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +41,6 @@ pub enum Command {
         case: String,
         reason: String,
     },
-    /// Takes a case off an open register, or takes back paper that did not reach the other office.
     Remove {
         case: String,
     },
@@ -97,20 +94,17 @@ pub enum LineStatus {
     /// The case is not on the register: it is not added yet, was declined, or was removed.
     Off,
     Listed,
-    /// The case is with the authority, or on its way to another office.
+    /// The case is with the authority.
     Out,
     ResultBack,
     RefusalBack,
-    /// The documents came back for a case that was withdrawn in the meantime, for correction, or
-    /// undelivered.
+    /// The documents came back for a case that was withdrawn in the meantime, or for correction.
     PapersBack,
     /// The unclaimed result was returned to the authority.
     Returned,
     /// The case is on the signed sheet, but did not record the handover because its state changed at the same
     /// moment.
     Astray,
-    /// The other office has received the paper.
-    Delivered,
 }
 
 impl LineStatus {
@@ -124,7 +118,6 @@ impl LineStatus {
             Self::PapersBack => "papers-back",
             Self::Returned => "returned",
             Self::Astray => "astray",
-            Self::Delivered => "delivered",
         }
     }
 
@@ -197,7 +190,7 @@ pub struct HandoverRecord {
 pub struct Root {
     /// The register's number as printed.
     pub number: String,
-    /// The authority's code in the catalogue or, with [`Purpose::Office`], the receiving office's code.
+    /// The authority's code in the catalogue.
     pub authority: String,
     pub purpose: Purpose,
     /// The stamp of the opening, or `None` if the register is not opened.

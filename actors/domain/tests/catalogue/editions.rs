@@ -40,13 +40,10 @@ impl Region {
             directory.evolve(&directory::Event::OfficePut(Arc::new(office)), &meta(0));
         }
         for (id, role) in [("editor", Role::Editor), ("head", Role::Head)] {
-            let person = Person {
-                id: id.into(),
-                name: "Примерова".into(),
-                role,
-                offices: vec!["north".into()],
-                position: Default::default(),
-            };
+            let person =
+                Person {
+                    id: id.into(), name: "Примерова".into(), role, offices: vec!["north".into()]
+                };
             directory.evolve(&directory::Event::PersonPut(Arc::new(person)), &meta(0));
         }
         let mut region = Self {

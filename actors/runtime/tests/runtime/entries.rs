@@ -14,7 +14,6 @@ fn person(id: &str, name: &str) -> Command {
         name: name.into(),
         role: Role::Officer,
         offices: vec!["tikhaya".into()],
-        position: Default::default(),
     })
 }
 

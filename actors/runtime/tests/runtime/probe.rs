@@ -43,13 +43,7 @@ pub fn script(text: &str) -> AnyCommand {
 }
 
 fn person(id: &str, name: &str) -> Person {
-    Person {
-        id: id.into(),
-        name: name.into(),
-        role: Role::Auditor,
-        offices: Vec::new(),
-        position: Default::default(),
-    }
+    Person { id: id.into(), name: name.into(), role: Role::Auditor, offices: Vec::new() }
 }
 
 pub fn refusal(reason: &str) -> Refusal {

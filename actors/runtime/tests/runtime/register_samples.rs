@@ -124,7 +124,6 @@ fn complaints(to: &mut Samples) {
             ground,
             against: "Бюро".into(),
             text: "Долго".into(),
-            respondent: None,
             case: Some(LinkedCase { id: "golden".into(), number: None }),
         };
         Recorded { lodged, on: DAY, at_ms: AT_MS, by: by.clone() }
@@ -139,8 +138,6 @@ fn complaints(to: &mut Samples) {
             at_ms: AT_MS,
             by: by.clone(),
             deadline,
-            remedy_by: None,
-            answer_due: None,
         }
     };
     let grounds =

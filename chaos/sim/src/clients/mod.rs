@@ -13,7 +13,6 @@
 
 pub mod caller;
 pub mod crowd;
-pub mod deliveries;
 pub mod desks;
 pub mod exchange;
 pub mod fixtures;

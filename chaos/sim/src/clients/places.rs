@@ -104,7 +104,6 @@ pub fn entries() -> Vec<directory::Command> {
             name: "Вымыслова".into(),
             role,
             offices: HALLS.map(str::to_owned).into(),
-            position: Default::default(),
         })
     }));
     all

@@ -41,7 +41,7 @@ pub fn command(call: &Call) -> Option<AnyCommand> {
         Call::RemoveDocument { document } => {
             AnyCommand::Case(case::Command::RemoveDocument { document: *document })
         }
-        Call::Advance(step) => AnyCommand::Case(step_command(step)),
+        Call::Advance(step) => AnyCommand::Case(case::Command::Advance { step: domain_step(step) }),
         Call::TakeTicket { purpose, service, category } => AnyCommand::Queue(queue::Command::TakeTicket {
             purpose: match purpose {
                 Purpose::Apply => queue::Purpose::Apply,
@@ -110,10 +110,9 @@ fn document(reference: &str, sheets: u32) -> AnyCommand {
     })
 }
 
-fn step_command(step: &Step) -> case::Command {
+fn domain_step(step: &Step) -> case::Step {
     use case::Step as To;
-    let step = match step {
-        Step::Revoke { step } => return case::amend::Action::Revoke { step: *step }.because("по ошибке"),
+    match step {
         Step::Accept => To::Accept,
         Step::RequestInteragency => {
             To::RequestInteragency { authority: "bureau".into(), subject: "справка".into() }
@@ -139,8 +138,7 @@ fn step_command(step: &Step) -> case::Command {
         Step::RefuseAcceptance => {
             To::RefuseAcceptance { grounds: Vec::new(), reason: "нет паспорта".into() }
         }
-    };
-    case::Command::Advance { step }
+    }
 }
 
 /// Converts a call's result to the checkers' outcome.

@@ -78,11 +78,7 @@ pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     entries.extend((0..=CLERKS).map(|number| {
         let offices = vec![if number < CLERKS { OFFICE } else { NEIGHBOUR }.to_owned()];
         PutPerson(Person {
-            id: clerk(number).id,
-            name: "Вымыслова".into(),
-            role: Role::Officer,
-            offices,
-            position: Default::default(),
+            id: clerk(number).id, name: "Вымыслова".into(), role: Role::Officer, offices
         })
     }));
     entries.push(PutQueueSettings(Box::new(QueueSettings {

@@ -156,13 +156,13 @@ struct RefusalArgs {
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub enum Days {
+enum Days {
     Working,
     Calendar,
 }
 
 impl Days {
-    pub fn term(self, days: u32) -> Term {
+    fn term(self, days: u32) -> Term {
         let kind = match self {
             Self::Working => DayKind::Working,
             Self::Calendar => DayKind::Calendar,

@@ -49,7 +49,7 @@ async fn accept(officer: &Desk, case: &str) -> proto::Case {
 
 fn open(authority: &str, purpose: TransferPurpose) -> proto::OpenTransferRequest {
     let (office, authority) = (QUIET_OFFICE.into(), authority.into());
-    proto::OpenTransferRequest { office, authority, purpose: purpose.into(), ..Default::default() }
+    proto::OpenTransferRequest { meta: None, office, authority, purpose: purpose.into() }
 }
 
 fn add(transfer: &str, case: &str, reason: &str) -> proto::AddToTransferRequest {
@@ -220,13 +220,8 @@ async fn cases_go_out_on_one_register_come_back_and_unclaimed_results_return() {
 
     let list = async |unfinished, page_token| {
         let office = QUIET_OFFICE.into();
-        let request = proto::ListTransfersRequest {
-            office,
-            unfinished,
-            page_size: 3,
-            page_token,
-            ..Default::default()
-        };
+        let request =
+            proto::ListTransfersRequest { read: None, office, unfinished, page_size: 3, page_token };
         let page = officer.call(request).await.unwrap();
         (page.transfers.into_iter().map(|one| one.number).collect::<Vec<_>>(), page.next_page_token)
     };

@@ -3,7 +3,6 @@
 mod bucket;
 mod case_scans;
 mod complete_scans;
-mod complex;
 mod files;
 mod forms;
 mod handover;

@@ -2,7 +2,6 @@
 
 mod applications;
 mod clock;
-mod deliveries;
 mod documents;
 mod encryption;
 mod erasure;

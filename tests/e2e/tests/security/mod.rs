@@ -7,7 +7,6 @@ mod privacy;
 mod proof;
 mod proxies;
 mod rights;
-mod roles;
 mod siem;
 mod strangers;
 mod table;

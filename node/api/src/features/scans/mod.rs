@@ -42,7 +42,7 @@ impl ScanTarget {
 }
 
 /// Refuses an overlong list before any of its items is looked up.
-pub(crate) fn at_most(field: &str, count: usize, limit: usize) -> Result<(), Failure> {
+fn at_most(field: &str, count: usize, limit: usize) -> Result<(), Failure> {
     if count > limit {
         return Err(Failure::Refused(
             refuse(CASE_LIMIT).with(field, format!("at most {limit} in a document")),
@@ -52,7 +52,7 @@ pub(crate) fn at_most(field: &str, count: usize, limit: usize) -> Result<(), Fai
 }
 
 impl Backend {
-    pub(crate) async fn resolve_files(
+    async fn resolve_files(
         self: &Arc<Self>,
         context: &CallContext,
         files: &[v1::NamedFile],

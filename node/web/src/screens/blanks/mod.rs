@@ -74,7 +74,6 @@ async fn load(editor: &Editor, code: String, version: Option<u32>) -> PageResult
         code,
         name,
         page: 1,
-        offset: super::names::region_offset(&editor.visit).await?,
         ..View::default()
     })
 }

@@ -7,16 +7,13 @@ pub mod catalogue;
 mod correct;
 pub mod documents;
 mod fee;
-pub mod find;
+mod find;
 mod handing_out;
 mod history;
 mod internal;
 mod issued;
-pub mod list;
+mod list;
 mod page;
-mod parties;
-mod recipient;
-mod step_forms;
 mod steps;
 
 use crate::{error::PageResult, server::App, visit::SignedIn};
@@ -46,11 +43,11 @@ pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     Ok(answer.case.unwrap_or_default())
 }
 
-/// Returns the UTC offset of a case's office, in minutes. For an office where the user does not work, it is
-/// that of the user's first office.
+/// Returns the UTC offset of a case's office, in minutes. It is taken from the user's own offices, because
+/// anyone who may read the case works there.
 pub fn offset(signed: &SignedIn, office: &str) -> i32 {
     let own = signed.me.works_in.iter().find(|own| own.code == office);
-    own.or(signed.me.works_in.first()).map_or(0, |office| office.utc_offset_minutes)
+    own.map_or(0, |office| office.utc_offset_minutes)
 }
 
 /// Fetches the names of an office's people by id. On failure it returns an empty map, and pages show the ids.

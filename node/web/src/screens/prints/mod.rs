@@ -78,13 +78,7 @@ fn local_path(path: &str) -> Option<&str> {
     (plain && path.starts_with('/') && !path.starts_with("//")).then_some(path)
 }
 
-pub(super) fn printed(
-    signed: &SignedIn,
-    title: &str,
-    html: &str,
-    notes: Markup,
-    query: &PrintQuery,
-) -> Markup {
+fn printed(signed: &SignedIn, title: &str, html: &str, notes: Markup, query: &PrintQuery) -> Markup {
     let l = signed.l;
     let content = html! {
         h1.unseen { (title) }
@@ -100,7 +94,7 @@ pub(super) fn printed(
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub(super) struct PrintQuery {
+struct PrintQuery {
     /// If it is non-empty, the sheet prints as soon as the page opens.
     print: String,
     back: String,
