@@ -329,7 +329,8 @@ check-deploy: setup-test build ## run the playbooks on containers (as root; need
 	python3 -B scripts/package.py --fast --this-system $(or $(OLD),$(BIN)) $(CACHE)/deploy/old
 	python3 -B scripts/package.py --fast --this-system --release 2 $(BIN) $(CACHE)/deploy/new
 	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root $(CACHE)/deploy/old $(CACHE)/deploy/new
-	$(if $(EARLIER),python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root --released $(dir $(EARLIER)) $(CACHE)/deploy/new)
+	$(if $(EARLIER),install -D -m 0644 "$(EARLIER)" $(CACHE)/deploy/released/okno_released.deb)
+	$(if $(EARLIER),python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root --released $(CACHE)/deploy/released $(CACHE)/deploy/new)
 
 check-install: setup ## install the last commit with `cargo install --git`, and run the demo without the sources
 	sh scripts/packages/check-install.sh
