@@ -201,6 +201,10 @@ measure-bucket: dist-measure ## measure opening scans and replacing a member wit
 measure-queues: dist-measure ## measure queues, boards, channels and timers: 40 minutes on an idle host
 	sh scripts/measure-queues-channels.sh $(DIST)
 
+.PHONY: measure-lists
+measure-lists: setup ## measure filtered lists over 1,000,000 cases: 3 minutes
+	cargo run --locked --profile dist -p okno-node --example list_cost
+
 measure-office: dist-measure ## measure an office on a slow or broken link: 15 minutes on an idle host, as root
 	$(DIST)/measure office
 

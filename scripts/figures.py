@@ -47,11 +47,16 @@ class Journal:
         elif event == "consultation":
             self.note(event, name, line, day=date(line["day"]), **{key: line[key] for key in ("service", "officer", "window")})
         elif event == "complaint":
-            self.complaints[name] = line
-            self.note(event, line["office"], line, day=date(line["on"]), detail=line["ground"])
+            self.complaints[name] = [self.note(event, line["office"], line, day=date(line["on"]), detail=line["ground"])]
+        elif event == "complaint-corrected":
+            first = self.complaints[name][0]
+            first.update(day=date(line["on"]), detail=line["ground"], hour=self.clock(first["office"], line["at_ms"]).hour)
         elif event == "complaint-ended":
-            first, late = self.complaints[name], line["deadline"] is not None and line["on"] > line["deadline"]
-            self.note(event, first["office"], line, day=date(line["on"]), detail=first["ground"], outcome=line["outcome"], late=late)
+            first, late = self.complaints[name][0], line["deadline"] is not None and line["on"] > line["deadline"]
+            ended = self.note(event, first["office"], line, day=date(line["on"]), detail=first["detail"], outcome=line["outcome"], late=late)
+            self.complaints[name].append(ended)
+        elif event == "complaint-reopened":
+            self.facts.remove(self.complaints[name].pop())
         elif event == "marks":
             for criterion, mark in zip(CRITERIA, line["marks"]):
                 if mark:
@@ -71,16 +76,24 @@ class Journal:
 
     def case(self, case, line):
         event, at = line["event"], line["at_ms"]
+        first = len(self.facts)
         who = line["by"].removeprefix("operator/") if line.get("by", "").startswith("operator/") else case["officer"]
 
         def note(kind, **more):
-            return self.note(kind, case["office"], line, **{"service": case["service"], "officer": case["officer"], **more})
+            office = case["holder" if kind in ("issued", "mark-unclaimed", "storage-over") else "office"]
+            return self.note(kind, office, line, **{"service": case["service"], "officer": case["officer"], **more})
 
         def overdue():
             case["overdue"] = note("overdue", day=date(case["deadline"]) + ONE_DAY, hour=0)
 
         if event == "opened":
-            case.update(office=line["office"], service=line["service"], officer=who)
+            case.update(office=line["office"], holder=line["office"], service=line["service"], officer=who, route=line.get("route"))
+        elif event == "imported":
+            case.update(accepted=line["accepted_ms"], accepted_on=date(line["accepted_on"]), deadline=line["deadline"])
+            if line["ready_ms"] is not None:
+                case["ready"] = line["ready_ms"]
+        elif event == "arrived":
+            case["holder"] = line["office"]
         elif event == "officer":
             case["officer"] = line["officer"]
         elif event == "marked" and line["mark"] == "deadline-passed":
@@ -127,6 +140,14 @@ class Journal:
                 answered = event == "step" or request.get("outcome") == "answered"
                 note("answer" if answered else "no answer", took=request["answered_ms"] - request["sent_ms"],
                      **case["requests"].pop(request["number"]))
+        if event == "step":
+            counted = [fact for fact in self.facts[first:] if fact["kind"] != "overdue"]
+            case.setdefault("steps", {})[line.get("number")] = counted
+            if line.get("revokes"):
+                if "storage-over" in case and "storage-over" in line["cleared"]:
+                    counted.append(case.pop("storage-over"))
+                for fact in counted + case["steps"].pop(line["revokes"]):
+                    fact["kind"] = "taken back"
 
     def key(self, fact, dimension):
         day = fact["day"]

@@ -96,6 +96,7 @@ fn main() {
         name: "Вымыслова Анна".into(),
         role: directory::Role::Officer,
         offices: vec!["a".into()],
+        position: Default::default(),
     };
     directory.evolve(&directory::Event::PersonPut(Arc::new(person)), &admin);
     let mut desk = Desk {

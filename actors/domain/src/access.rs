@@ -9,6 +9,8 @@
 //! | operator: officer, head | everything, in their offices | everything, in their offices; ending the day: heads | – | parked inbound messages |
 //! | operator: administrator | – | – | everything | everything but a connector's work |
 //! | operator: editor | – | – | services and their authorities | – |
+//! | operator: call-operator | – | bookings, in any office | – | – |
+//! | operator: authority | receipt, return and result of the sets that their authority has | – | – | – |
 //! | operator: auditor; auditor | – | – | – (reads only) | – (reads only) |
 //! | admin | – | – | everything | everything but a connector's work |
 //! | workstation | – | tickets, bookings; calling, for its own window | – | – |
@@ -91,9 +93,7 @@ pub fn staff(context: &Context<'_>) -> Result<(), Refusal> {
         "admin" => Ok(()),
         "operator" => match person(context)?.role {
             Role::Officer | Role::Head | Role::Administrator => Ok(()),
-            role @ (Role::Auditor | Role::Editor | Role::Security) => {
-                Err(denied(context).with("role", role.name()))
-            }
+            role => Err(denied(context).with("role", role.name())),
         },
         _ => Err(denied(context)),
     }
@@ -104,7 +104,7 @@ pub fn officer_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     let person = person(context)?;
     match person.role {
         Role::Officer | Role::Head => {}
-        Role::Administrator | Role::Auditor | Role::Editor | Role::Security => {
+        _ => {
             return Err(denied(context).with("role", person.role.name()));
         }
     }
@@ -115,14 +115,17 @@ pub fn officer_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     }
 }
 
+/// Checks that the caller may book and cancel visits to this office: its staff, or a call-centre operator.
+pub fn books_for(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
+    if person(context)?.role == Role::CallOperator { Ok(()) } else { officer_of(context, office) }
+}
+
 /// Checks that the caller is a head of this office.
 pub fn head_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     officer_of(context, office)?;
     match person(context)?.role {
         Role::Head => Ok(()),
-        role @ (Role::Officer | Role::Administrator | Role::Auditor | Role::Editor | Role::Security) => {
-            Err(denied(context).with("role", role.name()))
-        }
+        role => Err(denied(context).with("role", role.name())),
     }
 }
 

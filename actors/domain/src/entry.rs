@@ -2,7 +2,8 @@
 //!
 //! Invariants:
 //!
-//! - Only an erasure removes an entry. It cannot change otherwise once it is struck out.
+//! - Only an erasure removes an entry. Once it is struck out it cannot change, unless its case struck it out by
+//!   revoking the result and then gets a result again.
 //! - The journal holds every revision, with the reason for it.
 //! - An entry appears in lists once its register has assigned it a number.
 //! - Its id reveals nothing about a case id, which is the secret behind a receipt's code.
@@ -41,6 +42,11 @@ pub const REASON_MAX: usize = 1_000;
 /// words are indexed.
 const WORDS_PER_PART: usize = 9;
 const WORD_PARTS: usize = 16;
+/// The reasons of the changes that an entry's case makes. The officer's own words stay in the case, because they may
+/// name a person.
+const RESULT_REVOKED: &str = "Результат по делу отменён как внесённый по ошибке";
+const RESULT_CORRECTED: &str = "Результат по делу исправлен";
+pub const RESULT_RESTORED: &str = "Результат по делу внесён заново";
 
 /// Returns the id of the entry that a case or a request creates in a register.
 pub fn entry_id(register: &str, made_by: &str) -> String {
@@ -118,11 +124,20 @@ rows! { Command {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     Made(NewEntry),
-    Numbered { number: u64 },
-    Corrected { values: Vec<Value>, reason: String },
-    Struck { reason: String },
+    Numbered {
+        number: u64,
+    },
+    Corrected {
+        values: Vec<Value>,
+        reason: String,
+    },
+    Struck {
+        reason: String,
+    },
     Erased(Arc<Tombstone>),
     Restricted(Restriction),
+    /// The case has a result again, so its entry is active with these values.
+    Restored(Vec<Value>),
 }
 
 /// The parts `words:0` to `words:15`. They hold no data and exist only to own search index rows.
@@ -211,6 +226,27 @@ impl Entry {
         let tombstone =
             order.tombstone(summary.ok_or_else(|| refuse(REGISTER_ENTRY_UNKNOWN)), false, context)?;
         Ok(decision_of(vec![Event::Erased(tombstone)], ()))
+    }
+
+    /// Returns the event by which an existing entry follows its case's result, if it does.
+    fn follow(&self, message: &RegisterMessage) -> Option<Event> {
+        match (message, self.root.struck.as_deref()) {
+            _ if self.root.revision == 0 => None,
+            (RegisterMessage::Enter(new), Some(RESULT_REVOKED)) => Some(Event::Restored(new.values.clone())),
+            (RegisterMessage::Revoke, None) => Some(Event::Struck { reason: RESULT_REVOKED.to_owned() }),
+            (RegisterMessage::Correct(changed), None) => {
+                let mut values = self.root.content.values.clone();
+                for new in changed {
+                    match values.iter_mut().find(|old| old.column == new.column) {
+                        Some(old) => old.clone_from(new),
+                        None => values.push(new.clone()),
+                    }
+                }
+                values.retain(|value| !value.text.is_empty());
+                Some(Event::Corrected { values, reason: RESULT_CORRECTED.to_owned() })
+            }
+            _ => None,
+        }
     }
 
     fn expect_active(&self, reason: &str) -> Result<(), Refusal> {
@@ -302,6 +338,11 @@ impl Entity for Entry {
             {
                 Ok(decision_of(vec![Event::Numbered { number: *number }], ()))
             }
+            Message::Register(change) => {
+                let event = self.follow(change).ok_or_else(|| unexpected(source, message))?;
+                let sends = vec![RegisterMessage::Entered.to(source.clone())];
+                Ok(Decision { sends, ..decision_of(vec![event], ()) })
+            }
             _ => Err(unexpected(source, message)),
         }
     }
@@ -318,6 +359,7 @@ impl Entity for Entry {
             Event::Numbered { number } => root.number = *number,
             Event::Corrected { values, .. } => root.content.values.clone_from(values),
             Event::Struck { reason } => root.struck = Some(reason.clone()),
+            Event::Restored(values) => (root.content.values, root.struck) = (values.clone(), None),
             Event::Erased(tombstone) => {
                 *self = Self { erased: Some(Arc::clone(tombstone)), ..Self::empty(&self.id) };
                 return;
@@ -333,14 +375,14 @@ impl Entity for Entry {
     fn touched(event: &Event) -> Vec<PartName> {
         let words = (0..WORD_PARTS).map(|part| format!("words:{part}"));
         match event {
-            Event::Numbered { .. } | Event::Corrected { .. } => words.collect(),
+            Event::Numbered { .. } | Event::Corrected { .. } | Event::Restored(_) => words.collect(),
             Event::Erased(_) => words.chain([erasure::PART.to_owned()]).collect(),
             Event::Made(_) | Event::Struck { .. } | Event::Restricted(_) => Vec::new(),
         }
     }
 
     fn level(event: &Event) -> u32 {
-        if matches!(event, Event::Erased(_) | Event::Restricted(_)) {
+        if matches!(event, Event::Erased(_) | Event::Restricted(_) | Event::Restored(_)) {
             level::LIFE_CYCLE
         } else {
             level::DOCUMENTS

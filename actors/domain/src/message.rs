@@ -100,6 +100,8 @@ pub enum Message {
     FileErased,
     /// A message between a person's request and that person's records.
     Privacy(crate::privacy::PrivacyMessage),
+    /// A message between the cases of a complex request.
+    Complex(crate::case::complex::ComplexMessage),
 }
 
 /// The role of a message in flow control between two entities.
@@ -117,6 +119,7 @@ impl Message {
         match self {
             Self::Register(message) => message.role(),
             Self::Privacy(message) => message.role(),
+            Self::Complex(message) => message.role(),
             Self::CaseOpened { .. }
             | Self::OfficerWanted
             | Self::TransferOrder(_)
@@ -163,6 +166,7 @@ impl Message {
         match self {
             Self::Register(message) => message.name(),
             Self::Privacy(message) => message.name(),
+            Self::Complex(message) => message.name(),
             Self::Refused { .. } => "refused",
             Self::CaseOpened { .. } => "case-opened",
             Self::TicketLinked { .. } => "ticket-linked",
@@ -202,7 +206,8 @@ impl Message {
     pub fn level(&self) -> u32 {
         match self {
             Self::Refused { of, .. } => of.level(),
-            Self::Register(_) => level::DOCUMENTS,
+            Self::Complex(_) => level::SERVICES,
+            Self::Register(message) => message.level(),
             Self::TransferOrder(_) | Self::TransferReport(_) => level::DOCUMENTS,
             Self::CaseOpened { .. }
             | Self::TicketLinked { .. }

@@ -39,6 +39,24 @@ reasons! {
     ACCOUNT_CLOSED PermissionDenied
         "Вход для этого сотрудника закрыт. Открыть его может администратор"
         "The person's account is closed, so their certificate has no access until an administrator opens it again";
+    DEPARTMENT_UNKNOWN InvalidArgument
+        "Такого подразделения нет ни в одной услуге этого ведомства"
+        "No service of this authority names such a department";
+    ABSENCE_DATES InvalidArgument
+        "Проверьте даты: последний день не может быть раньше первого или уже пройти, а обе даты — отстоять от сегодняшней больше чем на четыре года"
+        "Check the dates: the last day must not precede the first one or today, and both must be within four years of today";
+    ABSENCE_OVERLAPS FailedPrecondition
+        "На эти дни у сотрудника уже записано отсутствие: измените или удалите его"
+        "The person already has an absence on these days: change or remove it";
+    ABSENCE_ROLE FailedPrecondition
+        "Отсутствия записываются только специалистам и руководителям офисов"
+        "Only the officers and heads of offices have absences";
+    SUBSTITUTE_UNFIT InvalidArgument
+        "Замещать может только другой специалист или руководитель того же офиса"
+        "A substitute must be another officer or head of the same office";
+    SUBSTITUTE_ABSENT FailedPrecondition
+        "Замещающий сотрудник в эти дни сам отсутствует: выберите другого"
+        "The substitute is also absent on these days: choose another one";
     OWN_RIGHTS PermissionDenied
         "Свою роль, свои офисы и свой вход менять нельзя: обратитесь к другому администратору"
         "Nobody changes their own role or offices, or resets their own account: ask another administrator";
@@ -87,6 +105,12 @@ reasons! {
     CASE_EXISTS FailedPrecondition
         "Дело с таким номером уже есть"
         "A case with this id already exists";
+    IMPORT_INVALID InvalidArgument
+        "Строку нельзя перенести"
+        "The row cannot be imported; the message gives the cause, and details name the field";
+    IMPORT_CONFLICT FailedPrecondition
+        "Под этим номером в офисе уже есть дело или запись с другой услугой или датой"
+        "The office already has a case or booking with this number, but with another service or date";
     CASE_UNKNOWN NotFound
         "Дело не найдено"
         "There is no such case";
@@ -129,6 +153,15 @@ reasons! {
     RECORD_ERASED NotFound
         "Персональные данные этой записи уничтожены"
         "The record's personal data has been erased";
+    ASSIGNMENT_CHANGED FailedPrecondition
+        "Дело уже передано другому сотруднику"
+        "The case has gone to another officer since the caller saw it; details name that officer";
+    OFFICER_ABSENT FailedPrecondition
+        "Сотрудник сегодня отсутствует"
+        "The officer is absent today; details give the last day";
+    COLLEAGUE_UNKNOWN InvalidArgument
+        "В офисе этого дела нет такого специалиста или руководителя"
+        "The case's office has no such officer or head";
     CASE_LIMIT FailedPrecondition
         "Достигнут предел записей в деле"
         "The case has reached its limit of entries of this kind; details give the limit";
@@ -138,6 +171,21 @@ reasons! {
     DOCUMENT_UNKNOWN NotFound
         "Документ в деле не найден"
         "The case has no document with this number";
+    STEP_NOT_LAST FailedPrecondition
+        "Дело тем временем изменилось: шаг уже отменён или за ним сделан другой. Откройте дело и проверьте историю"
+        "The step has been revoked already or is not the last one; check the case, and name the step to revoke by its number";
+    STEP_IRREVOCABLE FailedPrecondition
+        "Этот шаг отменить нельзя"
+        "The last step cannot be revoked, such as an acceptance, a signed decision or an outside system's step";
+    PAPER_LEFT FailedPrecondition
+        "Шаг отменить нельзя: документы уже покинули офис"
+        "The step cannot be revoked, because the documents have left the office";
+    HEAD_REQUIRED FailedPrecondition
+        "Это может сделать только руководитель офиса"
+        "Only the head of the office may revoke a hand-out or extend the term of an overdue case";
+    CORRECTION_IMPOSSIBLE FailedPrecondition
+        "Такое исправление невозможно"
+        "The case does not allow this correction or extension; the message names the cause";
     DOCUMENT_TAKEN_IN FailedPrecondition
         "Принятый документ нельзя удалить: он указан в расписке"
         "The document cannot be removed: the case is accepted and the receipt lists it";
@@ -234,12 +282,30 @@ reasons! {
     SET_INCOMPLETE FailedPrecondition
         "Комплект неполон: дополните его или укажите причину"
         "The set lacks what the catalogue asks for, and no reason is given; details name each kind of document and what it lacks";
+    SET_UNKNOWN NotFound
+        "Такого комплекта у вашего ведомства нет: возможно, коллега уже внёс решение или заявитель отозвал заявление"
+        "Your authority has no such set: a colleague may have entered the decision, or the applicant may have withdrawn";
     SET_TAKEN FailedPrecondition
         "Ведомство уже приняло комплект в электронном виде: отметьте передачу на странице дела"
         "The authority has already accepted the document set through a channel: only the transfer step remains to be recorded";
     SET_CHANGED FailedPrecondition
         "Документы дела только что изменились: отправьте комплект ещё раз"
         "The case's documents changed while the set was being prepared: send it again";
+    PAPER_ELSEWHERE FailedPrecondition
+        "Документы дела находятся в другом офисе: это может сделать только он"
+        "Another office holds the case's paper, and only it can do this; details name it";
+    PAPER_TRAVELLING FailedPrecondition
+        "Дело внесено в реестр для другого офиса: дождитесь приёма или уберите его из реестра"
+        "The case is on a register to another office: wait until it is received, or take it off";
+    PAPER_NOT_ARRIVED FailedPrecondition
+        "Заявитель получает результат в другом офисе: отправьте документы туда или измените офис выдачи"
+        "The applicant collects the result in another office: send the paper there, or change that office";
+    PAPER_RECEIVED FailedPrecondition
+        "Это дело уже принято по реестру"
+        "The receiving office has already checked the case off";
+    SENDER_OFFLINE FailedPrecondition
+        "Офис-отправитель работает без связи и мог уже выдать эти документы: повторите, когда связь появится"
+        "The sending office works offline and may have issued this paper: try again when its link is back";
     TRANSFER_UNKNOWN NotFound
         "Реестр не найден"
         "There is no such transfer register";
@@ -546,6 +612,27 @@ reasons! {
     COMPLAINT_CLOSED FailedPrecondition
         "Жалоба уже рассмотрена или направлена в другой орган"
         "The complaint was decided or forwarded already";
+    COMPLAINT_OPEN FailedPrecondition
+        "Решения по жалобе ещё нет"
+        "The complaint has no decision yet";
+    COMPLAINT_ANSWER_SENT FailedPrecondition
+        "Ответ на жалобу уже отправлен заявителю"
+        "The answer to the complaint was already sent";
+    COMPLAINT_FOR_FOUNDER FailedPrecondition
+        "Жалобу на МФЦ или его руководителя рассматривает учредитель: её можно только направить ему"
+        "The founder decides a complaint against the centre or its head, so it can only be forwarded";
+    COMPLAINT_FOR_AUTHORITY FailedPrecondition
+        "Жалобу на ведомство рассматривает оно само: её можно только направить туда"
+        "An authority decides a complaint against it, so it can only be forwarded";
+    COMPLEX_REQUEST_IMPOSSIBLE FailedPrecondition
+        "В комплексном запросе должно быть ещё одно принятое дело с номером"
+        "The cases do not form a complex request, which needs another accepted case of the same applicant and office";
+    CASE_WAITING FailedPrecondition
+        "Дело ждёт результата другого дела из комплексного запроса"
+        "The case waits for the result of another case of its complex request";
+    CASE_NOT_WAITING FailedPrecondition
+        "Дело не ждёт результатов других дел"
+        "The case does not wait for another case";
     ACCOUNT_UNKNOWN NotFound
         "Такой учётной записи нет"
         "There is no such account";

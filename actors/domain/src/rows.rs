@@ -5,6 +5,10 @@
 //! value order. Within a prefix the newest row comes last, unless the table says otherwise. Adding a document
 //! to a case changes no row.
 
+mod work;
+
+pub use work::{KeyDay, WorkFacts, case_for_work, comment_number, comment_unread};
+
 use crate::{case::State, entity::Row, number::CaseNumber, people::NameKey};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
@@ -36,6 +40,12 @@ pub enum Table {
     CaseByOfficer = 8,
     /// Unanswered internal requests (R-C11). Key: office ‖ due day ‖ request number.
     InternalRequest = 9,
+    /// Cases for work lists (R-C13). Key: state ‖ office ‖ opening time ‖ [`WorkFacts`].
+    CaseForWork = 16,
+    /// Unread comments. Key: addressee ‖ time (newest first) ‖ comment number.
+    CommentUnread = 17,
+    /// The cases that have joined a complex request. Key: id of the request's first case.
+    CaseByComplexRequest = 24,
     /// Stored bodies. Key: body number. This is the only table whose rows have a value: the body as sent or
     /// received, with its SHA-256 (R-I2). See [`crate::entity::BodyWrite`].
     Body = 32,
@@ -59,6 +69,12 @@ pub enum Table {
     /// Transfer registers that are open or still have cases at the authority. The key is that of
     /// [`Table::TransferByOffice`].
     TransferUnfinished = 51,
+    /// Transfer registers on their way to an office. Key: receiving office ‖ time of the handover.
+    TransferIncoming = 52,
+    /// Unfinished cases whose paper is held by another office than their own. Key: holder ‖ state ‖ opening time.
+    CaseHeld = 53,
+    /// Results that have yet to reach the office where they are collected. Key: holder ‖ opening time.
+    CaseToForward = 54,
     /// Register entries by number. Key: register ‖ number (newest first).
     EntryByNumber = 60,
     /// Register entries by search word. Key: register ‖ word ‖ number (newest first). Words are normalised by
@@ -66,7 +82,7 @@ pub enum Table {
     EntryByWord = 61,
     /// Complaints by day. Key: office ‖ registration date ‖ recording time.
     ComplaintByDay = 62,
-    /// Open complaints. The key is that of [`Table::ComplaintByDay`].
+    /// Complaints that are open or whose answer is unsent. The key is that of [`Table::ComplaintByDay`].
     ComplaintOpen = 63,
     /// Guides that have a text. Key: guide id.
     Guide = 64,
@@ -83,6 +99,8 @@ pub enum Table {
     PrivacyRequest = 113,
     /// Erased cases and register entries by number. Key: register (empty for a case) ‖ number as printed.
     ErasedByNumber = 120,
+    /// Imported cases. Key: the letters and digits of the number in the previous system.
+    CaseByOldNumber = 140,
     /// Erased records in the order of their erasure. Key: the commit's log index, which storage adds to the empty
     /// key. A row is never deleted.
     Erased = 0xFF00,
@@ -99,6 +117,9 @@ impl Table {
         Self::CaseByPhone,
         Self::CaseByOfficer,
         Self::InternalRequest,
+        Self::CaseForWork,
+        Self::CommentUnread,
+        Self::CaseByComplexRequest,
         Self::Body,
         Self::ChannelDead,
         Self::ChannelParked,
@@ -108,6 +129,9 @@ impl Table {
         Self::FileCold,
         Self::TransferByOffice,
         Self::TransferUnfinished,
+        Self::TransferIncoming,
+        Self::CaseHeld,
+        Self::CaseToForward,
         Self::EntryByNumber,
         Self::EntryByWord,
         Self::ComplaintByDay,
@@ -119,6 +143,7 @@ impl Table {
         Self::Restricted,
         Self::PrivacyRequest,
         Self::ErasedByNumber,
+        Self::CaseByOldNumber,
         Self::Erased,
     ];
 
@@ -160,6 +185,10 @@ pub fn case_by_further_applicant(applicant: &ApplicantKey, opened_ms: i64, part:
     let mut row = case_by_applicant(applicant, opened_ms);
     row.key.push(part);
     row
+}
+
+pub fn case_by_complex_request(first: &str) -> Row {
+    row(Table::CaseByComplexRequest, first.len() + 1, |key| put_text(key, first))
 }
 
 pub fn case_by_applicant_prefix(applicant: &ApplicantKey) -> Vec<u8> {
@@ -214,6 +243,11 @@ pub fn case_by_deadline_from(date: Date) -> Vec<u8> {
 pub fn case_by_deadline_office(key: &[u8]) -> Option<&str> {
     let (text, last) = key.get(4..)?.split_at_checked(key.len().checked_sub(5)?)?;
     if last != [0] { None } else { std::str::from_utf8(text).ok() }
+}
+
+pub fn case_by_old_number(number: &str) -> Row {
+    let text = crate::case::import::number_words(number).concat();
+    row(Table::CaseByOldNumber, text.len() + 1, |key| put_text(key, &text))
 }
 
 pub fn case_by_number(number: CaseNumber) -> Row {
@@ -424,6 +458,26 @@ pub fn file_cold() -> Row {
 
 pub fn file_by_id() -> Row {
     row(Table::FileNamed, 0, |_| {})
+}
+
+pub fn transfer_incoming(office: &str, handed_ms: i64) -> Row {
+    Row { table: Table::TransferIncoming, ..case_by_office(office, handed_ms) }
+}
+
+pub fn case_held(holder: &str, state: State, opened_ms: i64) -> Row {
+    let mut key = case_held_prefix(holder, Some(state));
+    put_i64(&mut key, opened_ms);
+    Row { table: Table::CaseHeld, key }
+}
+
+pub fn case_held_prefix(holder: &str, state: Option<State>) -> Vec<u8> {
+    let mut key = case_by_office_prefix(holder);
+    key.extend(state.map(State::number));
+    key
+}
+
+pub fn case_to_forward(holder: &str, opened_ms: i64) -> Row {
+    Row { table: Table::CaseToForward, ..case_by_office(holder, opened_ms) }
 }
 
 /// Builds a row of [`Table::TransferByOffice`] or [`Table::TransferUnfinished`]. Use

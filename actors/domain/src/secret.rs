@@ -59,6 +59,12 @@ impl ClusterKey {
         (!case_id.is_empty() && accepted_ms >= self.since_ms).then(|| alias().to_string())
     }
 
+    /// Returns the id of the case that had this number in an office's previous system.
+    pub fn imported_case_id(&self, office: &str, old_number: &str) -> String {
+        let name = format!("{office}\0{}", crate::case::import::number_words(old_number).join("-"));
+        Builder::from_custom_bytes(self.derive("import", name.as_bytes())).into_uuid().to_string()
+    }
+
     /// Returns the hash by which the audit trail names a search term, as 32 hexadecimal digits.
     pub fn search_hash(&self, term: &[u8]) -> String {
         format!("{:032x}", u128::from_be_bytes(self.derive("search", term)))

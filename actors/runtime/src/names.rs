@@ -14,7 +14,7 @@ use okno_storage::{commit::EntityKey, error::StorageError};
 
 /// The maximum number of keys that the second pass reads for one page. A large office adds as many in two years.
 const KEYS_MAX: usize = 128 * SCAN_ROWS_MAX;
-/// Marks a masked cursor of the second pass. Its first byte is otherwise a row's position, which is below 32.
+/// Marks a masked cursor of the second pass. Its first byte is otherwise a row's position, which is below 64.
 const SECOND_PASS: u8 = 0x80;
 
 impl Snapshot {
@@ -55,7 +55,7 @@ impl Snapshot {
                 if is_candidate(name, key) {
                     loaded += 1;
                     let case = self.entity::<Case>(entity.id())?;
-                    page.cases.extend(case.filter(|case| is_listed_at(&case.value, name, key)));
+                    page.cases.extend(case.filter(|case| is_listed_at(&case.value, &from, name, key)));
                 }
                 if page.cases.len() >= limit || loaded == SCAN_ROWS_MAX || keys == KEYS_MAX {
                     let row = ListCursor { key: key.to_vec(), entity: entity.to_string() };
@@ -87,8 +87,9 @@ fn is_candidate(name: &NameQuery, key: &[u8]) -> bool {
 
 /// Returns true if the second pass lists the case at this row: the case matches, the first pass did not list
 /// it, and this is its first candidate row.
-fn is_listed_at(case: &Case, name: &NameQuery, key: &[u8]) -> bool {
-    let keys = case.keys_in(Table::CaseByName);
+fn is_listed_at(case: &Case, office_prefix: &[u8], name: &NameQuery, key: &[u8]) -> bool {
+    let mut keys = case.keys_in(Table::CaseByName);
+    keys.retain(|own| own.starts_with(office_prefix));
     let in_first_pass = |parts: [&str; 3]| parts[0].starts_with(name.first()) && name.finds(parts);
     !keys.iter().any(|own| rows::case_by_name_parts(own).is_some_and(in_first_pass))
         && keys.iter().find(|own| is_candidate(name, own)).is_some_and(|first| first == key)

@@ -2,7 +2,7 @@
 //! deadlines were computed with a superseded production calendar. A node updates them in the background.
 
 use crate::{
-    load::{load_partial, load_state},
+    load::load_state,
     query::{ListCursor, Snapshot, after_prefix},
     world::World,
 };
@@ -20,15 +20,14 @@ impl Snapshot {
     /// See [`Query::outdated_cases`](crate::query::Query::outdated_cases).
     pub(crate) fn outdated_cases(
         &self,
+        level: u32,
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<Page, StorageError> {
         self.scan_after(Table::CaseByOffice, (&[], &after_prefix(&[])), after, limit, |this| {
-            // Load only the root and the `officer:` parts. They are enough to show whether the case has a
-            // number and index rows by name and officer.
-            let share =
-                load_partial::<Case>(&self.view, this, |_| vec![("officer:".into(), "officer;".into())])?;
-            Ok(share.is_some_and(|(case, _)| case.head().number.is_none() || !case.is_listed()))
+            Ok(self.case_for_lists(this)?.is_some_and(|case| {
+                case.head().number.is_none() || !case.is_listed() || case.missing_work_rows(level).is_some()
+            }))
         })
     }
 

@@ -64,6 +64,10 @@ pub enum CaseFilter {
     Phone { office: String, phone: String },
     /// Cases assigned to this officer, oldest first.
     Officer(String),
+    /// Other offices' unfinished cases whose paper this office holds, by state and then oldest first.
+    Held { office: String, state: Option<State> },
+    /// The results that this office holds and that are collected in another one, oldest first.
+    ToForward(String),
 }
 
 /// A pagination cursor: the next page starts after this index row. In lists by name or telephone, `key` is
@@ -239,14 +243,14 @@ impl Query {
     }
 
     /// Scans the next `limit` cases of all offices for those that lack data introduced by a later feature
-    /// level (a number, or index rows by name and officer). Returns their ids and the next cursor, which is
+    /// level (a number, or index rows). Returns their ids and the next cursor, which is
     /// `None` on the last page.
     pub fn outdated_cases(
         &self,
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<(Vec<String>, Option<ListCursor>), StorageError> {
-        self.snapshot()?.outdated_cases(after, limit)
+        self.snapshot()?.outdated_cases(self.worlds.level(), after, limit)
     }
 
     /// Scans the next `limit` cases with calendar-dependent deadlines for those computed with a superseded
@@ -616,6 +620,8 @@ fn range(filter: &CaseFilter) -> (Table, Vec<u8>, Vec<u8>) {
         CaseFilter::Phone { office, phone } => {
             prefix(Table::CaseByPhone, rows::case_by_phone_prefix(office, phone))
         }
+        CaseFilter::Held { office, state } => prefix(Table::CaseHeld, rows::case_held_prefix(office, *state)),
+        CaseFilter::ToForward(office) => prefix(Table::CaseToForward, rows::case_by_office_prefix(office)),
         CaseFilter::Officer(officer) => prefix(Table::CaseByOfficer, rows::case_by_officer_prefix(officer)),
     }
 }
@@ -633,6 +639,8 @@ fn matches(filter: &CaseFilter, key: &[u8]) -> bool {
         | CaseFilter::Number(_)
         | CaseFilter::Phone { .. }
         | CaseFilter::Officer(_)
+        | CaseFilter::Held { .. }
+        | CaseFilter::ToForward(_)
         | CaseFilter::Deadline { office: None, .. } => true,
     }
 }

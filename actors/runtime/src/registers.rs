@@ -28,10 +28,13 @@ pub struct ListPage<E> {
 /// A filter that selects an office's complaints by registration date. Both bounds are inclusive.
 #[derive(Debug, Clone, Copy)]
 pub struct ComplaintFilter<'a> {
-    pub office: &'a str,
+    /// The office, or `None` for all offices, one after another.
+    pub office: Option<&'a str>,
     pub from: jiff::civil::Date,
     pub to: jiff::civil::Date,
     pub open_only: bool,
+    /// Selects the complaints that are open or whose answer has yet to be sent.
+    pub pending_only: bool,
 }
 
 impl Snapshot {
@@ -130,10 +133,14 @@ impl Snapshot {
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<ListPage<Complaint>, StorageError> {
-        let table = if which.open_only { Table::ComplaintOpen } else { Table::ComplaintByDay };
-        let from = rows::complaint_prefix(which.office, which.from);
-        let to = after_prefix(&rows::complaint_prefix(which.office, which.to));
-        self.found((table, &from, &to), after, limit, |_, _| true)
+        let table =
+            if which.open_only || which.pending_only { Table::ComplaintOpen } else { Table::ComplaintByDay };
+        let prefix = |day| which.office.map(|office| rows::complaint_prefix(office, day)).unwrap_or_default();
+        let (from, to) = (prefix(which.from), after_prefix(&prefix(which.to)));
+        self.found((table, &from, &to), after, limit, |_, one: &Complaint| {
+            one.recorded().is_ok_and(|recorded| (which.from..=which.to).contains(&recorded.on))
+                && !(which.open_only && one.head().ended.is_some())
+        })
     }
 
     /// Lists guides by service code, with the general guide first.

@@ -359,6 +359,7 @@ pub enum Step {
     RegisterResult,
     CompleteOnTheSpot,
     RefuseAcceptance,
+    Revoke { step: u32 },
 }
 
 /// The purpose of a visit.

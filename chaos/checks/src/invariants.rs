@@ -75,6 +75,7 @@ catalogue! {
     OneHallOwner "one-hall-owner" "the cluster gives up the hall within a lease of an office server that receives nothing and works offline";
     ErasedStays "erased-stays" "an erased case keeps only its tombstone, whatever an office reports on it";
     ErasedGone "erased-gone" "no row of a node or of the office server holds the applicant of an erased case";
+    PaperHeld "paper-held" "a case's paper moves only on a signed register, and only the office that holds it issues it";
 }
 
 /// The result of checking one invariant in one run.

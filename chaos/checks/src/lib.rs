@@ -10,6 +10,7 @@
 //! - [`linear`], [`models`]: search for an order of the operations in which a sequential model gives the same
 //!   responses.
 //! - [`hall`], [`exchange`]: check an office's queue and the channels, commit by commit.
+//! - [`custody`]: checks paper that moves between offices.
 //! - [`office`]: checks an office that keeps working while offline.
 //! - [`report`]: a drill's report, as JSON.
 //! - [`page`]: renders reports as an HTML page.
@@ -17,6 +18,7 @@
 #![deny(clippy::iter_over_hash_type, reason = "checks visit things in an order that a seed repeats")]
 
 pub mod breaches;
+pub mod custody;
 pub mod examine;
 pub mod exchange;
 pub mod hall;

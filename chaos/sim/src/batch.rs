@@ -104,6 +104,7 @@ impl BatchReport {
         self.facts.hall.add(&report.facts.hall);
         self.facts.exchange.add(&report.facts.exchange);
         self.facts.office.add(&report.facts.office);
+        self.facts.custody.add(&report.facts.custody);
         if let Some(failure) = report.failure {
             self.failures += 1;
             self.failed.push(Failed { config: report.config, failure });
@@ -136,6 +137,7 @@ impl BatchReport {
         self.facts.hall.add(&other.facts.hall);
         self.facts.exchange.add(&other.facts.exchange);
         self.facts.office.add(&other.facts.office);
+        self.facts.custody.add(&other.facts.custody);
         for (name, (value, bound)) in other.peaks {
             let peak = self.peaks.entry(name).or_insert((value, bound));
             if value > peak.0 {

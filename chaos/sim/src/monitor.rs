@@ -415,7 +415,7 @@ impl Monitor {
     /// Returns one result for each invariant that the monitor checks.
     pub fn results(&self) -> Vec<CheckResult> {
         let f = &self.stats;
-        let Facts { hall, exchange, office } = self.facts();
+        let Facts { hall, exchange, office, custody } = self.facts();
         let summary = |id: Invariant| match id {
             Invariant::OneLeader => Some(format!("{} terms had a leader", f.terms)),
             Invariant::SameState => Some(format!("{} entries applied, the same everywhere", self.rows.len())),
@@ -469,6 +469,10 @@ impl Monitor {
             Invariant::LetterOnce => {
                 Some(format!("{} letters, {} came again", exchange.letters, exchange.letters_again))
             }
+            Invariant::PaperHeld => Some(format!(
+                "{} arrivals, {} results issued elsewhere",
+                custody.arrivals, custody.issued_elsewhere
+            )),
             Invariant::FilesKept => Some(format!(
                 "{} files committed, {} removed; {} copies fetched, {} dropped, {} lost unsynced",
                 f.files_stored, f.files_removed, f.files_fetched, f.files_dropped, f.files_unsynced

@@ -6,6 +6,7 @@ use crate::clients::{hall::StationStatus, places, translate};
 use convert::{channel_move, hall_move, message, request_state, slot, ticket, to_verdict, token, window};
 use okno_checks::{
     breaches::{Breach, Breaches},
+    custody::Custody,
     exchange::{self, Cause, Digest, Exchange},
     hall::{self, Hall, Rules, outside},
     history::TicketName,
@@ -18,7 +19,7 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal, Row},
     exchange::{BodyRef, sha256},
     queue::{self, ExternalEvent, ExternalEventKind, Queue},
-    refusal::OUTSIDE_FOREIGN,
+    refusal::{OUTSIDE_FOREIGN, PAPER_ELSEWHERE, PAPER_TRAVELLING},
     registry::{AnyCommand, AnyReply},
     rows,
     time::MINUTE_MS,
@@ -40,6 +41,7 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 mod convert;
+mod custody;
 
 /// The number of a queue's commits read per page.
 const HISTORY_PAGE: usize = 1_024;
@@ -58,13 +60,14 @@ pub struct Facts {
     pub hall: hall::Counts,
     pub exchange: exchange::Counts,
     pub office: office::Counts,
+    pub custody: okno_checks::custody::Counts,
 }
 
 impl Facts {
     /// Returns named counters for the summary of a batch. They show whether the runs reach the situations
     /// they are meant to test.
     pub fn named(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        let Self { hall, exchange, office } = self;
+        let Self { hall, exchange, office, custody } = self;
         [
             ("tickets", hall.taken),
             ("visits", hall.served),
@@ -91,6 +94,9 @@ impl Facts {
             ("deepest", exchange.deepest),
             ("impossible", exchange.impossible),
             ("letters", exchange.letters),
+            ("paper-arrivals", custody.arrivals),
+            ("issued-elsewhere", custody.issued_elsewhere),
+            ("issues-refused", custody.refused),
             ("offices", office.runs),
             ("done-alone", office.offline),
             ("done-on-both-sides", office.crossed),
@@ -109,6 +115,7 @@ impl Facts {
 pub struct ServiceCheckers {
     hall: Option<(&'static str, Hall)>,
     exchange: Option<Exchange>,
+    custody: Option<Custody>,
     requests: BTreeMap<Uuid, Request>,
     /// The commit index of each request that changed an entity.
     done: BTreeMap<Uuid, u64>,
@@ -118,14 +125,15 @@ pub struct ServiceCheckers {
 }
 
 impl ServiceCheckers {
-    /// Creates the checkers, or returns `None` if the run has neither a hall nor channels.
-    pub fn new(hall: Option<&'static str>, exchange: bool) -> Option<Self> {
+    /// Creates the checkers, or returns `None` if the run has no hall, channels or deliveries.
+    pub fn new(hall: Option<&'static str>, exchange: bool, deliveries: bool) -> Option<Self> {
         let rules = Rules {
             fairness_ms: i64::from(places::FAIRNESS_MINUTES) * MINUTE_MS,
             windows: places::windows(),
             outside: places::outside(),
         };
-        (hall.is_some() || exchange).then(|| Self {
+        (hall.is_some() || exchange || deliveries).then(|| Self {
+            custody: deliveries.then(Custody::default),
             hall: hall.map(|office| (office, Hall::new(rules))),
             exchange: exchange.then(|| Exchange::with_leases(places::ACK_MS.into(), places::WORK_MS.into())),
             ..Self::default()
@@ -196,6 +204,7 @@ impl ServiceCheckers {
     /// Returns the violations found since the last call.
     pub fn take_violations(&mut self) -> Vec<Breach> {
         let mut all = self.violations.take();
+        all.extend(self.custody.iter_mut().flat_map(Custody::take_breaches));
         all.extend(self.hall.iter_mut().flat_map(|(_, hall)| hall.take_breaches()));
         all.extend(self.exchange.iter_mut().flat_map(Exchange::take_breaches));
         all
@@ -208,6 +217,7 @@ impl ServiceCheckers {
             hall: hall::Counts { foreign: self.foreign, ..hall },
             exchange: self.exchange.as_ref().map(Exchange::facts).unwrap_or_default(),
             office: office::Counts::default(),
+            custody: self.custody.as_ref().map(|model| model.counts).unwrap_or_default(),
         }
     }
 
@@ -221,6 +231,9 @@ impl ServiceCheckers {
         {
             let text = format!("request {id} moved {this} at {before} and at {index}");
             self.violations.add(Invariant::OnceARequest, text);
+        }
+        if let (Some(model), Some(request)) = (&mut self.custody, &known) {
+            custody::register(model, request);
         }
         let checked = match this.kind {
             Kind::Queue => self.queue(&this, commit, known.as_ref(), time_ms),
@@ -348,6 +361,9 @@ impl ServiceCheckers {
     }
 
     fn case(&mut self, this: &EntityRef, commit: &Commit) -> Result<(), CodecError> {
+        if let Some(model) = &mut self.custody {
+            custody::case(model, &this.id, commit)?;
+        }
         let Some(checker) = &mut self.exchange else { return Ok(()) };
         let mut all = Vec::new();
         for event in events::<case::Event>(Kind::Case, commit)? {
@@ -392,6 +408,10 @@ impl ServiceCheckers {
                 }
                 _ => {}
             }
+        }
+        if let (Some(model), CallResult::Refused(refusal)) = (&mut self.custody, result) {
+            let is_away = [PAPER_ELSEWHERE.code, PAPER_TRAVELLING.code].contains(&refusal.reason.as_str());
+            model.counts.refused += u64::from(is_away);
         }
         match (result, command) {
             (CallResult::Done { reply: AnyReply::Queue(reply), .. }, _) => {

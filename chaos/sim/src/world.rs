@@ -89,7 +89,7 @@ impl World {
         let faults = Faults::plan(config, tune.nodes, clients.count());
         let w = Core::new(config.seed, places, clients.count(), tune, config.trace);
         let hall = clients.hall.as_ref().map(|hall| hall.office);
-        let services = ServiceCheckers::new(hall, clients.exchange.is_some());
+        let services = ServiceCheckers::new(hall, clients.exchange.is_some(), clients.deliveries.is_some());
         let mut world = Self::with(w, hosts, clients, faults, config.seed);
         if world.w.tune.from_scratch {
             image::load_fixtures(&mut world);

@@ -72,6 +72,8 @@ fn every_invariant_holds_in_a_quick_batch() {
     let new = [hall.outside, exchange.within_answered, exchange.within_expired, exchange.acknowledged];
     assert!(new.iter().all(|n| *n > 0), "{:?}", report.facts);
     assert!(fewer.iter().all(|n| *n > 0), "{:?}", report.facts);
+    let paper = report.facts.custody;
+    assert!([paper.arrivals, paper.issued_elsewhere, paper.refused].iter().all(|n| *n > 5), "{paper:?}");
     assert!(report.outcomes.get("unknown").is_some_and(|n| *n > 20), "{:?}", report.outcomes);
 }
 

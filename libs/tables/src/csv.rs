@@ -10,7 +10,7 @@ const SAMPLE_BYTES: usize = 64 << 10;
 /// A last row that is appended to the text. An unclosed quotation mark swallows it.
 const END: &str = "\0";
 
-pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
+pub(crate) fn read(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error> {
     let text = decode(bytes)?.replace("\r\n", "\n");
     let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\0', '\u{1a}']);
     if text.contains('\0') {
@@ -23,7 +23,7 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
     let (delimiter, text) = stated_delimiter(text).unwrap_or_else(|| (detect_delimiter(text), text));
     let text = format!("{text}\n{END}");
     let (mut reader, mut record) = (reader(text.as_bytes(), delimiter), StringRecord::new());
-    let (mut grid, mut row) = (Grid::default(), 0_u32);
+    let mut row = 0_u32;
     loop {
         // The reader skips empty lines, but they have row numbers.
         let rest = text.bytes().skip(reader.position().byte() as usize);
@@ -36,8 +36,10 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
         }
         for (column, cell) in (0..).zip(&record) {
             // Excel users write ="007" to keep the leading zeros.
-            let cell = cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell);
-            grid.put(row, column, cell)?;
+            match cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')) {
+                Some(text) => grid.put(row, column, &text.replace("\"\"", "\""))?,
+                None => grid.put(row, column, cell)?,
+            }
         }
         row += 1;
     }

@@ -1,6 +1,6 @@
 //! The reasons why a file cannot be read as a table, in Russian and in English.
 
-use crate::{BYTES_MAX, CELLS_MAX, COLUMNS_MAX, ROWS_MAX, UNPACKED_MAX};
+use crate::{BYTES_MAX, CELLS_MAX, COLUMNS_MAX, LARGE, ROWS_MAX, UNPACKED_MAX};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -28,6 +28,8 @@ pub enum Error {
     UnclosedQuote(u32),
     #[error("the file is damaged or incomplete: open it and save it again ({0})")]
     Damaged(String),
+    #[error("the file has more than {} MB or {} cells, or unpacks to too much: split it", (BYTES_MAX * LARGE) >> 20, CELLS_MAX * LARGE)]
+    BeyondLarge,
 }
 
 impl Error {
@@ -55,6 +57,11 @@ impl Error {
             }
             Self::Uncalculated(cell) => format!(
                 "у формулы в ячейке {cell} не сохранён результат: откройте файл в редакторе таблиц, пересчитайте и сохраните"
+            ),
+            Self::BeyondLarge => format!(
+                "в файле больше {} МБ или {} ячеек, или он слишком велик в распакованном виде: разделите его",
+                (BYTES_MAX * LARGE) >> 20,
+                CELLS_MAX * LARGE
             ),
             Self::Encrypted => "книга защищена паролем: сохраните её без пароля".to_owned(),
             Self::NotATable(format) => {

@@ -9,9 +9,8 @@ use std::io::Cursor;
 
 /// `is_uncalculated` is true if the workbook asks to be calculated when it is opened. The programs that write such
 /// workbooks store a zero for each formula.
-pub(crate) fn read_xlsx(bytes: &[u8], is_uncalculated: bool) -> Result<Vec<Sheet>, Error> {
+pub(crate) fn read_xlsx(bytes: &[u8], is_uncalculated: bool, mut grid: Grid) -> Result<Vec<Sheet>, Error> {
     let mut book = Xlsx::new(Cursor::new(bytes)).map_err(Error::damaged)?;
-    let mut grid = Grid::default();
     for name in worksheets(book.sheets_metadata()) {
         {
             let mut cells = book.worksheet_cells_reader(&name).map_err(Error::damaged)?;
@@ -40,16 +39,15 @@ pub(crate) fn read_xlsx(bytes: &[u8], is_uncalculated: bool) -> Result<Vec<Sheet
     Ok(grid.into_sheets())
 }
 
-pub(crate) fn read_xls(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
+pub(crate) fn read_xls(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error> {
     let failure = |error: XlsError| match error {
         XlsError::Password => Error::Encrypted,
         XlsError::CellLimitExceeded { .. } => Error::TooManyCells,
         other => Error::damaged(other),
     };
     let mut options = XlsOptions::default();
-    options.max_cells = CELLS_MAX;
+    options.max_cells = CELLS_MAX * grid.scale;
     let mut book = Xls::new_with_options(Cursor::new(bytes), options).map_err(failure)?;
-    let mut grid = Grid::default();
     for name in worksheets(book.sheets_metadata()) {
         let range = book.worksheet_range(&name).map_err(failure)?;
         let (top, left) = range.start().unwrap_or_default();

@@ -40,15 +40,21 @@ pub(crate) struct Grid {
     rows: BTreeMap<u32, Row>,
     cells: usize,
     bytes: usize,
+    /// The factor of the limits.
+    pub scale: usize,
 }
 
 impl Grid {
+    pub fn new(scale: usize) -> Self {
+        Self { scale, ..Self::default() }
+    }
+
     pub fn put(&mut self, row: u32, column: u32, text: &str) -> Result<(), Error> {
         let text = text.trim();
         if text.is_empty() {
             return Ok(());
         }
-        if row >= ROWS_MAX || column >= COLUMNS_MAX {
+        if row as usize >= ROWS_MAX as usize * self.scale || column >= COLUMNS_MAX {
             return Err(Error::CellOutOfRange(cell_name(row, column)));
         }
         let cells =
@@ -57,10 +63,10 @@ impl Grid {
         // A value that replaces another counts too, so that overlapping merged areas cannot take unlimited time.
         self.cells += width.saturating_sub(cells.len()).max(1);
         self.bytes += text.len();
-        if self.cells > CELLS_MAX {
+        if self.cells > CELLS_MAX * self.scale {
             return Err(Error::TooManyCells);
         }
-        if self.bytes > UNPACKED_MAX {
+        if self.bytes > UNPACKED_MAX * self.scale {
             return Err(Error::UnpackedTooLarge);
         }
         cells.resize(cells.len().max(width), String::new());

@@ -4,12 +4,15 @@ use crate::{
     Row, Sheet,
     values::{clean, date, fold},
 };
+use std::sync::LazyLock;
 
 /// The number of rows with values among which the header is looked for.
 const HEADER_ROWS_MAX: usize = 30;
 /// The maximum length of a header, and of the label of a total, in characters.
 const HEADER_LENGTH_MAX: usize = 200;
 const TOTAL_LENGTH_MAX: usize = 60;
+static TOTALS: LazyLock<[String; 7]> =
+    LazyLock::new(|| ["итого", "итог", "всего", "общий итог", "total", "subtotal", "grand total"].map(fold));
 
 /// A column that the caller understands.
 #[derive(Debug, Clone, Copy)]
@@ -214,8 +217,7 @@ fn after_total(text: &str) -> Option<String> {
         return None;
     }
     let label = fold(text);
-    let totals = ["итого", "итог", "всего", "общий итог", "total", "subtotal", "grand total"].map(fold);
-    let mut rests = totals.iter().filter_map(|total| label.strip_prefix(total.as_str()));
+    let mut rests = TOTALS.iter().filter_map(|total| label.strip_prefix(total.as_str()));
     let rest = rests.find(|rest| rest.is_empty() || rest.starts_with(' '))?.trim_start();
     let legal_forms = ["ооо", "оао", "зао", "пао", "ао", "ип", "ано", "llc", "ltd", "inc"].map(fold);
     let is_name = text.starts_with(['«', '"'])

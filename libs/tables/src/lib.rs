@@ -12,11 +12,13 @@ mod grid;
 mod header;
 mod ods;
 pub mod values;
+pub mod write;
 
 pub use error::Error;
 pub use grid::{Row, Sheet};
 pub use header::{Column, Record, Skipped, Table, is_total};
 
+use grid::Grid;
 use std::io::{self, Cursor, Read as _};
 
 /// The maximum size of a file, in bytes.
@@ -29,6 +31,8 @@ pub const ROWS_MAX: u32 = 100_000;
 pub const COLUMNS_MAX: u32 = 200;
 /// The maximum number of cells in a file, including the empty ones to the left of a value.
 pub const CELLS_MAX: usize = 1_000_000;
+/// The factor by which [`read_large`] raises every limit but that of the columns.
+pub const LARGE: usize = 10;
 
 const ZIP: &[u8] = b"PK\x03\x04";
 const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
@@ -37,11 +41,23 @@ type Zip<'a> = zip::ZipArchive<Cursor<&'a [u8]>>;
 
 /// Reads the sheets that have any value. A CSV file has one sheet without a name.
 pub fn read(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
-    if bytes.len() > BYTES_MAX {
+    read_within(bytes, 1)
+}
+
+/// Like [`read`], for a program that may spend a gigabyte of memory on a file.
+pub fn read_large(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
+    read_within(bytes, LARGE).map_err(|error| match error {
+        Error::TooLarge | Error::UnpackedTooLarge | Error::TooManyCells => Error::BeyondLarge,
+        other => other,
+    })
+}
+
+fn read_within(bytes: &[u8], scale: usize) -> Result<Vec<Sheet>, Error> {
+    if bytes.len() > BYTES_MAX * scale {
         return Err(Error::TooLarge);
     }
     // A parser's panic on a damaged file must not reach the caller.
-    let sheets = std::panic::catch_unwind(|| read_any(bytes));
+    let sheets = std::panic::catch_unwind(|| read_any(bytes, Grid::new(scale)));
     let mut sheets = sheets.unwrap_or_else(|_| Err(Error::damaged("the structure is invalid")))?;
     sheets.retain(|sheet| !sheet.rows.is_empty());
     if sheets.is_empty() { Err(Error::Empty) } else { Ok(sheets) }
@@ -53,9 +69,9 @@ pub fn is_office_document(bytes: &[u8]) -> bool {
     bytes.starts_with(ZIP) && Zip::new(Cursor::new(bytes)).is_ok_and(has_marker)
 }
 
-fn read_any(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
+fn read_any(bytes: &[u8], grid: Grid) -> Result<Vec<Sheet>, Error> {
     if bytes.starts_with(ZIP) {
-        return read_zip(bytes);
+        return read_zip(bytes, grid);
     }
     if bytes.starts_with(COMPOUND_FILE) {
         let has_stream = |name: &str| {
@@ -65,7 +81,7 @@ fn read_any(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
         return match () {
             () if has_stream("EncryptedPackage") => Err(Error::Encrypted),
             () if has_stream("WordDocument") && !has_stream("Workbook") => Err(Error::NotATable("DOC")),
-            () => excel::read_xls(bytes),
+            () => excel::read_xls(bytes, grid),
         };
     }
     let others: [(&[u8], &str); 7] = [
@@ -79,7 +95,7 @@ fn read_any(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
     ];
     match others.iter().find(|(start, _)| bytes.starts_with(start)) {
         Some((_, format)) => Err(Error::NotATable(format)),
-        None => csv::read(bytes),
+        None => csv::read(bytes, grid),
     }
 }
 
@@ -87,9 +103,9 @@ fn has(zip: &Zip<'_>, name: &str) -> bool {
     zip.index_for_name(name).is_some()
 }
 
-fn read_zip(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
+fn read_zip(bytes: &[u8], grid: Grid) -> Result<Vec<Sheet>, Error> {
     let mut zip = Zip::new(Cursor::new(bytes)).map_err(Error::damaged)?;
-    check_unpacked_size(&mut zip)?;
+    check_unpacked_size(&mut zip, UNPACKED_MAX * grid.scale)?;
     if has(&zip, "mimetype") {
         if entry(&mut zip, "META-INF/manifest.xml")?.contains("encryption-data") {
             return Err(Error::Encrypted);
@@ -97,7 +113,7 @@ fn read_zip(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
         if !entry(&mut zip, "mimetype")?.contains("spreadsheet") {
             return Err(Error::NotATable("OpenDocument (ODT, ODP)"));
         }
-        return ods::read(&entry(&mut zip, "content.xml")?);
+        return ods::read(&entry(&mut zip, "content.xml")?, grid);
     }
     let others =
         [("word/document.xml", "DOCX"), ("ppt/presentation.xml", "PPTX"), ("xl/workbook.bin", "XLSB")];
@@ -106,15 +122,15 @@ fn read_zip(bytes: &[u8]) -> Result<Vec<Sheet>, Error> {
         None if has(&zip, "[Content_Types].xml") => {
             let book = entry(&mut zip, "xl/workbook.xml").unwrap_or_default();
             let flags = ["fullCalcOnLoad=\"1\"", "fullCalcOnLoad=\"true\""];
-            excel::read_xlsx(bytes, flags.iter().any(|flag| book.contains(flag)))
+            excel::read_xlsx(bytes, flags.iter().any(|flag| book.contains(flag)), grid)
         }
         None => Err(Error::NotATable("ZIP")),
     }
 }
 
 /// Unpacks every entry without storing it, because the sizes that a ZIP file states may be false.
-fn check_unpacked_size(zip: &mut Zip<'_>) -> Result<(), Error> {
-    let mut left = UNPACKED_MAX as u64;
+fn check_unpacked_size(zip: &mut Zip<'_>, limit: usize) -> Result<(), Error> {
+    let mut left = limit as u64;
     for index in 0..zip.len() {
         if zip.by_index_raw(index).map_err(Error::damaged)?.encrypted() {
             return Err(Error::Encrypted);

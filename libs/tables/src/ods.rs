@@ -57,10 +57,10 @@ struct Parser {
     in_paragraph: bool,
 }
 
-pub(crate) fn read(xml: &str) -> Result<Vec<Sheet>, Error> {
+pub(crate) fn read(xml: &str, grid: Grid) -> Result<Vec<Sheet>, Error> {
     let mut reader = Reader::from_str(xml);
     reader.config_mut().expand_empty_elements = true;
-    let mut parser = Parser::default();
+    let mut parser = Parser { grid, ..Parser::default() };
     loop {
         match reader.read_event().map_err(Error::damaged)? {
             // Comments and drawings have paragraphs that are not the cell's text.

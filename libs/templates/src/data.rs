@@ -9,6 +9,11 @@ use std::collections::BTreeMap;
 pub struct Office {
     pub name: String,
     pub address: String,
+    /// The telephone number for applicants. It may be empty, like the legal details.
+    pub phone: String,
+    pub legal_name: String,
+    pub inn: String,
+    pub ogrn: String,
 }
 
 /// The legal entity that is the operator of personal data. Every field is empty until the region names it.
@@ -265,6 +270,8 @@ pub struct Case {
     pub issued_by_authority: bool,
     /// True if the service is done during the visit, so that there is no result to wait for.
     pub on_the_spot: bool,
+    /// The name and address of the office that issues the result. It is empty if the accepting office does.
+    pub collect_in: String,
     pub operator: Operator,
     /// How long the case is kept after it ends, such as `5 лет`, or `постоянно`. It is empty if no term is set.
     pub retention: String,

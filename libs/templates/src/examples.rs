@@ -15,7 +15,12 @@ const NUMBER: &str = "10000000018";
 
 fn office() -> Office {
     Office {
-        name: "МФЦ «На Тихой»".into(), address: "г. Примерск, ул. Тихая, д. 1".into()
+        name: "МФЦ «На Тихой»".into(),
+        address: "г. Примерск, ул. Тихая, д. 1".into(),
+        phone: "+7 000 000-00-01".into(),
+        legal_name: "ГАУ «МФЦ Примерской области»".into(),
+        inn: "0000000000".into(),
+        ogrn: "1000000000000".into(),
     }
 }
 
@@ -223,6 +228,7 @@ pub fn case(form: Form) -> Case {
         },
         issued_by_authority: false,
         on_the_spot: false,
+        collect_in: String::new(),
     }
 }
 

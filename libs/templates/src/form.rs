@@ -1,6 +1,6 @@
 //! The list of printed forms.
 
-use crate::{Error, examples, render_html};
+use crate::{Error, complaint, complex, examples, render_html};
 
 macro_rules! forms {
     ($($Form:ident $code:literal $ru:literal $en:literal;)+) => {
@@ -44,6 +44,9 @@ forms! {
     Refusal "refusal" "Уведомление об отказе" "Notice of refusal";
     Payment "payment" "Платёжный документ" "Payment document";
     Fee "fee" "Квитанция на оплату" "Payment slip for the fee";
+    ComplexReceipt "complex-receipt" "Комплексный запрос и расписка" "Complex request and receipt";
+    ComplaintReceipt "complaint-receipt" "Расписка о приёме жалобы" "Acknowledgement of a complaint";
+    ComplaintAnswer "complaint-answer" "Ответ на жалобу" "Answer to a complaint";
 }
 
 impl Form {
@@ -60,6 +63,9 @@ impl Form {
                 | Self::TransferRegister
                 | Self::UnclaimedRegister
                 | Self::Payment
+                | Self::ComplexReceipt
+                | Self::ComplaintReceipt
+                | Self::ComplaintAnswer
         )
     }
 
@@ -70,6 +76,8 @@ impl Form {
             Self::Consultation => render_html(source, &examples::consultation()),
             Self::TransferRegister | Self::UnclaimedRegister => render_html(source, &examples::register()),
             Self::Payment => render_html(source, &examples::payment()),
+            Self::ComplexReceipt => render_html(source, &complex::example()),
+            Self::ComplaintReceipt | Self::ComplaintAnswer => render_html(source, &complaint::example()),
             Self::Receipt
             | Self::Issue
             | Self::Application

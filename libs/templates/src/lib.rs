@@ -2,7 +2,7 @@
 //! (`docs/administrator/forms.md`).
 //!
 //! - [`Form`]: the available forms, each with its default template and sample data.
-//! - [`data`]: the data passed to templates.
+//! - [`data`]: the data passed to templates. [`complaint`] and [`complex`] have that of their own forms.
 //! - `engine`: rendering with resource limits. `language`: the subset of Jinja for which those limits hold.
 //! - `markup`: HTML that a form may not contain.
 //! - [`pages`]: a sheet that shows the pages of a PDF.
@@ -12,6 +12,8 @@
 //! The crate uses no clock, files or network, so the same template and data always give the same bytes.
 
 mod codes;
+pub mod complaint;
+pub mod complex;
 pub mod data;
 mod engine;
 mod error;

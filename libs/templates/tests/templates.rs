@@ -22,6 +22,9 @@ fn every_shipped_form_prints_its_example() {
         "Не представлено согласие",
         "Отсканируйте код",
         "К оплате: 4 000,00 руб.",
+        "Все результаты будут готовы до",
+        "Жалоба будет рассмотрена до",
+        "Приносим извинения",
     ];
     assert_eq!(Form::ALL.len(), words.len());
     for (form, words) in Form::ALL.iter().zip(words) {

@@ -75,6 +75,8 @@ fn term_of(filter: &CaseFilter) -> Option<Vec<u8>> {
         | CaseFilter::State { .. }
         | CaseFilter::Deadline { .. }
         | CaseFilter::Number(_)
+        | CaseFilter::Held { .. }
+        | CaseFilter::ToForward(_)
         | CaseFilter::Officer(_) => None,
     }
 }

@@ -18,9 +18,24 @@ pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
         (fixtures::HEAD, "руководитель"),
         (fixtures::ADMINISTRATOR, "администратор"),
         (fixtures::SECURITY_OFFICER, "специалист по безопасности"),
+        (fixtures::DIRECTOR, "директор сети"),
+        (fixtures::COURIER, "курьер"),
+        (fixtures::CALL_OPERATOR, "оператор колл-центра"),
+        (fixtures::AUTHORITY_CLERK, "сотрудник ведомства"),
     ];
-    let put = proto::PutPersonRequest { meta: None, person: Some(fixtures::security_officer()) };
-    admin.call(put).await.context("adding the security officer")?;
+    for person in fixtures::further_people() {
+        admin
+            .call(proto::PutPersonRequest { meta: None, person: Some(person) })
+            .await
+            .context("adding staff")?;
+    }
+    for (n, office) in (1..).zip(fixtures::offices()) {
+        let office = Some(proto::Office { details: Some(fixtures::office_details(n)), ..office });
+        admin
+            .call(proto::PutOfficeRequest { meta: None, office })
+            .await
+            .context("adding an office's details")?;
+    }
     for (id, _) in people {
         create_account(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
     }

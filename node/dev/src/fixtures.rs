@@ -21,6 +21,12 @@ pub const HEAD: &str = "sosnin";
 pub const ADMINISTRATOR: &str = "berezina";
 /// The security officer who reads the audit trail.
 pub const SECURITY_OFFICER: &str = "dubov";
+/// The director of the network.
+pub const DIRECTOR: &str = "kedrova";
+pub const COURIER: &str = "klenov";
+pub const CALL_OPERATOR: &str = "ivina";
+/// An employee of the authority that issues passports.
+pub const AUTHORITY_CLERK: &str = "yasenev";
 /// The workstation at `STORY_WINDOW`.
 pub const STORY_WORKSTATION: &str = "ws-tikhaya-3";
 pub const STORY_KIOSK: &str = "hall-tikhaya";
@@ -64,6 +70,7 @@ pub fn offices() -> Vec<proto::Office> {
         kiosks: vec![kiosk.into()],
         priority_categories: Vec::new(),
         boards: None,
+        details: None,
     };
     vec![
         office(STORY_OFFICE, "МФЦ «Тихая улица»", "Вымышленск, ул. Тихая, 1", STORY_KIOSK),
@@ -94,35 +101,67 @@ pub fn people() -> Vec<proto::OfficePerson> {
         role: "officer".into(),
         // She works in both offices, so that her certificate can be used with oknoctl anywhere.
         offices: vec![STORY_OFFICE.into(), BUSY_OFFICE.into()],
+        position: None,
     }];
     all.push(proto::OfficePerson {
         person_id: HEAD.into(),
         name: "Соснин Пётр Примерович".into(),
         role: "head".into(),
         offices: vec![STORY_OFFICE.into()],
+        position: None,
     });
     all.push(proto::OfficePerson {
         person_id: ADMINISTRATOR.into(),
         name: "Березина Анна Примеровна".into(),
         role: "administrator".into(),
         offices: Vec::new(),
+        position: None,
     });
     all.extend((0..WRITERS).map(|n| proto::OfficePerson {
         person_id: writer_officer(n),
         name: format!("Примеров Номер {}", n + 1),
         role: "officer".into(),
         offices: vec![BUSY_OFFICE.into()],
+        position: None,
     }));
     all
 }
 
-/// Returns the security officer. He is not among [`people`], because his role needs feature level 9.
-pub fn security_officer() -> proto::OfficePerson {
-    proto::OfficePerson {
-        person_id: SECURITY_OFFICER.into(),
-        name: "Дубов Олег Примерович".into(),
-        role: "security".into(),
-        offices: Vec::new(),
+/// Returns the people who are not among [`people`], because their roles need feature level 9.
+pub fn further_people() -> Vec<proto::OfficePerson> {
+    let person = |id: &str, name: &str, role: &str| proto::OfficePerson {
+        person_id: id.into(),
+        name: name.into(),
+        role: role.into(),
+        ..Default::default()
+    };
+    let inspector =
+        proto::StaffPosition {
+            post: "инспектор".into(), authority: "mvd".into(), department: String::new()
+        };
+    vec![
+        person(SECURITY_OFFICER, "Дубов Олег Примерович", "security"),
+        person(DIRECTOR, "Кедрова Нина Примеровна", "director"),
+        person(CALL_OPERATOR, "Ивина Ольга Примеровна", "call-operator"),
+        proto::OfficePerson {
+            offices: vec![STORY_OFFICE.into(), BUSY_OFFICE.into()],
+            ..person(COURIER, "Клёнов Илья Примерович", "courier")
+        },
+        proto::OfficePerson {
+            position: Some(inspector),
+            ..person(AUTHORITY_CLERK, "Ясенев Глеб Примерович", "authority")
+        },
+    ]
+}
+
+/// Returns the details of office `n`, which also need feature level 9.
+pub fn office_details(n: u8) -> proto::OfficeDetails {
+    proto::OfficeDetails {
+        legal_name: "ГАУ «МФЦ Вымышленной области»".into(),
+        founder: "Министерство цифрового развития Вымышленной области".into(),
+        phone: format!("+7 000 000-00-{n:02}"),
+        coordinates: format!("55.{n}, 86.{n}"),
+        ..Default::default()
     }
 }
 

@@ -4,7 +4,7 @@
 //! Events are exported as they were recorded, with nothing computed. Everything that could identify an
 //! applicant is omitted: people, notes, reasons and free text.
 
-use crate::extract::{Entry, decision, ground};
+use crate::extract::{Entry, ground};
 use okno_domain::{
     case::{self, ExchangeState, InteragencyRequest},
     catalogue, complaint, directory,
@@ -67,8 +67,16 @@ fn to_json(event: &AnyEvent) -> Option<Value> {
         AnyEvent::Complaint(complaint::Event::Recorded(one)) => {
             json!({"event": "complaint", "office": one.lodged.office, "ground": ground(one.lodged.ground), "on": one.on})
         }
+        AnyEvent::Complaint(complaint::Event::Corrected { recorded: Some(one), .. }) => {
+            json!({"event": "complaint-corrected", "ground": ground(one.lodged.ground), "on": one.on})
+        }
+        AnyEvent::Complaint(complaint::Event::Corrected { correction, .. })
+            if matches!(correction.before, complaint::Superseded::Decision(_)) =>
+        {
+            json!({"event": "complaint-reopened"})
+        }
         AnyEvent::Complaint(complaint::Event::Ended(ended)) => json!({
-            "event": "complaint-ended", "outcome": decision(&ended.outcome), "on": ended.on,
+            "event": "complaint-ended", "outcome": ended.outcome.name(), "on": ended.on,
             "deadline": ended.deadline.as_ref().map(|deadline| deadline.date),
         }),
         AnyEvent::Mark(rating::Event::Given(given)) => json!({
@@ -94,6 +102,11 @@ fn case_event_json(event: &case::Event) -> Option<Value> {
     Some(match event {
         E::Opened(opened) => json!({
             "event": "opened", "office": opened.opening.office, "service": opened.opening.service, "by": by(&opened.stamp.by),
+            "route": opened.edition.map(|edition| edition.route.name()),
+        }),
+        E::Imported(imported) => json!({
+            "event": "imported", "accepted_ms": imported.due.accepted_ms, "accepted_on": imported.due.accepted_on,
+            "deadline": imported.due.deadlines.ready.date, "ready_ms": imported.ready_ms(),
         }),
         E::OfficerSet(assignment) | E::Listed { officer: Some(assignment), .. } => {
             json!({"event": "officer", "officer": assignment.officer})
@@ -106,7 +119,10 @@ fn case_event_json(event: &case::Event) -> Option<Value> {
             "cleared": stepped.cleared.iter().map(|mark| mark.timer()).collect::<Vec<_>>(),
             "request": stepped.request.as_deref().map(request),
             "route": stepped.edition.map(|edition| edition.route.name()),
+            "number": stepped.record.number,
+            "revokes": if let case::Step::Revoke { step, .. } = stepped.record.step { Some(step) } else { None },
         }),
+        E::Handover(_) => json!({"event": "arrived", "office": event.arrival()?}),
         E::Marked { mark } => json!({"event": "marked", "mark": mark.timer()}),
         E::Asked(dealt) | E::Exchanged(dealt) if !dealt.requests.is_empty() => {
             let requests = dealt.requests.iter().map(|one| {

@@ -54,6 +54,8 @@ pub struct Extractor {
 #[derive(Debug, Default)]
 struct CaseHistory {
     office: String,
+    /// The office that holds the paper, once that has moved.
+    holder: Option<String>,
     service: String,
     officer: String,
     route: Route,
@@ -63,10 +65,12 @@ struct CaseHistory {
     ready_ms: Option<i64>,
     /// The day on which the case was counted as overdue, and the officer it was counted against.
     overdue: Option<(Date, String)>,
-    /// The day on which the case's storage period was counted as expired.
-    storage_over: Option<Date>,
+    /// The day on which the case's storage period was counted as expired, and for which office.
+    storage_over: Option<(Date, String)>,
     /// The case's unanswered interagency requests.
     open: Vec<OpenRequest>,
+    /// The facts of the steps, by step number. They are collected only once a revocation needs them.
+    counted: Option<Vec<(u32, Fact)>>,
 }
 
 #[derive(Debug)]
@@ -155,12 +159,14 @@ impl Extractor {
             entry.events.iter().any(|event| matches!(event, AnyEvent::Case(event) if wanted(event)))
         };
         let id = &entry.entity.id;
-        if !self.cases.contains(id) {
+        let revokes =
+            any(|event| matches!(event, E::Stepped(one) if matches!(one.record.step, Step::Revoke { .. })));
+        if self.cases.peek(id).is_none_or(|cached| revokes && cached.counted.is_none()) {
             let counts = |event: &E| match event {
                 E::Stepped(stepped) => stepped.record.step != Step::Archive,
                 other => matches!(other, E::Marked { .. } | E::Asked(_) | E::Exchanged(_)),
             };
-            let mut cached = CaseHistory::default();
+            let mut cached = CaseHistory { counted: revokes.then(Vec::new), ..CaseHistory::default() };
             if !any(|event| matches!(event, E::Opened(_))) {
                 if !any(counts) {
                     return Ok(());
@@ -229,31 +235,43 @@ impl Extractor {
         history: &dyn JournalHistory,
         facts: &mut Vec<Fact>,
     ) -> Result<(), Error> {
-        let recorded_in = |entry: Entry<'_>| {
-            entry.events.iter().find_map(|event| match event {
-                AnyEvent::Complaint(complaint::Event::Recorded(recorded)) => {
-                    Some((recorded.lodged.office.clone(), ground(recorded.lodged.ground), recorded.on))
-                }
-                _ => None,
-            })
+        use complaint::{Event as E, Recorded, Superseded};
+        let recorded_in = |event: &AnyEvent| match event {
+            AnyEvent::Complaint(E::Recorded(one) | E::Corrected { recorded: Some(one), .. }) => {
+                Some(one.clone())
+            }
+            _ => None,
         };
-        if let Some((office, ground, on)) = recorded_in(entry) {
-            let fact = self.localize(entry, &office).fact_on(FactKind::Complaint, on, &office);
-            facts.push(Fact { detail: ground.to_owned(), ..fact });
-        }
+        let fact = |kind, day, Recorded { lodged, .. }: &Recorded| Fact {
+            detail: ground(lodged.ground).to_owned(),
+            ..self.localize(entry, &lodged.office).fact_on(kind, day, &lodged.office)
+        };
         for event in entry.events {
-            let AnyEvent::Complaint(complaint::Event::Ended(ended)) = event else { continue };
+            let decided = match event {
+                AnyEvent::Complaint(E::Ended(ended)) => Some((ended, false)),
+                AnyEvent::Complaint(E::Corrected { correction, .. }) => match &correction.before {
+                    Superseded::Decision(ended) => Some((ended, true)),
+                    Superseded::Record(old) => {
+                        facts.push(Fact { retracts: true, ..fact(FactKind::Complaint, old.on, old) });
+                        None
+                    }
+                    Superseded::Attachment(_) => None,
+                },
+                _ => None,
+            };
+            facts.extend(recorded_in(event).map(|new| fact(FactKind::Complaint, new.on, &new)));
+            let Some((ended, retracts)) = decided else { continue };
             let mut recorded = None;
             history.replay(entry.entity, entry.index, &mut |old| {
-                recorded = recorded.take().or(recorded_in(old))
+                recorded = old.events.iter().find_map(recorded_in).or(recorded.take())
             })?;
-            let Some((office, ground, on)) = recorded else { continue };
+            let Some(recorded) = recorded else { continue };
             facts.push(Fact {
-                detail: ground.to_owned(),
-                outcome: decision(&ended.outcome).to_owned(),
-                value: Some(days(on, ended.on) * DAY_MS),
+                outcome: ended.outcome.name().to_owned(),
+                value: Some(days(recorded.on, ended.on) * DAY_MS),
                 good: ended.deadline.as_ref().is_none_or(|deadline| ended.on <= deadline.date),
-                ..self.localize(entry, &office).fact_on(FactKind::ComplaintEnded, ended.on, &office)
+                retracts,
+                ..fact(FactKind::ComplaintEnded, ended.on, &recorded)
             });
         }
         Ok(())
@@ -265,12 +283,21 @@ impl CaseHistory {
         use case::Event as E;
         for event in entry.events {
             let AnyEvent::Case(event) = event else { continue };
+            if let Some(office) = event.arrival() {
+                self.holder = Some(office.to_owned());
+            }
             let at = LocalEntry { entry, offset: offsets.get(&self.office).copied().unwrap_or(0) };
             match event {
                 E::Opened(opened) => {
                     self.office.clone_from(&opened.opening.office);
                     self.service.clone_from(&opened.opening.service);
+                    self.route = opened.edition.map_or(self.route, |edition| edition.route);
                     self.officer = self.officer_for(&opened.stamp.by);
+                }
+                // The previous system has counted the work up to here.
+                E::Imported(imported) => {
+                    self.deadline = Some(imported.due.deadlines.ready.date);
+                    self.ready_ms = imported.ready_ms();
                 }
                 E::OfficerSet(assignment) | E::Listed { officer: Some(assignment), .. } => {
                     self.officer.clone_from(&assignment.officer);
@@ -284,7 +311,7 @@ impl CaseHistory {
                 E::Marked { mark: Marker::DeadlinePassed } => self.record_overdue(&at, facts),
                 E::Marked { mark: Marker::StorageOver } => {
                     let fact = self.fact(FactKind::StorageOver, &at);
-                    self.storage_over = Some(fact.day);
+                    self.storage_over = Some((fact.day, fact.office.clone()));
                     facts.push(fact);
                 }
                 E::Asked(dealt) | E::Exchanged(dealt) => {
@@ -316,11 +343,14 @@ impl CaseHistory {
     }
 
     fn fact(&self, kind: FactKind, at: &LocalEntry<'_>) -> Fact {
-        self.about(at.fact(kind, &self.office))
+        // The holder keeps and issues the result. The owner answers for the application and its term.
+        let is_holders = matches!(kind, FactKind::Issued | FactKind::Unclaimed | FactKind::StorageOver);
+        self.about(at.fact(kind, self.holder.as_ref().filter(|_| is_holders).unwrap_or(&self.office)))
     }
 
     fn step(&mut self, stepped: &case::Stepped, at: &LocalEntry<'_>, facts: &mut Vec<Fact>) {
         let (record, now_ms) = (&stepped.record, at.entry.time_ms);
+        let first = facts.len();
         let before = self.deadline;
         self.deadline = stepped.due.as_ref().map(|due| due.deadlines.ready.date);
         if let Some(edition) = stepped.edition {
@@ -377,15 +407,25 @@ impl CaseHistory {
         if let Some(request) = &stepped.request {
             self.request(request, "", "answered", at, facts);
         }
-        // An offline office handed the result out in time, so retract the expiry that the cluster counted.
-        if record.to == State::Issued
+        if let Some(counted) = &mut self.counted {
+            if let Step::Revoke { step, .. } = record.step {
+                // A request that the revocation reopens or withdraws is not counted anew.
+                facts.truncate(first);
+                facts.extend(counted.iter().filter(|(number, _)| *number == step).map(|(_, fact)| {
+                    let Fact { index, at_ms, late, .. } = at.fact_on(fact.kind, fact.day, &fact.office);
+                    Fact { index, at_ms, late, retracts: true, ..fact.clone() }
+                }));
+            } else {
+                counted.extend(facts[first..].iter().map(|fact| (record.number, fact.clone())));
+            }
+        }
+        // Retract the expiry if an offline office handed the result out in time, or if it was never really ready.
+        if (record.to == State::Issued || matches!(record.step, Step::Revoke { .. }))
             && stepped.cleared.contains(&Marker::StorageOver)
-            && let Some(day) = self.storage_over.take()
+            && let Some((day, office)) = self.storage_over.take()
         {
-            facts.push(Fact {
-                retracts: true,
-                ..self.about(at.fact_on(FactKind::StorageOver, day, &self.office))
-            });
+            facts
+                .push(Fact { retracts: true, ..self.about(at.fact_on(FactKind::StorageOver, day, &office)) });
         }
         let cleared = stepped.cleared.contains(&Marker::DeadlinePassed);
         if (cleared || before != self.deadline)
@@ -482,16 +522,5 @@ pub(crate) const fn ground(ground: complaint::Ground) -> &'static str {
         G::Suspended => "suspended",
         G::NewDemands => "new-demands",
         G::Other => "other",
-    }
-}
-
-pub(crate) const fn decision(outcome: &complaint::Outcome) -> &'static str {
-    use complaint::Outcome as O;
-    match outcome {
-        O::Upheld => "upheld",
-        O::PartlyUpheld => "partly-upheld",
-        O::Rejected => "rejected",
-        O::Unanswered => "unanswered",
-        O::Forwarded { .. } => "forwarded",
     }
 }

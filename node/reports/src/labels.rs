@@ -56,6 +56,15 @@ const DETAILS: &[(&str, &str, &str)] = &[
     ("information", "Доступность информации", "Information"),
 ];
 
+/// The systems that answer requests without being authorities of the catalogue, by module or channel.
+const SYSTEMS: [(&str, &str, &str); 5] = [
+    ("gmp", "ГИС ГМП", "State payments"),
+    ("esia", "ЕСИА", "ESIA"),
+    ("epgu", "Портал госуслуг", "Portal of public services"),
+    ("mfc", "Другие МФЦ", "Other centres"),
+    ("register", "Внешний реестр", "External register"),
+];
+
 #[derive(Clone, Copy)]
 pub struct Labeler<'a> {
     pub english: bool,
@@ -97,7 +106,12 @@ impl Labeler<'_> {
             Base::Office => self.directory.office(key)?.name.clone(),
             Base::Officer => self.directory.person(key)?.name.clone(),
             Base::Service => self.catalogue.service(key)?.name.of(self.english).to_owned(),
-            Base::Authority => self.catalogue.authority(key)?.short.of(self.english).to_owned(),
+            Base::Authority => match self.catalogue.authority(key) {
+                Some(authority) => authority.short.of(self.english).to_owned(),
+                None => {
+                    SYSTEMS.iter().find(|one| one.0 == key).map(|(_, ru, en)| self.pick(ru, en))?.to_owned()
+                }
+            },
             Base::Detail => {
                 DETAILS.iter().find(|one| one.0 == key).map(|(_, ru, en)| self.pick(ru, en))?.to_owned()
             }

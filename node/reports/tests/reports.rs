@@ -271,6 +271,7 @@ fn erasure_changes_no_fact_and_no_exported_line() {
         contact: String::new(),
         ground: complaint::Ground::ServiceLate,
         against: String::new(),
+        respondent: None,
         text: "Не приняли".into(),
         case: None,
     };
@@ -279,13 +280,33 @@ fn erasure_changes_no_fact_and_no_exported_line() {
     let ended = complaint::Ended {
         outcome: complaint::Outcome::Forwarded { to: "Образцову".into() },
         answer: "Образцову".into(),
+        remedy_by: None,
+        answer_due: None,
         reference: String::new(),
         on: march(25),
         at_ms: at(25),
         by,
         deadline: None,
     };
-    for event in [complaint::Event::Recorded(Box::new(recorded)), complaint::Event::Ended(Box::new(ended))] {
+    let corrected = |before, recorded| {
+        let correction = complaint::Correction {
+            number: 1,
+            before,
+            reason: "Образцов".into(),
+            at_ms: at(25),
+            by: stamp(0).by,
+        };
+        complaint::Event::Corrected { correction: correction.into(), recorded }
+    };
+    let earlier = Box::new(complaint::Recorded { on: march(23), ..recorded.clone() });
+    let mistaken = Box::new(complaint::Ended { outcome: complaint::Outcome::Rejected, ..ended.clone() });
+    for event in [
+        complaint::Event::Recorded(earlier.clone()),
+        corrected(complaint::Superseded::Record(earlier), Some(Box::new(recorded))),
+        complaint::Event::Ended(mistaken.clone()),
+        corrected(complaint::Superseded::Decision(mistaken), None),
+        complaint::Event::Ended(Box::new(ended)),
+    ] {
         let entity = EntityRef { kind: Kind::Complaint, id: id.clone() };
         journal.0.push((at(25), entity, vec![AnyEvent::Complaint(event)]));
     }
@@ -299,6 +320,14 @@ fn erasure_changes_no_fact_and_no_exported_line() {
     }
     let lines = |journal: &Journal| journal.entries().flat_map(export::lines).collect::<Vec<_>>();
     assert_eq!(lines(&redacted), lines(&journal));
+    let (_folder, store) = stored(&redacted.facts_after(0));
+    let counted = [23, 24, 25]
+        .map(|day| some(&store.view(), Period::day(march(day)), &["complaints", "complaints_ended"]));
+    assert_eq!(
+        counted,
+        [[0.0, 0.0], [1.0, 0.0], [0.0, 1.0]].map(|day| day.map(Some)),
+        "a correction counts nothing twice"
+    );
 }
 
 #[test]
@@ -587,4 +616,21 @@ fn a_schedule_is_due_at_its_hour_after_its_period() {
         (date(2026, 2, 28), MARCH)
     );
     assert!(Schedule::parse("code = 's'\nreport = 'cases'\nevery = 'day'\nto = 'nobody'").is_err());
+}
+
+#[test]
+fn an_imported_case_counts_only_its_later_work() {
+    let mut journal = Journal::of_march();
+    let before = journal.0.len() as u64;
+    let mut case = journal.accept(99);
+    // The import stands in the place of the acceptance.
+    journal.0.pop();
+    let (life, due, marks) = (Lifecycle::Accepted, case.due.clone(), case::Markers::default());
+    let imported = case::import::Imported { old_number: "12".into(), life, due, marks, on_portal: true };
+    journal.append(&case, 5, case::Event::Imported(Arc::new(imported)));
+    assert!(journal.facts_after(before).is_empty());
+    journal.append(&case, 13, case::Event::Marked { mark: Marker::DeadlinePassed });
+    journal.ready(&mut case, 14);
+    let (_folder, store) = stored(&journal.facts_after(before));
+    assert_eq!(some(&store.view(), MARCH, &["accepted", "overdue", "done"]), [0.0, 1.0, 1.0].map(Some));
 }

@@ -32,11 +32,13 @@ function show(html, path, push, search = null) {
   redraw();
   began(main);
   scrollTo(0, 0);
-  if (location.hash) document.getElementById(location.hash.slice(1))?.scrollIntoView();
+  anchored()?.scrollIntoView();
   const first = $('[autofocus]', main) || start(main);
   if (first) first.focus();
   else main.focus({ preventScroll: true });
 }
+
+const anchored = () => document.getElementById(location.hash.slice(1));
 
 /** `data-start`: the form whose first visible field gets the focus. */
 const start = (main) => [...main.querySelectorAll('[data-start] :is(input, select, textarea, summary)')].find(isShown);
@@ -75,7 +77,7 @@ async function go(path, push = true, search = null) {
   show(await answer.text(), path, push, search);
 }
 
-const revisit = () => go(location.pathname + location.search, false, history.state);
+const revisit = () => go(location.pathname + location.search + location.hash, false, history.state);
 addEventListener('popstate', revisit);
 
 document.addEventListener('click', (event) => {
@@ -284,6 +286,7 @@ function focusOn(id) {
   if (!part) return;
   const field = $('input:not([type=hidden]), select, textarea', part) || part;
   for (let fold = field; (fold = fold.parentElement.closest('details'));) fold.open = true;
+  openTab(field);
   field.focus();
   field.scrollIntoView({ block: 'center' });
 }
@@ -642,6 +645,7 @@ setInterval(() => {
 /** Initialises newly displayed content. */
 function began(main) {
   applyConditions(main);
+  restoreTab();
   const frame = $('[data-sheet]', main);
   if (frame) frame.laid = lay(frame);
   if ($('[data-print]', main)) setTimeout(printNow, 100);

@@ -100,7 +100,7 @@ async function answer(request, path) {
 async function at(node, request, path, body) {
   if (node === home && body === undefined) return fetch(request);
   const headers = { 'okno-quiet': '1' };
-  for (const name of ['content-type', 'range']) if (request.headers.has(name)) headers[name] = request.headers.get(name);
+  for (const name of ['accept', 'content-type', 'range']) if (request.headers.has(name)) headers[name] = request.headers.get(name);
   const response = await fetch(node + path, { method: request.method, headers, body, credentials: 'include', mode: 'cors' });
   const on = response.headers.get('okno-location');
   // The browser follows a redirection of a page itself; the script reads the header.

@@ -29,6 +29,7 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/base.css"),
     include_str!("../assets/style/desk.css"),
     include_str!("../assets/style/cases.css"),
+    include_str!("../assets/style/work.css"),
     include_str!("../assets/style/application.css"),
     include_str!("../assets/style/scans.css"),
     include_str!("../assets/style/signing.css"),
@@ -48,6 +49,7 @@ const STYLES: &str = concat!(
 );
 const SCRIPTS: &str = concat!(
     include_str!("../assets/page.js"),
+    include_str!("../assets/tabs.js"),
     include_str!("../assets/sheets.js"),
     include_str!("../assets/uploads.js"),
     include_str!("../assets/downloads.js"),

@@ -5,15 +5,21 @@
 //! form's content unchanged. Without JavaScript the error is a separate page, from which the user goes back
 //! to the form.
 
-use crate::ui::{Language, page};
+use crate::{
+    server::App,
+    ui::{Language, page},
+    visit::SignedIn,
+};
 use axum::{
     Extension,
+    extract::{FromRequestParts, Request, State},
+    middleware::Next,
     response::{IntoResponse, Response},
 };
-use http::StatusCode;
-use maud::html;
+use http::{Method, StatusCode, header};
+use maud::{Markup, html};
 use okno_client::{CallError, Class};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PageError {
@@ -101,28 +107,65 @@ impl PageError {
             false => self.l.t("Не получилось", "That did not work"),
         }
     }
-}
 
-impl IntoResponse for PageError {
-    fn into_response(self) -> Response {
+    /// Renders the message with a link to `home`. `posted` says that the user came from a form.
+    fn content(&self, home: &str, posted: bool) -> Markup {
         let l = self.l;
-        let title = self.title();
-        let body = html! {
-            h1 { (title) }
+        html! {
+            h1 { (self.title()) }
             div #trouble role="alert" data-reason=(self.reason) {
                 p { (self.text) }
                 @for (field, text) in &self.fields {
                     p data-field=(field) { (text) }
                 }
             }
-            p {
-                @if self.status == StatusCode::UNAUTHORIZED {
-                    a.button href="/sign-in" { (l.t("Войти", "Sign in")) }
-                } @else {
-                    (l.t("Вернитесь назад: то, что вы ввели, осталось в форме.", "Go back: what you typed is still in the form."))
-                }
+            @if self.status == StatusCode::UNAUTHORIZED {
+                p { a.button href="/sign-in" { (l.t("Войти", "Sign in")) } }
+            } @else {
+                @if posted { p { (l.t("Вернитесь назад: то, что вы ввели, осталось в форме.", "Go back: what you typed is still in the form.")) } }
+                p { a #way-out.button.second[posted] href=(home) { (l.t("Перейти на главную", "Go to the first page")) } }
             }
-        };
-        (self.status, Extension(self), page::bare(l, title, body)).into_response()
+        }
     }
+}
+
+impl IntoResponse for PageError {
+    fn into_response(self) -> Response {
+        let page = page::bare(self.l, self.title(), self.content("/", false));
+        (self.status, Extension(self), page).into_response()
+    }
+}
+
+/// Returns the first page of the part of the site that visitors or devices use, if the path belongs to one.
+fn visitors_home(path: &str) -> Option<&'static str> {
+    match path.split('/').nth(1)? {
+        "kiosk" => Some("/kiosk"),
+        "board" => Some("/board"),
+        "status" | "mark" => Some("/status"),
+        "public" => Some("/public"),
+        "open" => Some("/open"),
+        _ => None,
+    }
+}
+
+/// Middleware that fits an error page to its reader: staff keep their menu, and visitors get a link to their own
+/// first page. It leaves the script's requests alone, because looking up the session would extend it.
+pub async fn add_way_out(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+    if !request.headers().get(header::ACCEPT).is_some_and(|kinds| kinds.as_bytes().starts_with(b"text/html"))
+    {
+        return next.run(request).await;
+    }
+    let (mut parts, body) = request.into_parts();
+    let mut response = next.run(Request::from_parts(parts.clone(), body)).await;
+    let Some(error) = response.extensions_mut().remove::<PageError>() else { return response };
+    let home = visitors_home(parts.uri.path());
+    let content = error.content(home.unwrap_or("/"), parts.method == Method::POST);
+    let staff = home.is_none() && !app.settings.public && !error.status.is_server_error();
+    let signed = if staff { SignedIn::from_request_parts(&mut parts, &app).await.ok() } else { None };
+    let page = match signed {
+        Some(signed) => page::full(&signed, error.title(), content),
+        None => page::bare(error.l, error.title(), content),
+    };
+    response.headers_mut().remove(header::CONTENT_LENGTH);
+    response.map(|_| page.into_string().into())
 }

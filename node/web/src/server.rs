@@ -137,7 +137,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .allow_origin(AllowOrigin::list(addresses))
         .allow_credentials(true)
         .allow_methods([Method::GET, Method::POST])
-        .allow_headers([header::CONTENT_TYPE, header::RANGE, SCRIPT_HEADER])
+        .allow_headers([header::ACCEPT, header::CONTENT_TYPE, header::RANGE, SCRIPT_HEADER])
         // These headers must survive when the service worker fetches a page from another node.
         .expose_headers([
             LOCATION,
@@ -165,6 +165,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
             }),
         )
         .fallback(screens::not_found)
+        .layer(middleware::from_fn_with_state(app.clone(), crate::error::add_way_out))
         .layer(axum::Extension(live))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
         .layer(middleware::from_fn(browsers::warn_outdated))

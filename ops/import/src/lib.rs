@@ -2,6 +2,8 @@
 //!
 //! [`Input`] holds the files, [`Plan::new`] reads them without a cluster, and [`run`] lays the plan over the
 //! catalogue. The [`Report`] names every row and field that was not taken.
+//!
+//! [`migration`] moves offices, staff, open cases and bookings.
 
 mod authorities;
 mod codes;
@@ -10,6 +12,7 @@ mod fee;
 mod forms;
 mod input;
 mod list;
+pub mod migration;
 mod overlay;
 mod plan;
 mod publish;

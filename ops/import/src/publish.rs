@@ -74,7 +74,7 @@ pub async fn run(catalogue: &impl Catalogue, plan: &Plan, options: &Options, dry
 }
 
 /// Returns true if a refusal concerns the request's content, so that other services may still be accepted.
-fn concerns_content(error: &CallError) -> bool {
+pub(crate) fn concerns_content(error: &CallError) -> bool {
     let reason = &error.problem().reason;
     let is_general = reason.contains("LEVEL") || reason == "LINE_NEEDED";
     // The gRPC codes are PERMISSION_DENIED, UNIMPLEMENTED and UNAUTHENTICATED.

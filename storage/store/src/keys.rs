@@ -139,11 +139,16 @@ pub fn row(table: u16, key: &[u8], entity: &EntityKey) -> Vec<u8> {
 
 /// Splits a stored row key into the row's own key and its entity.
 pub fn row_parts(stored: &[u8]) -> Result<(&[u8], EntityKey), StorageError> {
+    let (key, entity) = row_bytes(stored)?;
+    Ok((key, parse_entity("row key", entity)?))
+}
+
+/// Splits a stored row key like [`row_parts`], but leaves the entity unparsed.
+pub fn row_bytes(stored: &[u8]) -> Result<(&[u8], &[u8]), StorageError> {
     let bad = || corrupt("row key", hex::encode(stored));
     let (&length, rest) = stored.split_last().ok_or_else(bad)?;
     let at = rest.len().checked_sub(usize::from(length)).filter(|at| *at >= 2).ok_or_else(bad)?;
-    let entity = parse_entity("row key", &rest[at..])?;
-    Ok((&rest[2..at], entity))
+    Ok((&rest[2..at], &rest[at..]))
 }
 
 /// The table of the journal's index by entity, which no commit may write (ADR 0008). It is in `row` so that

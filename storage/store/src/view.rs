@@ -180,6 +180,31 @@ impl StateView {
         })
     }
 
+    /// Passes the key and entity of each row in `[from, to)` to `visit` without copying them, until it returns false.
+    pub fn visit_rows(
+        &self,
+        table: u16,
+        (from, to): (&[u8], &[u8]),
+        backwards: bool,
+        mut visit: impl FnMut(&[u8], &[u8]) -> bool,
+    ) -> Result<(), StorageError> {
+        if from >= to {
+            return Ok(());
+        }
+        let (first, last) = (keys::table_key(table, from), keys::table_key(table, to));
+        let mut outcome = Ok(true);
+        let mut each = |stored: &[u8], _: &[u8]| {
+            outcome = keys::row_bytes(stored).map(|(key, entity)| visit(key, entity));
+            if matches!(outcome, Ok(true)) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        };
+        if backwards {
+            self.read.scan_back(Cf::Row, &first, &last, &mut each)?;
+        } else {
+            self.read.scan(Cf::Row, &first, &last, &mut each)?;
+        }
+        outcome.map(drop)
+    }
+
     /// Returns the key of a table's last row.
     pub fn last_row(&self, table: u16) -> Result<Option<Bytes>, StorageError> {
         let mut last = None;

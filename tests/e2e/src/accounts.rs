@@ -68,6 +68,7 @@ pub async fn hire(cluster: &Cluster, id: &str, name: &str, role: &str) {
         name: name.to_owned(),
         role: role.to_owned(),
         offices: vec![crate::people::QUIET_OFFICE.to_owned()],
+        position: None,
     };
     let request = proto::PutPersonRequest { meta: None, person: Some(person) };
     cluster.admin().call(request).await.expect("a person is taken");

@@ -134,9 +134,12 @@ impl Browser {
     }
 
     /// Returns the accessibility violations that `axe-core` finds on the current page, such as low contrast
-    /// or unlabelled fields.
+    /// or unlabelled fields. It checks all of the page's tabs.
     pub async fn violations(&self) -> Vec<String> {
-        const RUN: &str = "return axe.run(document, { resultTypes: ['violations'] }).then((found) =>
+        const RUN: &str = "const closed = [...document.querySelectorAll('.tab.closed')];
+            const close = (yes) => closed.forEach((tab) => tab.classList.toggle('closed', yes));
+            close(false);
+            return axe.run(document, { resultTypes: ['violations'] }).finally(() => close(true)).then((found) =>
             found.violations.flatMap((rule) => rule.nodes.map((node) =>
                 `${rule.id} (${rule.help}): ${node.html.slice(0, 200)}: ${node.failureSummary}`)))";
         // A form being submitted is dimmed and its page is about to be replaced, so wait for it.
@@ -174,6 +177,52 @@ impl Browser {
         const KINDS: &str = "self::a or self::button or self::summary or self::label";
         let path = format!("//*[{KINDS}][contains(normalize-space(.), \"{label}\")]");
         self.click_at(label, Locator::XPath(&path)).await;
+    }
+
+    /// Selects an option of the named list.
+    pub async fn choose(&self, name: &str, value: &str) {
+        self.click(&format!("[name='{name}'] option[value='{value}']")).await;
+    }
+
+    /// Opens a tab of a case's page.
+    pub async fn tab(&self, title: &str) {
+        self.see_not("form[aria-busy]").await;
+        self.click_at(title, Locator::XPath(&format!("//*[@data-tabs]/a[.='{title}']"))).await;
+    }
+
+    /// Follows the menu's item for this path.
+    pub async fn menu(&self, path: &str) {
+        self.follow(&format!("//header//nav//a[@href='{path}']")).await;
+    }
+
+    /// From a case's page, opens the confirmation of the step with this label.
+    pub async fn begin_step(&self, label: &str) {
+        self.follow(&format!("//*[@id='steps']//a[.='{label}']")).await;
+        self.see("#confirm", "").await;
+    }
+
+    /// Confirms the step and waits for the case's page.
+    pub async fn confirm(&self) {
+        self.click("#confirm").await;
+        self.see("#steps", "").await;
+    }
+
+    /// Takes a step that needs no input.
+    pub async fn step(&self, label: &str) {
+        self.begin_step(label).await;
+        self.confirm().await;
+    }
+
+    /// Clicks the link with this XPath, after opening the list that hides it, if there is one.
+    async fn follow(&self, link: &str) {
+        let script = "return !document.querySelector('form[aria-busy]')
+            && document.evaluate(arguments[0], document, null, XPathResult.BOOLEAN_TYPE).booleanValue";
+        self.until(link, script, vec![json!(link)]).await;
+        let list = format!("{link}/ancestor::details[not(@open)]/summary");
+        if self.client.find(Locator::XPath(&list)).await.is_ok() {
+            self.click_at(&list, Locator::XPath(&list)).await;
+        }
+        self.click_at(link, Locator::XPath(link)).await;
     }
 
     async fn click_at(&self, what: &str, place: Locator<'_>) {
@@ -229,7 +278,7 @@ impl Browser {
     pub async fn fill(&self, name: &str, text: &str) {
         let css = format!("[name=\"{name}\"]");
         self.see(&css, "").await;
-        let field = self.client.find(Locator::Css(&css)).await.expect("seen a moment ago");
+        let field = self.find_visible(Locator::Css(&css)).await.expect("seen a moment ago");
         field.clear().await.expect("a field");
         field.send_keys(text).await.expect("a field");
     }

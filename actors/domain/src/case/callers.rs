@@ -65,6 +65,9 @@ impl Case {
             return Ok(());
         }
         let granted = |allowed: bool| if allowed { Ok(()) } else { Err(access::not_granted(context)) };
+        if let Command::Import(old) = command {
+            return granted(grant.covers(&old.office, &old.service));
+        }
         if let Command::Open(opening) = command {
             return granted(grant.covers(&opening.office, &opening.service));
         }
@@ -134,12 +137,17 @@ impl Case {
     pub(super) fn authorise_command(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         command.row().check(context)?;
         let office = match command {
-            Command::Open(opening) => &opening.office,
+            Command::Open(opening) => opening.office.as_str(),
+            // An applicant may come to any office and ask to collect the result there.
+            Command::ChooseIssuer { office } if access::officer_of(context, office).is_ok() => return Ok(()),
             Command::Erase(order) => return order.authorise(context),
+            Command::Import(_) => return access::administrator(context),
+            Command::Work(command) => return self.authorise_work(command, context),
+            Command::Authority(_) => return self.expect_authority_staff(context),
             Command::Hold(_) => return crate::privacy::expect_responsible(context),
             _ => {
                 known(self)?;
-                &self.root.office
+                self.acting_office(context)
             }
         };
         // Officers may do everything. Systems acting for an applicant or an authority may do only what is

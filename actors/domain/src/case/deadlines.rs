@@ -87,7 +87,7 @@ impl Case {
     /// Returns the finished suspensions with their reasons. If `today` is given, the current suspension is
     /// included as ending then.
     fn pauses(&self, today: Option<Date>, term_context: &TermContext<'_>) -> Vec<(&str, Pause)> {
-        let (mut pauses, mut open) = (Vec::new(), None);
+        let (mut pauses, mut open) = (Vec::new(), self.imported().and_then(|imported| imported.suspension()));
         for (_, record) in &self.steps {
             let day = term_context.date(record.stamp.at_ms);
             if let Step::Suspend { reason, .. } = &record.step {
@@ -109,12 +109,21 @@ impl Case {
         today: Option<Date>,
         term_context: &TermContext<'_>,
     ) -> Result<ServiceDeadlines, CatalogueError> {
+        let pauses = self.pauses(today, term_context).into_iter().map(|(_, pause)| pause);
+        if let Some(extended) = self.extended_deadlines(pauses, term_context)? {
+            return Ok(extended);
+        }
+        if let Some(imported) = self.imported() {
+            return imported.deadlines(&self.pauses(today, term_context), term_context);
+        }
         let TermContext { catalogue, office, service } = term_context;
         let region = office.region.as_str();
         let count = |terms: &ServiceTerms, today| {
-            let pauses: Vec<_> =
-                self.pauses(today, term_context).into_iter().map(|(_, pause)| pause).collect();
-            catalogue.paused_deadlines(terms, due.accepted_on, &pauses, region)
+            // A suspension does not count while the case waits for another case.
+            let start = self.term_start(due.accepted_on);
+            let counted = |(_, pause): (&str, Pause)| Pause { since: pause.since.max(start), ..pause };
+            let pauses: Vec<_> = self.pauses(today, term_context).into_iter().map(counted).collect();
+            catalogue.paused_deadlines(terms, start, &pauses, region)
         };
         let accepted_for = self.steps.iter().find_map(|(_, record)| match &record.step {
             Step::AcceptFor(terms) => Some(terms),
@@ -221,7 +230,7 @@ impl Case {
 
     /// Returns a partial root with the case's dates recalculated under the current calendars. Only the life
     /// cycle state, deadlines and markers (`Markers`) are filled in.
-    fn recalculated(&self, term_context: &TermContext<'_>) -> Result<Root, CatalogueError> {
+    pub(super) fn recalculated(&self, term_context: &TermContext<'_>) -> Result<Root, CatalogueError> {
         let region = term_context.office.region.as_str();
         let rolled = |day: Date| Ok(term_context.catalogue.next_working_day(day, region)?.date);
         let mut life = self.root.life.clone();
@@ -257,7 +266,7 @@ impl Case {
             due.deadlines = self.deadlines(due, None, term_context)?;
             if self.awaits_transfer() {
                 let start = self.returned().map_or(due.accepted_on, |(_, at_ms)| term_context.date(at_ms));
-                due.transfer = self.transfer_day(start, term_context)?;
+                due.transfer = self.transfer_day(self.term_start(start), term_context)?;
             }
         }
         Ok(Root { life, due, marks: self.root.marks.clone(), ..Root::default() })
@@ -275,7 +284,8 @@ impl Case {
         let mut after = self.clone();
         after.evolve(&Event::Stepped(Box::new(stepped.clone())), meta);
         let moves_dates = |record: &StepRecord| {
-            record.from == State::Suspended || record.step.kind() == StepKind::ReturnForCorrection
+            record.from == State::Suspended
+                || matches!(record.step.kind(), StepKind::ReturnForCorrection | StepKind::Extend)
         };
         match after.recalculated(term_context) {
             Ok(recalculated) if after.steps().any(moves_dates) => recalculated.due,

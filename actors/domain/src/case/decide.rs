@@ -12,7 +12,7 @@ use crate::{
     queue::TicketRef,
     refusal::{
         CASE_CLOSED, CASE_EXISTS, CASE_LIMIT, CASE_UNKNOWN, DOCUMENT_TAKEN_IN, DOCUMENT_UNKNOWN,
-        FIELD_INVALID, MESSAGE_UNEXPECTED, OFFICE_UNKNOWN, SERVICE_UNKNOWN, refuse,
+        FIELD_INVALID, MESSAGE_UNEXPECTED, SERVICE_UNKNOWN, refuse,
     },
     typed::with_known,
     validators::expect_len,
@@ -41,10 +41,7 @@ impl Case {
         if self.root.opened.is_some() {
             return Err(refuse(CASE_EXISTS).with("case", self.id.as_ref()));
         }
-        if context.directory.office(office).is_none() {
-            let offices = context.directory.offices().map(|office| office.code.as_str());
-            return Err(with_known(refuse(OFFICE_UNKNOWN), "office", office, offices));
-        }
+        super::location::known_office(office, context)?;
         context.catalogue.service(service).ok_or_else(|| {
             let services = context.catalogue.services().map(|service| service.code.as_str());
             with_known(refuse(SERVICE_UNKNOWN), "service", service, services)
@@ -112,15 +109,7 @@ impl Case {
         if !state.takes_documents() {
             return Err(refuse(CASE_CLOSED).with("state", state.name()));
         }
-        check::required("kind", kind, check::CODE_MAX)?;
-        expect_len("reference", reference, check::LINE_MAX)?;
-        expect_len("note", note, check::TEXT_MAX)?;
-        if sheets > check::SHEETS_MAX {
-            return Err(refuse(FIELD_INVALID).with("sheets", format!("at most {}", check::SHEETS_MAX)));
-        }
-        if (form, handling) == (DocumentForm::Copy, DocumentHandling::OriginalAndCopy) {
-            return Err(refuse(FIELD_INVALID).with("form", "original, if a copy is taken with it"));
-        }
+        expect_document(kind, (form, handling), sheets, reference, note)?;
         let number = self.root.documents_last + 1;
         if number > DOCUMENTS_MAX {
             return Err(refuse(CASE_LIMIT).with("documents", format!("at most {DOCUMENTS_MAX}")));
@@ -202,6 +191,26 @@ impl Case {
             _ => Err(unexpected()),
         }
     }
+}
+
+/// Validates the fields of a document row.
+pub(super) fn expect_document(
+    kind: &str,
+    (form, handling): (DocumentForm, DocumentHandling),
+    sheets: u32,
+    reference: &str,
+    note: &str,
+) -> Result<(), Refusal> {
+    check::required("kind", kind, check::CODE_MAX)?;
+    expect_len("reference", reference, check::LINE_MAX)?;
+    expect_len("note", note, check::TEXT_MAX)?;
+    if sheets > check::SHEETS_MAX {
+        return Err(refuse(FIELD_INVALID).with("sheets", format!("at most {}", check::SHEETS_MAX)));
+    }
+    if (form, handling) == (DocumentForm::Copy, DocumentHandling::OriginalAndCopy) {
+        return Err(refuse(FIELD_INVALID).with("form", "original, if a copy is taken with it"));
+    }
+    Ok(())
 }
 
 /// Returns the stamp of the current decision: who made it, where and when.

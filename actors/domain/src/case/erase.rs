@@ -47,8 +47,11 @@ impl Case {
         order.expect_free(self.restrictions(), self.age(), context)?;
         let tombstone = order.tombstone(known(self).map(|()| self.summary()), self.is_open(), context)?;
         let mut decision = done(vec![Event::Erased { tombstone, parts: self.plain_parts() }], Reply::None);
-        let timers =
-            Marker::ALL.map(Marker::timer).into_iter().chain([outbound::BODIES_TIMER, notices::TIMER]);
+        let timers = Marker::ALL.map(Marker::timer).into_iter().chain([
+            outbound::BODIES_TIMER,
+            notices::TIMER,
+            super::complex::TIMER,
+        ]);
         decision.timers.extend(timers.map(|name| TimerChange::Clear { name: name.to_owned() }));
         if self.root.opened.is_some() {
             let ticket = self.root.ticket.as_ref().map(|link| link.ticket.clone());
@@ -100,6 +103,10 @@ impl Case {
         let channels = channels.chain(self.notices().map(|notice| &notice.channel));
         found.extend(channels.filter(|code| !code.is_empty()).map(|code| (Kind::Channel, code.clone())));
         found.extend(self.placement().map(|placement| (Kind::Transfer, placement.transfer.clone())));
+        let registers = self.location().into_iter().flat_map(|location| &location.registers);
+        found.extend(registers.map(|id| (Kind::Transfer, id.clone())));
+        // The applicant may have booked a visit there.
+        found.insert((Kind::Queue, self.issuing_office().to_owned()));
         // The case knows its earlier registers only by their printed numbers, `n` or `n/generation`.
         let earlier = self.steps().filter_map(|record| match &record.step {
             Step::SendToAuthority { register_number } => register_number.split('/').next()?.parse().ok(),
@@ -114,11 +121,18 @@ impl Case {
         let mut parts: Vec<_> = (1..).zip(&self.applicants).map(|(n, _)| part_name("applicant", n)).collect();
         parts.extend(self.documents().map(|document| part_name("document", document.number)));
         parts.extend(self.requests().map(|request| part_name("request", request.number)));
-        parts.extend(self.steps().map(|step| part_name("step", step.number)));
+        parts.extend(self.all_steps().map(|step| part_name("step", step.number)));
         parts.extend(self.request_groups().map(|group| part_name("asking", group.number)));
-        let single = ["officer", "handover", "choice", "restrictions"].map(|kind| part_name(kind, 1));
+        parts.extend(self.work.part_names());
+        let single = ["officer", "handover", "choice", "complex", "restrictions", "imported"]
+            .map(|kind| part_name(kind, 1));
         parts.extend(single.into_iter().chain(parties::key_parts()).filter(|name| self.part(name).is_some()));
         parts
+    }
+
+    /// Returns the files that the case holds, scans first.
+    pub(super) fn held_files(&self) -> impl Iterator<Item = FileId> {
+        self.holders().flat_map(|holder| holder.files)
     }
 
     /// Returns the parts that hold files or bodies. A file appears once for each of its holds.

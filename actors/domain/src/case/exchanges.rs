@@ -150,7 +150,8 @@ impl ExchangeUpdate {
         let exchanges = self.exchanges.iter().map(|exchange| part_name("exchange", exchange.number));
         let requests = self.requests.iter().map(|request| part_name("request", request.number));
         let records = self.records.iter().map(|record| part_name("step", record.number));
-        asking.chain(exchanges).chain(requests).chain(records).collect()
+        let officer = self.life.iter().map(|_| part_name("officer", 1));
+        asking.chain(exchanges).chain(requests).chain(records).chain(officer).collect()
     }
 }
 

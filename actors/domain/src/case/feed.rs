@@ -6,30 +6,61 @@ use crate::{
     entity::{Context, EntityRef, Kind, Send},
     entry::{NewEntry, Value, entry_id},
     people::Applicant,
-    register::{Column, RegisterMessage, Source, definition::VALUE_MAX},
+    register::{Column, Definition, RegisterMessage, Source, definition::VALUE_MAX},
 };
+
+/// Returns the reference and the note of a step that brings a result.
+fn result_of(step: &Step) -> Option<(&str, &str)> {
+    step.result_details().filter(|_| !matches!(step, Step::ReceiveRefusal { .. }))
+}
 
 impl Case {
     /// Returns the messages that create register entries. Only a step that brings a result produces any.
     pub(super) fn feed(&self, step: &Step, context: &Context<'_>) -> Vec<Send> {
-        let (Step::ReceiveResult { reference, note } | Step::RegisterResult { reference, note }) = step
-        else {
-            return Vec::new();
-        };
-        let value = |column: &Column| {
-            let text = self.source_text(column.source, (reference, note), context);
-            let text: String =
-                text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(VALUE_MAX).collect();
-            let personal = column.source.personal();
-            (!text.is_empty()).then(|| Value { column: column.code.clone(), text, personal })
-        };
+        let Some(result) = result_of(step) else { return Vec::new() };
         let sends = context.catalogue.fed_by(&self.root.service).map(|register| {
-            let values = register.columns.iter().filter_map(value).collect();
+            let values = register.columns.iter().map(|column| self.column_value(column, result, context));
+            let values = values.filter(|value| !value.text.is_empty()).collect();
             let entry = NewEntry { office: self.root.office.clone(), case: self.id.to_string(), values };
-            let target = EntityRef { kind: Kind::Entry, id: entry_id(&register.code, &self.id) };
-            RegisterMessage::Enter(Box::new(entry)).to(target)
+            RegisterMessage::Enter(Box::new(entry)).to(self.entry_in(register))
         });
         sends.collect()
+    }
+
+    /// Returns the messages that strike out the entries of a revoked result.
+    pub(super) fn revoke_entries(&self, context: &Context<'_>) -> Vec<Send> {
+        self.own_registers(context)
+            .map(|register| RegisterMessage::Revoke.to(self.entry_in(register)))
+            .collect()
+    }
+
+    /// Returns the messages that update the columns which a corrected result changes.
+    pub(super) fn correct_entries(&self, before: &Step, after: &Step, context: &Context<'_>) -> Vec<Send> {
+        let Some((before, after)) = result_of(before).zip(result_of(after)) else { return Vec::new() };
+        let changed = |column: &Column| {
+            let value = self.column_value(column, after, context);
+            (value != self.column_value(column, before, context)).then_some(value)
+        };
+        let sends = self.own_registers(context).filter_map(|register| {
+            let values: Vec<_> = register.columns.iter().filter_map(changed).collect();
+            (!values.is_empty()).then(|| RegisterMessage::Correct(values).to(self.entry_in(register)))
+        });
+        sends.collect()
+    }
+
+    /// Returns the registers that may have an entry of the case, including closed ones.
+    fn own_registers<'a>(&'a self, context: &'a Context<'_>) -> impl Iterator<Item = &'a Definition> {
+        context.catalogue.registers().filter(|register| register.services.contains(&self.root.service))
+    }
+
+    fn entry_in(&self, register: &Definition) -> EntityRef {
+        EntityRef { kind: Kind::Entry, id: entry_id(&register.code, &self.id) }
+    }
+
+    fn column_value(&self, column: &Column, result: (&str, &str), context: &Context<'_>) -> Value {
+        let text = self.source_text(column.source, result, context);
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(VALUE_MAX).collect();
+        Value { column: column.code.clone(), text, personal: column.source.personal() }
     }
 
     fn source_text(&self, source: Source, (reference, note): (&str, &str), context: &Context<'_>) -> String {

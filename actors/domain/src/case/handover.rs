@@ -11,6 +11,7 @@ use super::{
     Case, Event, GroupState, Lifecycle, Reply, RequestBody, State, Step, StepKind,
     decide::{done, known},
     inbox::Review,
+    location::{Located, Location},
     routes::leads_to,
     set::{Gap, Medium, SetDocument},
 };
@@ -22,7 +23,8 @@ use crate::{
     message::Message,
     refusal::{
         ASK_OPEN, ASK_UNKNOWN, AUTHORITY_OTHER, CASE_NOT_ON_TRANSFER, CASE_NOT_READY, CASE_ON_TRANSFER,
-        FIELD_INVALID, MESSAGE_UNEXPECTED, OFFICE_FOREIGN, SET_CHANGED, SET_INCOMPLETE, SET_TAKEN, refuse,
+        FIELD_INVALID, MESSAGE_UNEXPECTED, OFFICE_FOREIGN, PAPER_ELSEWHERE, SET_CHANGED, SET_INCOMPLETE,
+        SET_TAKEN, refuse,
     },
     transfer::{self, AuthorityResponse, LineStatus, OrderKind, Purpose, Report},
     validators::expect_line,
@@ -42,6 +44,11 @@ pub struct Handover {
     pub sending: Option<Sending>,
     /// The latest inbox review by an officer.
     pub review: Option<Review>,
+    #[serde(with = "crate::since::Since::<9>")]
+    pub location: Option<Location>,
+    /// The authority's latest confirmation that the set has arrived.
+    #[serde(with = "crate::since::Since::<9>")]
+    pub receipt: Option<super::authority::SetReceipt>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,12 +72,14 @@ pub struct Sending {
     pub files: Vec<FileId>,
 }
 
-/// A change to one of the three fields of [`Handover`].
+/// A change to one of the fields of [`Handover`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HandoverEvent {
     Placed(Placement),
     SetSent(Sending),
     Reviewed(Review),
+    Located(Located),
+    Received(super::authority::SetReceipt),
 }
 
 /// A document set that a node has serialized for the channels of a request group.
@@ -96,7 +105,7 @@ pub(super) fn event(event: HandoverEvent) -> Event {
     Event::Handover(Box::new(event))
 }
 
-fn report(transfer: &str, report: Report) -> Send {
+pub(super) fn report(transfer: &str, report: Report) -> Send {
     Send {
         target: EntityRef { kind: Kind::Transfer, id: transfer.to_owned() },
         message: Message::TransferReport(Box::new(report)),
@@ -152,9 +161,11 @@ impl Case {
 
     /// Returns the number of requests that the case had made when it was last returned for correction.
     fn requests_before_return(&self) -> usize {
-        let kinds = self.steps.iter().rev().map(|(_, record)| record.step.kind());
-        let earlier = kinds.skip_while(|kind| *kind != StepKind::ReturnForCorrection);
-        earlier.filter(|kind| *kind == StepKind::RequestInteragency).count()
+        let returns = self.steps().filter(|record| record.step.kind() == StepKind::ReturnForCorrection);
+        let Some(returned) = returns.last() else { return 0 };
+        // A request keeps its number when its step is revoked.
+        let earlier = self.all_steps().take_while(|record| record.number < returned.number);
+        earlier.filter(|record| record.step.kind() == StepKind::RequestInteragency).count()
     }
 
     /// Returns the latest sending of the set through a channel, and its status. A set that the authority has
@@ -174,6 +185,7 @@ impl Case {
             return Err(refuse(CASE_ON_TRANSFER).with("transfer", placement.number.clone()));
         }
         match (purpose, self.sending()) {
+            (Purpose::Sets, _) if self.is_waiting() => return self.expect_not_waiting(),
             (Purpose::Sets, Some((_, GroupState::Open))) => return Err(refuse(ASK_OPEN)),
             (Purpose::Sets, Some((_, GroupState::Satisfied { .. }))) => return Err(refuse(SET_TAKEN)),
             _ => {}
@@ -188,6 +200,9 @@ impl Case {
     fn suits(&self, purpose: Purpose) -> bool {
         match (purpose, self.state()) {
             (Purpose::Sets, state) => !leads_to(self.route(), state, StepKind::SendToAuthority).is_empty(),
+            (Purpose::Office, state) => {
+                self.root.due.is_some() && !matches!(state, State::Issued | State::Archived)
+            }
             (Purpose::Unclaimed, State::Unclaimed) => true,
             (Purpose::Unclaimed, State::ReadyForIssue) => self.root.marks.storage_over_ms.is_some(),
             _ => false,
@@ -197,9 +212,19 @@ impl Case {
     pub(super) fn apply_handover(&mut self, event: &HandoverEvent) {
         let handover = Arc::make_mut(self.handover.get_or_insert_default());
         match event {
-            HandoverEvent::Placed(placement) => handover.placement = Some(placement.clone()),
+            HandoverEvent::Placed(placement) => {
+                if let Some(location) = &mut handover.location {
+                    location.registers.insert(placement.transfer.clone());
+                }
+                handover.placement = Some(placement.clone());
+            }
+            HandoverEvent::Located(located) => {
+                let location = handover.location.get_or_insert_with(|| Location::at(&self.root.office));
+                location.apply(located, self.root.steps_last);
+            }
             HandoverEvent::SetSent(sending) => handover.sending = Some(sending.clone()),
             HandoverEvent::Reviewed(review) => handover.review = Some(review.clone()),
+            HandoverEvent::Received(receipt) => handover.receipt = Some(receipt.clone()),
         }
     }
 
@@ -236,6 +261,7 @@ impl Case {
         let after = self.after(&decision, context);
         let stands = match (placement.stands, after.state()) {
             (LineStatus::Listed, _) if !after.suits(placement.purpose) => LineStatus::Off,
+            _ if placement.purpose == Purpose::Office => return decision,
             (LineStatus::Out, State::ResultReceived) => LineStatus::ResultBack,
             (LineStatus::Out, State::Refused) => LineStatus::RefusalBack,
             (LineStatus::Out, State::Accepted) => LineStatus::PapersBack,
@@ -262,11 +288,11 @@ impl Case {
         };
         let context = &Context { origin: &order.by, ..*context };
         let own = self.placement().filter(|placement| placement.transfer == source.id);
-        let previous = own.map_or(LineStatus::Off, |placement| placement.stands);
+        let mut previous = own.map_or(LineStatus::Off, |placement| placement.stands);
         let mut decision = done(Vec::new(), Reply::None);
         let followed = match (&order.what, own.map(|own| (own, own.stands))) {
             (OrderKind::List { number, authority, purpose, reason }, _) => {
-                self.list(&source.id, authority, *purpose, reason, context).map(|reason| {
+                self.list(&source.id, authority, *purpose, reason, &mut decision, context).map(|reason| {
                     let (transfer, number) = (source.id.clone(), number.clone());
                     Some(Placement {
                         transfer,
@@ -279,6 +305,14 @@ impl Case {
             }
             (OrderKind::Unlist, Some((own, LineStatus::Listed))) => {
                 Ok(Some(Placement { stands: LineStatus::Off, ..own.clone() }))
+            }
+            (OrderKind::Unlist, Some((own, LineStatus::Out))) if own.purpose == Purpose::Office => {
+                Ok(Some(Placement { stands: LineStatus::PapersBack, ..own.clone() }))
+            }
+            (OrderKind::CheckOff(back), Some((own, LineStatus::Out))) if own.purpose == Purpose::Office => {
+                // The arrival records its own placement, because a step may follow it.
+                let arrived = self.arrive(own, back.ready, &mut decision, context);
+                arrived.inspect(|()| previous = LineStatus::Delivered).map(|()| None)
             }
             (OrderKind::Unlist, _) => Ok(None),
             (OrderKind::HandOver, Some((own, LineStatus::Listed))) => {
@@ -317,12 +351,21 @@ impl Case {
         authority: &str,
         purpose: Purpose,
         reason: &str,
+        decision: &mut Decision<Self>,
         context: &Context<'_>,
     ) -> Result<String, Refusal> {
-        if transfer::parse_id(transfer).is_none_or(|(office, _)| office != self.root.office) {
-            return Err(refuse(OFFICE_FOREIGN));
+        match transfer::parse_id(transfer) {
+            Some((office, _)) if office == self.holding_office() => {}
+            Some((office, _)) if office == self.root.office => {
+                return Err(refuse(PAPER_ELSEWHERE).with("office", self.holding_office()));
+            }
+            _ => return Err(refuse(OFFICE_FOREIGN)),
         }
         self.restrictions().expect_unblocked()?;
+        if purpose == Purpose::Office {
+            decision.events.push(self.address_to(authority, context)?);
+            return Ok(String::new());
+        }
         let service = self.term_context(context.catalogue, context.directory)?.service;
         if service.authority != authority {
             return Err(refuse(AUTHORITY_OTHER).with("authority", service.authority.clone()));
@@ -333,7 +376,7 @@ impl Case {
                 self.expect_satisfied(context)?;
                 incomplete_reason(&self.set(service, Medium::Paper).gaps, reason)
             }
-            Purpose::Unclaimed => Ok(String::new()),
+            Purpose::Unclaimed | Purpose::Office => Ok(String::new()),
         }
     }
 
@@ -344,6 +387,9 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<LineStatus, Refusal> {
         self.restrictions().expect_unblocked()?;
+        if placement.purpose == Purpose::Office {
+            return Ok(LineStatus::Out);
+        }
         if placement.purpose == Purpose::Sets {
             let step = Step::SendToAuthority { register_number: placement.number.clone() };
             return self.then_step(decision, &step, context).map(|()| LineStatus::Out);
@@ -369,8 +415,12 @@ impl Case {
             Some(reason) => (Step::ReceiveRefusal { reason, reference }, LineStatus::RefusalBack),
         };
         self.then_step(decision, &step, context)?;
+        let is_collected_here = self.holding_office() == self.issuing_office();
         // An authority that issues the result itself leaves nothing to prepare.
-        if back.ready && !leads_to(self.route(), State::ResultReceived, StepKind::MakeReady).is_empty() {
+        if back.ready
+            && is_collected_here
+            && !leads_to(self.route(), State::ResultReceived, StepKind::MakeReady).is_empty()
+        {
             self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;
         }
         Ok(stands)

@@ -39,6 +39,7 @@ impl Case {
     /// Returns true if a portal or connector opened the case.
     pub fn is_external(&self) -> bool {
         self.root.opened.as_ref().is_some_and(|opened| opened.by.kind != "operator")
+            && self.imported.is_none()
     }
 
     pub fn is_in_inbox(&self) -> bool {

@@ -52,7 +52,7 @@ pub(super) fn internal_request(
         Addressee::Head => "Руководитель офиса",
         Addressee::Officer(id) => {
             let person =
-                context.directory.person(id).filter(|person| person.offices.contains(&place.office.code));
+                context.directory.person(id).filter(|person| person.works_on_cases_in(&place.office.code));
             let unknown =
                 || refuse(FIELD_INVALID).with("addressee.name", "the id of a person of this office");
             person.ok_or_else(unknown)?.name.as_str()

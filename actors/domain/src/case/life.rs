@@ -311,6 +311,14 @@ pub enum Step {
         subject: String,
         term: Term,
     },
+    /// The record of a revocation, which takes the step with this number out of force.
+    Revoke {
+        step: u32,
+        of: StepKind,
+        reason: String,
+    },
+    /// The record of an extension of the term.
+    Extend(Box<super::extend::Extension>),
 }
 
 /// The kind of a step, without its data.
@@ -334,10 +342,12 @@ pub enum StepKind {
     CompleteOnTheSpot,
     RegisterResult,
     RefuseAcceptance,
+    Revoke,
+    Extend,
 }
 
 impl StepKind {
-    /// All step kinds that a caller can take, which excludes `Recount`.
+    /// All step kinds of the transition table, which excludes `Recount`, `Revoke` and `Extend`.
     pub const ALL: [Self; 17] = [
         Self::Accept,
         Self::RequestInteragency,
@@ -364,6 +374,8 @@ impl StepKind {
             Self::ReturnForCorrection
             | Self::CompleteOnTheSpot
             | Self::RegisterResult
+            | Self::Revoke
+            | Self::Extend
             | Self::RefuseAcceptance => level::SERVICES,
             Self::Recount => level::CALENDARS,
             _ => level::BASE,
@@ -386,6 +398,8 @@ impl StepKind {
             Self::MarkUnclaimed => "mark-unclaimed",
             Self::Archive => "archive",
             Self::Recount => "recount",
+            Self::Revoke => "revoke",
+            Self::Extend => "extend",
             Self::ReturnForCorrection => "return-for-correction",
             Self::CompleteOnTheSpot => "complete-on-the-spot",
             Self::RegisterResult => "register-result",
@@ -411,6 +425,8 @@ impl Step {
             Self::MarkUnclaimed => StepKind::MarkUnclaimed,
             Self::Archive => StepKind::Archive,
             Self::Recount { .. } => StepKind::Recount,
+            Self::Revoke { .. } => StepKind::Revoke,
+            Self::Extend(_) => StepKind::Extend,
             Self::ReturnForCorrection { .. } => StepKind::ReturnForCorrection,
             Self::RegisterResult { .. } => StepKind::RegisterResult,
             Self::CompleteOnTheSpot { .. } => StepKind::CompleteOnTheSpot,

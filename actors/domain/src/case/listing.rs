@@ -5,7 +5,7 @@
 //! diffed before and after each event: without it, an older case would appear to have rows that were never
 //! written.
 
-use super::{Assignment, Case, Event, State, officer::is_done, part_name};
+use super::{Assignment, Case, Event, officer::is_done, part_name};
 use crate::{
     entity::{Context, Decision, PartName, Row},
     level,
@@ -41,6 +41,12 @@ impl Case {
 
     /// Returns the index rows of a part.
     pub(super) fn part_rows(&self, part: &str) -> Vec<Row> {
+        if part.starts_with("imported:") {
+            return self.imported().map(|imported| imported.row()).into_iter().collect();
+        }
+        if part.starts_with("complex:") {
+            return self.complex_rows();
+        }
         if part.starts_with("restrictions:") {
             return self.restrictions().row().into_iter().collect();
         }
@@ -55,11 +61,18 @@ impl Case {
                 let number: u8 = number.parse().unwrap_or(0);
                 let applicant = number.checked_sub(1).and_then(|at| self.applicants.get(usize::from(at)));
                 let Some(applicant) = applicant else { return Vec::new() };
-                let names = applicant.name_keys();
-                let names = names.iter().map(|name| rows::case_by_name(office, name, opened_ms, number));
-                let phones = applicant.phone_keys();
-                let phones = phones.iter().map(|phone| rows::case_by_phone(office, phone, opened_ms, number));
-                names.chain(phones).collect()
+                let (names, phones) = (applicant.name_keys(), applicant.phone_keys());
+                let mut found = Vec::new();
+                for office in [office.as_str()].into_iter().chain(self.other_holder()) {
+                    found
+                        .extend(names.iter().map(|name| rows::case_by_name(office, name, opened_ms, number)));
+                    found.extend(
+                        phones.iter().map(|phone| rows::case_by_phone(office, phone, opened_ms, number)),
+                    );
+                }
+                // A part has at most 9 rows. Only a represented organisation loses some, and only the holder's.
+                found.truncate(9);
+                found
             }
             "keys" => self.key_rows(number.parse().unwrap_or(0), opened_ms),
             "request" => self.request_row(number.parse().unwrap_or(0)).into_iter().collect(),
@@ -87,10 +100,4 @@ pub(super) fn listed(applicants: usize, officer: Option<Arc<Assignment>>) -> Eve
 pub(super) fn parts(applicants: u32) -> Vec<PartName> {
     let applicants = (1..=applicants).map(|number| part_name("applicant", number));
     applicants.chain([part_name("officer", 1)]).collect()
-}
-
-/// Returns the name of the officer part if a step into `state` finishes the case. The step must touch that
-/// part, so that the case is removed from the index by officer.
-pub(super) fn part_of_end(state: State) -> Option<PartName> {
-    is_done(state).then(|| part_name("officer", 1))
 }

@@ -5,6 +5,9 @@
 //! - `edition`: the service's edition and the answers to its form. `parties`: roles. `fee`: the fee.
 //! - `grounds`: grounds of refusals. `internal`: internal requests. `sequences`: several steps in one commit.
 //! - `callers`: who reaches a case, and who may give which command. `size`: the size limit.
+//! - [`work`]: assignment by a head, comments, and the rows of work lists.
+//! - [`amend`]: corrections of documents and results. `revoke`: revoking steps. [`extend`]: extending the term.
+//! - [`complex`]: complex requests, and waiting for another case.
 //! - `restrictions`: legal holds, blocking and withdrawn consent.
 //! - `decide`: opening and documents. `officer`: assignment to an officer. `steps`: deciding steps.
 //! - `deadlines`: terms, suspensions and deadlines under the current calendars. `timers`: their timers.
@@ -14,6 +17,7 @@
 //! - [`correspondence`]: requests by post and telephone. `feed`: register entries made from the result.
 //! - [`inbox`]: electronic applications. [`set`]: the documents for the authority. [`handover`]: their
 //!   delivery.
+//! - [`location`]: the offices that hold the paper and issue the result.
 //! - [`prints`]: printed forms. [`notices`]: notices to the applicant.
 //! - [`scans`]: the files of documents. [`signatures`]: electronic signatures. `erase`: erasure.
 //! - `replay`: replay of offline actions. `precondition`: their preconditions. `replay_checks`: their validation.
@@ -28,19 +32,24 @@
 //! - Index rows by name, telephone and officer belong to parts, and exist from the `Listed` event on.
 //! - Adding a document changes no index row, so it writes only the root and the document.
 
+pub mod amend;
+pub mod authority;
 mod callers;
 pub mod charges;
 mod check;
+pub mod complex;
 mod correct;
 mod deadlines;
 mod decide;
 mod edition;
 mod erase;
 pub mod exchanges;
+pub mod extend;
 mod fee;
 mod feed;
 mod grounds;
 pub mod handover;
+pub mod import;
 pub mod inbox;
 mod internal;
 pub mod kinds;
@@ -49,11 +58,13 @@ mod officer;
 mod outbound;
 mod parties;
 mod precondition;
+mod revoke;
 #[cfg(feature = "test-faults")]
 pub use decide::faults;
 pub mod correspondence;
 pub mod life;
 mod listing;
+pub mod location;
 pub mod printable;
 pub mod prints;
 mod replay;
@@ -68,6 +79,7 @@ mod size;
 mod steps;
 mod timers;
 pub mod types;
+pub mod work;
 
 pub use callers::Reach;
 pub(crate) use decide::stamp;
@@ -79,6 +91,7 @@ pub use fee::{CaseFee, FeeRecord, FeeStatus};
 pub use grounds::Grounds;
 pub use internal::{Addressee, InternalRequest};
 pub use life::{Lifecycle, Outcome, State, Step, StepKind, Suspension};
+pub use officer::is_done;
 pub use size::{OUTSIDE_BYTES_MAX, STAFF_BYTES_MAX};
 pub use types::{
     APPLICANT_KEYS_MAX, APPLICANTS_MAX, Advanced, Assignment, Command, Corrected, Correction, DOCUMENTS_MAX,
@@ -116,7 +129,9 @@ pub struct Case {
     documents: Numbered<Document>,
     document_bytes: size::DocumentBytes,
     requests: Numbered<InteragencyRequest>,
+    /// The steps in force.
     steps: Numbered<StepRecord>,
+    revoked: Numbered<StepRecord>,
     officer: Option<Arc<Assignment>>,
     /// The inbox review and handover state, if there is any yet.
     handover: Option<Arc<handover::Handover>>,
@@ -131,8 +146,11 @@ pub struct Case {
     signed: Numbered<signatures::Signed>,
     /// The applicant index keys that do not fit into the root.
     further_keys: Vec<ApplicantKey>,
+    work: work::Work,
+    links: Option<Arc<complex::Links>>,
     restrictions: Option<Arc<Restrictions>>,
     erased: Option<Arc<Tombstone>>,
+    imported: Option<Arc<import::Imported>>,
 }
 
 impl Case {
@@ -185,7 +203,7 @@ impl Case {
         self.traffic.iter().flat_map(|traffic| &traffic.inbound).map(|(_, letter)| letter.as_ref())
     }
 
-    /// Returns the steps in the order in which they were taken.
+    /// Returns the steps in force, in the order in which they were taken.
     pub fn steps(&self) -> impl ExactSizeIterator<Item = &StepRecord> {
         self.steps.iter().map(|(_, step)| step.as_ref())
     }
@@ -201,6 +219,7 @@ impl Case {
             Command::Erase(order) => return self.erase(order, context),
             _ if self.erased.is_some() => return Err(erasure::erased()),
             Command::Hold(change) => return self.change_hold(change, context),
+            Command::Import(old) => return self.import(old, context),
             Command::ChooseNotices(to) => self.choose(to, context),
             Command::Open(opening) => self.decide_open(opening, context),
             Command::AddDocument { kind, form, sheets, reference, note, handling } => {
@@ -212,19 +231,27 @@ impl Case {
                 Ok(self.with_report(self.with_upgrade(done, context), context))
             }
             Command::TakeOver => self.take_over(context),
+            Command::Complex(command) => self.decide_complex(command, context),
+            Command::Work(command) => return self.decide_work(command, context),
+            Command::ChooseIssuer { office } => self.choose_issuer(office, context),
             Command::Correspond { step, way } => {
                 Ok(self.with_report(self.correspond(step, way, context)?, context))
             }
             Command::Ask { code, bodies } => self.plain_request(code, bodies, context),
             Command::AskKinds(asked) => self.request_kinds(asked, context),
             Command::SendSet(dispatch) => self.send_set(dispatch, context),
+            Command::Authority(action) => self.decide_for_authority(action, context),
             Command::Review(verdict) => self.decide_review(verdict, context),
             Command::GiveUpAsk { asking } => self.decide_give_up(*asking, context),
-            Command::BringUpToDate => Ok(self.with_upgrade(decide::done(Vec::new(), Reply::None), context)),
+            Command::BringUpToDate => {
+                let events = self.missing_work_rows(context.level).into_iter().collect();
+                Ok(self.with_upgrade(decide::done(events, Reply::None), context))
+            }
             Command::CorrectApplicants { applicants, reason, refilled } => self
                 .correct(applicants, reason, context)
                 .and_then(|decision| self.with_refilled(decision, refilled.as_deref(), context)),
             Command::Recount => self.recount(context),
+            Command::Amend(request) => self.amend(request, context),
             Command::RecordPrint { sheet, once } => self.record_print(sheet, *once, context),
             Command::AttachSigned { print, scan } => self.attach_signed(*print, scan),
             Command::Scan(change) => self.change_scan(change, context),
@@ -234,6 +261,7 @@ impl Case {
             Command::PutAnswers(answers) => self.put_answers(answers, self.service_due(context), context),
             Command::RecordFee(record) => self.record_fee(record, context),
         };
+        let decided = decided.map(|decision| self.with_shared_files(decision));
         decided.map(|decision| self.with_notices(self.with_automatic_result(decision, context), context))
     }
 
@@ -258,7 +286,7 @@ impl Case {
 
     fn step(&mut self, stepped: &Stepped) {
         self.root.steps_last = stepped.record.number;
-        put(&mut self.steps, stepped.record.number, Arc::clone(&stepped.record));
+        self.put_step(Arc::clone(&stepped.record));
         self.root.life = stepped.life.clone();
         self.root.due.clone_from(&stepped.due);
         self.root.edition = stepped.edition.or(self.root.edition);
@@ -348,6 +376,7 @@ impl Entity for Case {
             document_bytes: size::DocumentBytes::default(),
             requests: Vec::new(),
             steps: Vec::new(),
+            revoked: Vec::new(),
             officer: None,
             handover: None,
             listed: false,
@@ -357,8 +386,11 @@ impl Entity for Case {
             scans: Vec::new(),
             signed: Vec::new(),
             further_keys: Vec::new(),
+            work: work::Work::default(),
+            links: None,
             restrictions: None,
             erased: None,
+            imported: None,
         }
     }
 
@@ -372,7 +404,7 @@ impl Entity for Case {
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         self.expect_unblocked_for(command)?;
-        let decision = self.decide_command(command, context)?;
+        let decision = self.with_followers(self.decide_command(command, context)?, context);
         self.check_size(&decision.events, &context.origin.principal)?;
         Ok(decision)
     }
@@ -397,11 +429,15 @@ impl Entity for Case {
             Kind::Entry => Ok(decide::done(Vec::new(), Reply::None)),
             Kind::Channel => Ok(self.with_set_taken(self.take_channel(source, message, context)?, context)),
             Kind::Transfer => self.take_order(source, message, context),
+            Kind::Case => self.take_complex(source, message, context),
             // A file only acknowledges a hold or release.
             Kind::File => Ok(decide::done(Vec::new(), Reply::None)),
             _ => self.take_message(source, message, context.now_ms),
         };
-        taken.map(|decision| self.with_notices(self.with_automatic_result(decision, context), context))
+        let taken = taken.map(|decision| self.with_shared_files(decision));
+        taken
+            .map(|decision| self.with_notices(self.with_automatic_result(decision, context), context))
+            .map(|decision| self.with_followers(decision, context))
     }
 
     fn fire(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
@@ -444,6 +480,8 @@ impl Entity for Case {
             Event::ApplicantsCorrected(corrected) => self.apply_correction(corrected),
             Event::Handover(event) => self.apply_handover(event),
             Event::TimersSet => {}
+            Event::Complex(event) => self.links = Some(Arc::clone(&event.links)),
+            Event::Amended(amended) => self.apply_amendment(amended),
             Event::Printed(print) => self.put_print(print),
             Event::NoticesChosen(choice) => self.put_choice(choice),
             Event::Noticed(noticed) => noticed.notices.iter().for_each(|notice| self.put_notice(notice)),
@@ -454,7 +492,10 @@ impl Entity for Case {
             Event::FeeRecorded(record) => self.root.fee = Some(record.clone()),
             Event::ApplicantsReplaced(replaced) => self.apply_replacement(replaced),
             Event::Restricted(change) => self.apply_restriction(change),
+            Event::Imported(imported) => self.apply_import(imported),
             Event::KeysListed(keys) => self.further_keys.clone_from(keys),
+            // These leave the time of the last change, from which a draft's retention term runs.
+            Event::Work(event) => return self.work.apply(event, meta.time_ms),
             Event::Erased { tombstone, .. } => self.apply_erasure(tombstone),
             Event::Released { parts } => self.apply_release(parts),
         }
@@ -472,9 +513,8 @@ impl Entity for Case {
             Event::Stepped(stepped) => {
                 let mut parts = vec![part_name("step", stepped.record.number)];
                 parts.extend(stepped.request.as_ref().map(|request| part_name("request", request.number)));
-                parts.extend(
-                    listing::part_of_end(stepped.life.state()).or(listing::part_of_end(stepped.record.from)),
-                );
+                // The officer part has the index rows that depend on the state and the due dates.
+                parts.push(part_name("officer", 1));
                 parts
             }
             Event::Printed(print) => vec![part_name("print", print.number)],
@@ -483,16 +523,20 @@ impl Entity for Case {
                 vec![part_name("signed", signed.number)]
             }
             Event::ScanRemoved { document } => vec![part_name("scan", *document)],
+            Event::Handover(_) if event.located().is_some() => location::touched(),
             Event::Handover(_) => vec![part_name("handover", 1)],
-            Event::OfficerSet(_) => vec![part_name("officer", 1)],
+            // Answers give an older draft an edition, and with it the rows of work lists.
+            Event::OfficerSet(_) | Event::AnswersPut(_) => vec![part_name("officer", 1)],
             Event::Marked { .. }
             | Event::TicketAnswered { .. }
             | Event::NumberGiven(_)
-            | Event::AnswersPut(_)
             | Event::FeeRecorded(_)
             | Event::TimersSet => Vec::new(),
             Event::Restricted(_) => vec![part_name("restrictions", 1)],
             Event::KeysListed(_) => parties::key_parts(),
+            Event::Complex(_) => vec![part_name("complex", 1)],
+            Event::Imported(imported) => imported.touched(),
+            Event::Work(event) => event.touched(),
             Event::Erased { parts, .. } => erase::touched(parts),
             Event::Released { parts } => parts.clone(),
             Event::ApplicantsReplaced(replaced) => {
@@ -502,6 +546,7 @@ impl Entity for Case {
             Event::Asked(update) | Event::Exchanged(update) => update.touched(),
             Event::NoticesChosen(_) => vec![part_name("choice", 1)],
             Event::Noticed(noticed) => noticed.touched(),
+            Event::Amended(amended) => amended.touched(),
             Event::LetterTaken(letter) => vec![part_name("letter", letter.number)],
             Event::Listed { applicants, .. } => listing::parts(*applicants),
             Event::ApplicantsCorrected(corrected) => {
@@ -525,6 +570,10 @@ impl Entity for Case {
     fn level(event: &Event) -> u32 {
         match event {
             Event::NumberGiven(_) | Event::Listed { .. } | Event::ApplicantsCorrected(_) => level::NUMBERS,
+            Event::Handover(event) if matches!(**event, handover::HandoverEvent::Received(_)) => {
+                level::SERVICES
+            }
+            Event::Handover(_) if event.located().is_some() => level::SERVICES,
             Event::Handover(_) => level::DOCUMENTS,
             Event::Printed(print) => crate::file::level_of(&print.signed),
             Event::NoticesChosen(_) | Event::Noticed(_) => level::DOCUMENTS,
@@ -539,6 +588,10 @@ impl Entity for Case {
             Event::AnswersPut(_)
             | Event::FeeRecorded(_)
             | Event::ApplicantsReplaced(_)
+            | Event::Work(_)
+            | Event::Imported(_)
+            | Event::Amended(_)
+            | Event::Complex(_)
             | Event::KeysListed(_) => level::SERVICES,
             Event::Erased { .. } | Event::Released { .. } | Event::Restricted(_) => level::LIFE_CYCLE,
             _ => level::BASE,
@@ -561,13 +614,16 @@ impl Entity for Case {
             "handover" if number == 1 => self.handover.clone().map(Part::Handover),
             "restrictions" if number == 1 => self.restrictions.clone().map(Part::Restrictions),
             "keys" => self.key_part(number),
+            "complex" if number == 1 => self.links.clone().map(Part::Complex),
+            "imported" if number == 1 => self.imported.clone().map(Part::Imported),
+            "comment" | "indexed" => self.work.part(kind, number).map(Part::Work),
             "erased" if number == 1 => self.erased.clone().map(Part::Erased),
             "choice" | "notice" => self.notice_part(kind, number),
             "request" => get(&self.requests, number).cloned().map(Part::Request),
             "print" => get(&self.prints, number).cloned().map(Part::Print),
             "scan" => get(&self.scans, number).cloned().map(Part::Scan),
             "signed" => get(&self.signed, number).cloned().map(Part::Signed),
-            "step" => get(&self.steps, number).cloned().map(Part::Step),
+            "step" => get(&self.steps, number).or(get(&self.revoked, number)).cloned().map(Part::Step),
             "officer" if number == 1 && self.listed => Some(Part::Listed(self.officer.clone())),
             "officer" if number == 1 => self.officer.clone().map(Part::Officer),
             kind => self.traffic.as_ref().and_then(|traffic| traffic.part(kind, number)),
@@ -583,7 +639,10 @@ impl Entity for Case {
                 Part::Document(document) => case.put_document(document),
                 Part::Applicant(applicant) => case.applicants.push(applicant),
                 Part::Restrictions(restrictions) => case.restrictions = Some(restrictions),
+                Part::Complex(links) => case.links = Some(links),
                 Part::Keys(keys) => case.further_keys.extend(keys),
+                Part::Imported(imported) => case.imported = Some(imported),
+                Part::Work(part) => case.work.load(part),
                 Part::Erased(tombstone) => case.erased = Some(tombstone),
                 Part::Handover(handover) => case.handover = Some(handover),
                 Part::Choice(choice) => case.put_choice(&choice),
@@ -592,7 +651,7 @@ impl Entity for Case {
                 Part::Print(print) => case.put_print(&print),
                 Part::Scan(scan) => case.put_scan(&scan),
                 Part::Signed(signed) => case.put_signed(&signed),
-                Part::Step(step) => put(&mut case.steps, step.number, step),
+                Part::Step(step) => case.put_step(step),
                 Part::Officer(assignment) => case.officer = Some(assignment),
                 Part::Listed(officer) => (case.officer, case.listed) = (officer, true),
                 Part::Asking(asking) => case.traffic.get_or_insert_default().put_group(&asking),
@@ -608,7 +667,12 @@ impl Entity for Case {
             return tombstone.rows(Kind::Case);
         }
         if let Some(part) = part {
-            return self.part_rows(part);
+            let mut found = self.part_rows(part);
+            found.extend(self.work_rows(part));
+            if self.listed && part.starts_with("officer:") {
+                found.extend(self.location_rows());
+            }
+            return found;
         }
         let Some(opened) = &self.root.opened else { return Vec::new() };
         let root = &self.root;

@@ -1,15 +1,15 @@
-//! Assigns a case to an officer: by workload (R-C13) or by takeover within the office (R-R1). The assignment
-//! is released when the case is finished.
+//! Assigns a case to an officer: by workload or by a head (R-C13), or by takeover within the office (R-R1).
+//! The assignment is released when the case is finished.
 //!
 //! An assignment records responsibility and is not a lock: any officer of the office may act on its cases at
 //! any time. A case opened by an operator is assigned to that operator without involving the queue.
 
-use super::{Assignment, Case, Event, Reply, State, decide::done};
+use super::{Assignment, Case, Event, Reply, State, check, decide::done};
 use crate::{
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
     level,
     message::Message,
-    refusal::{CASE_CLOSED, refuse},
+    refusal::{ASSIGNMENT_CHANGED, CASE_CLOSED, OFFICER_ABSENT, refuse},
 };
 use std::sync::Arc;
 
@@ -49,16 +49,54 @@ impl Case {
         decision
     }
 
+    /// Returns the id of the case's officer, or an empty string if it has none.
+    pub fn officer_id(&self) -> &str {
+        match (&self.officer, &self.root.opened) {
+            (Some(assignment), _) => &assignment.officer,
+            (None, Some(opened)) if !self.listed && opened.by.kind == "operator" => &opened.by.id,
+            (None, _) => "",
+        }
+    }
+
     pub(super) fn take_over(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        self.give_to(&context.origin.principal.id, context)
+    }
+
+    /// Decides a head's assignment. `expected` is the officer whom the head saw on the case.
+    pub(super) fn assign(
+        &self,
+        officer: &str,
+        expected: Option<&str>,
+        even_if_absent: bool,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let name = &self.colleague("officer", officer, context)?.name;
+        let absence = context.directory.absence_on(officer, check::today(&self.root.office, context));
+        if let Some(absence) = absence.filter(|_| !even_if_absent) {
+            return Err(Refusal {
+                text_ru: format!("{name} отсутствует по {}", absence.last_day.strftime("%d.%m.%Y")),
+                text_en: format!("{name} is absent until {}", absence.last_day),
+                ..refuse(OFFICER_ABSENT).with("last_day", absence.last_day.to_string())
+            });
+        }
+        let decision = self.give_to(officer, context)?;
+        let current = self.officer_id();
+        if current.is_empty() || current == officer || expected.is_none_or(|expected| expected == current) {
+            return Ok(decision);
+        }
+        let name = context.directory.person(current).map_or(current, |person| person.name.as_str());
+        Err(Refusal {
+            text_ru: format!("Дело уже передано другому сотруднику: его ведёт {name}"),
+            text_en: format!("The case has already gone to someone else: {name} has it"),
+            ..refuse(ASSIGNMENT_CHANGED).with("officer", current)
+        })
+    }
+
+    fn give_to(&self, officer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         if is_done(self.state()) {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
-        let officer = context.origin.principal.id.clone();
-        let before = match (&self.officer, &self.root.opened) {
-            (Some(assignment), _) => assignment.officer.clone(),
-            (None, Some(opened)) if opened.by.kind == "operator" => opened.by.id.clone(),
-            (None, _) => String::new(),
-        };
+        let (officer, before) = (officer.to_owned(), self.officer_id().to_owned());
         let mut decision =
             done(Vec::new(), Reply::TakenOver { officer: officer.clone(), before: before.clone() });
         if before != officer {
@@ -70,6 +108,12 @@ impl Case {
             decision.sends.push(self.to_queue(Message::OfficerTook { officer }));
         }
         Ok(decision)
+    }
+
+    /// Returns the message that adds a reopened case to its officer's workload again, if the queue counted it before.
+    pub(super) fn retake_officer(&self) -> Option<Send> {
+        let own = self.officer.as_deref().filter(|own| !own.officer.is_empty() && !self.is_openers(own))?;
+        Some(self.to_queue(Message::OfficerTook { officer: own.officer.clone() }))
     }
 
     /// Notifies the queue when a decision finishes the case, so that the officer's workload decreases.
@@ -104,7 +148,7 @@ impl Case {
 }
 
 /// Returns true if a case in this state needs no further work by an officer.
-pub(super) const fn is_done(state: State) -> bool {
+pub const fn is_done(state: State) -> bool {
     match state {
         State::Issued | State::Withdrawn | State::Archived => true,
         State::Unopened

@@ -111,7 +111,7 @@ impl Case {
                 self.request_groups().map(|one| items(one.number, one.asked_ms, digest(&one.code))),
             ),
             ItemKind::Step => Vec::from_iter(
-                self.steps()
+                self.all_steps()
                     .map(|one| items(one.number, one.stamp.at_ms, digest(&(&one.step, &one.stamp.by)))),
             ),
         }

@@ -33,7 +33,8 @@ impl Case {
     /// Refuses unless `person` is an officer or head of the case's office. An auditor reads all cases, but prints and signs in none.
     pub fn expect_officer(&self, person: &str, directory: &Directory) -> Result<(), Refusal> {
         let works_here = directory.person(person).is_some_and(|person| {
-            matches!(person.role, Role::Officer | Role::Head) && person.offices.contains(&self.head().office)
+            matches!(person.role, Role::Officer | Role::Head)
+                && self.working_offices().any(|office| person.offices.iter().any(|own| own == office))
         });
         if works_here { Ok(()) } else { Err(refuse(ACCESS_DENIED)) }
     }
@@ -42,10 +43,14 @@ impl Case {
     pub fn expect_happened(&self, event: Confirms<'_>) -> Result<(), Refusal> {
         let has_step = |kind| self.steps().any(|record| record.step.kind() == kind);
         // The centre may refuse only while it has not accepted the case, which is when the case has no deadline.
-        let is_refusable =
-            || self.steps().any(|record| record.to == State::Refused) || self.head().due.is_none();
+        let is_refusable = || {
+            self.steps().any(|record| record.to == State::Refused)
+                || self.head().due.is_none()
+                || self.imported().is_some_and(|imported| imported.outcome() == Some(super::Outcome::Refusal))
+        };
         match event {
             Confirms::Registration if has_step(StepKind::RegisterResult) => Ok(()),
+            Confirms::Acceptance | Confirms::Registration if self.imported.is_some() => Ok(()),
             Confirms::Acceptance | Confirms::Registration if !has_step(StepKind::Accept) => {
                 Err(not_due("Документы по этому делу ещё не приняты", "a case that was accepted"))
             }
@@ -86,7 +91,8 @@ impl Case {
 
     /// Returns the reason given with the case's latest outcome. It is empty if that outcome is a result, or if there is none.
     fn refusal_reason(&self) -> &str {
-        self.steps().fold("", |latest, record| match &record.step {
+        let imported = self.imported().map_or("", |imported| imported.refusal_reason());
+        self.steps().fold(imported, |latest, record| match &record.step {
             Step::ReceiveRefusal { reason, .. } | Step::RefuseApplication { reason } => reason,
             Step::ReceiveResult { .. } => "",
             _ => latest,

@@ -85,7 +85,7 @@ impl Case {
         let print = Print {
             number: self.prints.last().map_or(1, |(number, _)| number + 1),
             sheet: sheet.clone(),
-            stamp: stamp(&self.root.office, context),
+            stamp: stamp(self.acting_office(context), context),
             signed: Vec::new(),
         };
         let mut decision = self.printed(print, &sheet.file);

@@ -73,7 +73,16 @@ impl Case {
         let OfflineAction::Case(done) = &synced.entry.deed else { return Err(invalid_entry("deed")) };
         match &done.command {
             // No office serves these, and the exception for an officer's lost permission must not cover them.
-            Some(Command::Erase(_) | Command::Hold(_)) => return Err(invalid_entry("command")),
+            Some(
+                Command::Erase(_)
+                | Command::Import(_)
+                | Command::Complex(_)
+                | Command::Amend(_)
+                | Command::Work(_)
+                | Command::Hold(_),
+            ) => return Err(invalid_entry("command")),
+            Some(Command::Authority(_)) => return Err(invalid_entry("command")),
+            Some(Command::ChooseIssuer { .. }) => return Err(invalid_entry("command")),
             Some(Command::Open(opening)) if !self.exists() => own_office(&opening.office, synced.office)?,
             _ => known(self).and_then(|()| own_office(&self.root.office, synced.office))?,
         }
@@ -286,10 +295,12 @@ impl Case {
         expect(binding_step.life.state() == to, "events")?;
         let nothing = Replay::nothing(done.reply.as_ref());
         let has_step = |kind| self.steps().any(|own| own.step.kind() == kind);
+        // The office's replica was too old to show that the paper had left.
+        let lacked_paper = !self.paper_lies_in(synced.office);
         if has_step(kind) {
             let same =
                 if to == State::Issued { self.has_taken(&binding_step.record) } else { !is_done(from) };
-            return Ok(nothing.with_warning(if same {
+            return Ok(nothing.with_warning(if same && !lacked_paper {
                 self.other_deadline(binding_step)
             } else {
                 Some(self.moved_warning(false, None))
@@ -298,7 +309,7 @@ impl Case {
         let mut decision = nothing.decision;
         // A service that was completed on the spot has several steps. The case gets those that it lacks.
         let (mut number, mut state, mut due, mut forced) =
-            (self.root.steps_last, from, self.root.due.clone(), false);
+            (self.root.steps_last, from, self.root.due.clone(), lacked_paper);
         for step in steps(done).filter(|step| !has_step(step.record.step.kind())) {
             let edition = step.edition.filter(|_| due.is_none());
             let route =
@@ -384,6 +395,9 @@ impl Case {
                 .with("step", last.step.name())
                 .with("by", format!("{}/{}", by.kind, by.id))
                 .with("at_ms", last.stamp.at_ms.to_string());
+        }
+        if let Some(office) = self.in_transit_to().or(self.other_holder()) {
+            warning = warning.with("paper", office);
         }
         if let Lifecycle::Withdrawn { reason } = &self.root.life {
             warning = warning.with("reason", reason.as_str());
@@ -471,6 +485,8 @@ impl Case {
             }
             case.evolve(event, &meta);
         }
+        // The office may have opened the case at a lower feature level, and after the cluster migrated its cases.
+        decision.events.extend(case.missing_work_rows(context.level).filter(|_| !self.exists()));
         let of_mark = |timer: &TimerChange| {
             let (TimerChange::Set { name, .. } | TimerChange::Clear { name }) = timer;
             Marker::ALL.iter().any(|mark| mark.timer() == name)
@@ -483,7 +499,7 @@ impl Case {
             // The service no longer exists, so use the timers that the office calculated.
             Err(_) => synced.entry.timers().into_iter().filter(of_mark).collect(),
         });
-        let mut decision = self.with_notices(decision, context);
+        let mut decision = self.with_followers(self.with_notices(decision, context), context);
         let delay_ms = (age_ms / DELAY_DIVISOR).clamp(DELAY_MIN_MS, DELAY_MAX_MS);
         for timer in &mut decision.timers {
             if let TimerChange::Set { due_ms, .. } = timer

@@ -70,6 +70,7 @@ impl Case {
                 let accepted = root.due.is_some() || !matches!(record.to, State::Withdrawn | State::Archived);
                 let route = stepped.edition.map_or(self.route(), |edition| edition.route);
                 self.is_next(record, 1)
+                    && !matches!(record.step.kind(), super::StepKind::Revoke | super::StepKind::Extend)
                     && (stepped.edition.is_none() || root.due.is_none())
                     && (record.from, record.to) == (self.state(), stepped.life.state())
                     && (forced || leads_to(route, record.from, record.step.kind()).contains(&record.to))
@@ -105,6 +106,8 @@ impl Case {
                     self.placement().is_some_and(|own| own.transfer == new.transfer)
                 }
                 HandoverEvent::SetSent(_) => true,
+                HandoverEvent::Located(_) => false,
+                HandoverEvent::Received(_) => false,
                 HandoverEvent::Reviewed(review) => is_timestamp(review.stamp.at_ms),
             },
             Event::Printed(print) => {
@@ -130,10 +133,14 @@ impl Case {
             | Event::BodiesForgotten { .. }
             | Event::NumberGiven(_)
             | Event::TimersSet
+            | Event::Amended(_)
             | Event::NoticesChosen(_)
+            | Event::Work(_)
             | Event::Noticed(_)
             | Event::Erased { .. }
             | Event::Restricted(_)
+            | Event::Complex(_)
+            | Event::Imported(_)
             | Event::Released { .. }
             | Event::SignatureChecked(_) => false,
         }

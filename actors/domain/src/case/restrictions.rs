@@ -36,6 +36,8 @@ impl Case {
             | Command::Hold(_)
             | Command::Erase(_)
             | Command::GiveUpAsk { .. }
+            // A new comment is refused where it is decided.
+            | Command::Work(_)
             | Command::BringUpToDate
             | Command::Recount
             | Command::NoteCheck(_) => Ok(()),

@@ -130,6 +130,6 @@ impl Case {
 
     pub(super) fn steps_on(&self, route: Route) -> Vec<StepKind> {
         let known = |step: &StepKind| self.root.edition.is_some() || step.level() < level::SERVICES;
-        allowed(route, self.state()).filter(known).collect()
+        allowed(route, self.state()).filter(known).filter(|step| !self.is_held_back(*step)).collect()
     }
 }

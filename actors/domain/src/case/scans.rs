@@ -261,11 +261,12 @@ fn ids(scan: Option<&Scan>) -> BTreeSet<FileId> {
 impl Case {
     /// Returns the scans that have files, ordered by document number.
     pub fn scans(&self) -> impl Iterator<Item = &Scan> {
-        self.scans.iter().map(|(_, scan)| scan.as_ref()).filter(|scan| !scan.files.is_empty())
+        self.scans.iter().filter_map(|(document, _)| self.scan(*document))
     }
 
-    /// Returns a document's scan, or `None` if it has no files.
+    /// Returns a document's scan, or `None` if it has no files or the document was struck out.
     pub fn scan(&self, document: u32) -> Option<&Scan> {
+        get(&self.documents, document)?;
         get(&self.scans, document).map(Arc::as_ref).filter(|scan| !scan.files.is_empty())
     }
 

@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// The note of a result that nobody decided.
-const AUTOMATIC_NOTE: &str = "Решение принято автоматически: все обязательные запросы исполнены";
+pub(super) const AUTOMATIC_NOTE: &str = "Решение принято автоматически: все обязательные запросы исполнены";
 
 impl Case {
     /// Appends steps to a decision. Returns the reply to the last one, with the warnings of all.

@@ -258,7 +258,7 @@ impl Case {
             Subject::Decision(number) => {
                 let record = get(&self.steps, number).filter(|record| record.is_decision());
                 if record.ok_or_else(|| unknown(signing.subject))?.stamp.by != context.origin.principal {
-                    access::head_of(context, &self.root.office)?;
+                    access::head_of(context, self.acting_office(context))?;
                 }
             }
             Subject::Request(number) if get(&self.requests, number).is_some() => {}

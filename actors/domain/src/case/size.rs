@@ -10,7 +10,7 @@
 //!   repeated without end. A full case can therefore always be finished.
 //! - Messages, timers and the replay of offline actions are never refused for size.
 
-use super::{Case, Document, Event, StepKind, StepRecord, get, scans::Scan};
+use super::{Case, Document, Event, StepKind, StepRecord, amend::Change, get, scans::Scan};
 use crate::{
     entity::{Principal, Refusal},
     refusal::{CASE_LIMIT, refuse},
@@ -53,7 +53,14 @@ impl DocumentBytes {
 /// Returns true if a case could take steps of this kind without end. Every other step leads towards the end of
 /// the case, or answers one of these.
 pub(super) const fn is_repeatable(step: StepKind) -> bool {
-    matches!(step, StepKind::Suspend | StepKind::ReturnForCorrection | StepKind::RequestInteragency)
+    matches!(
+        step,
+        StepKind::Suspend
+            | StepKind::ReturnForCorrection
+            | StepKind::RequestInteragency
+            | StepKind::Revoke
+            | StepKind::Extend
+    )
 }
 
 /// Returns a document's size as it is printed. HTML escapes some characters with up to six bytes.
@@ -109,6 +116,12 @@ impl Case {
     fn growth(&self, event: &Event) -> u64 {
         match event {
             Event::DocumentAdded(document) => document_bytes(document),
+            Event::Amended(amended) => match &amended.change {
+                Change::Document { before, after } => {
+                    document_bytes(after).saturating_sub(document_bytes(before))
+                }
+                Change::Struck(_) | Change::Result { .. } => 0,
+            },
             Event::Stepped(stepped) if is_repeatable(stepped.record.step.kind()) => {
                 step_bytes(&stepped.record)
             }
@@ -122,7 +135,11 @@ impl Case {
 
     /// Returns the size of a share. A scan belongs to the share of whoever changed it last.
     fn used(&self, share: Share) -> u64 {
-        let steps = self.steps().filter(|record| Share::of(&record.stamp.by) == share).map(step_bytes);
+        let steps = self
+            .steps()
+            .chain(self.revoked_steps())
+            .filter(|record| Share::of(&record.stamp.by) == share)
+            .map(step_bytes);
         let scans = self.scans.iter().filter(|(_, scan)| Share::of(&scan.changed.by) == share);
         self.document_bytes.0[share as usize]
             + steps.chain(scans.map(|(_, scan)| scan_bytes(scan))).sum::<u64>()

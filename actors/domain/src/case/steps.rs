@@ -53,9 +53,13 @@ impl Case {
                 .with("step", step.name())
                 .with("possible", allowed.join(", ")));
         }
+        if self.is_held_back(step.kind()) {
+            self.expect_not_waiting()?;
+        }
         if self.root.steps_last >= STEPS_MAX && super::size::is_repeatable(step.kind()) {
             return Err(refuse(CASE_LIMIT).with("steps", format!("at most {STEPS_MAX}")));
         }
+        self.expect_paper_for(step.kind(), context)?;
         if let Step::CompleteOnTheSpot { reference, received_by } = step {
             return self.complete_on_the_spot(reference, received_by, context);
         }
@@ -92,7 +96,7 @@ impl Case {
             step: recorded.unwrap_or_else(|| step.clone()),
             from,
             to,
-            stamp: stamp(&self.root.office, context),
+            stamp: stamp(self.acting_office(context), context),
             warnings,
             grounds: grounds.map(Box::new),
         };
@@ -226,8 +230,10 @@ impl Case {
                 keep(Lifecycle::Unclaimed { since_ms: now_ms, outcome: self.outcome() })
             }
             Step::Archive => keep(Lifecycle::Archived { after: self.state() }),
-            // Unreachable: the transition table never allows the first, and the second is taken as four steps.
-            Step::Recount { .. } | Step::CompleteOnTheSpot { .. } => keep(self.root.life.clone()),
+            // Unreachable: the transition table never allows the first three, and the last is taken as four steps.
+            Step::Recount { .. } | Step::Revoke { .. } | Step::Extend(_) | Step::CompleteOnTheSpot { .. } => {
+                keep(self.root.life.clone())
+            }
         })
     }
 
@@ -287,7 +293,8 @@ impl Case {
     /// warnings, because the applicant may insist and some documents are obtained by interagency request.
     fn accept(&self, place: &TermContext<'_>, context: &Context<'_>) -> Result<Change, Refusal> {
         let today = place.date(context.now_ms);
-        let deadlines = place.catalogue.service_deadlines(place.service, today, &place.office.region)?;
+        let deadlines =
+            place.catalogue.service_deadlines(place.service, self.term_start(today), &place.office.region)?;
         self.expect_same_form(place.service, place.catalogue)?;
         parties::expect_known_roles(&self.applicants, place.service)?;
         let mut warnings: Vec<_> =
@@ -302,7 +309,7 @@ impl Case {
             catalogue_version: place.catalogue.version(),
             deadlines,
             verified: place.service.term_verified(),
-            transfer: place.transfer_day(today)?,
+            transfer: place.transfer_day(self.term_start(today))?,
         };
         Ok(Change {
             life: Lifecycle::Accepted,

@@ -118,6 +118,9 @@ impl Markers {
 
 impl Case {
     pub(super) fn take_timer(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        if timer == super::complex::TIMER {
+            return Ok(self.report_to_followers(context));
+        }
         if timer == BODIES_TIMER {
             return Ok(self.forget_bodies(context));
         }

@@ -135,6 +135,20 @@ pub enum Command {
     Erase(Box<erasure::Order>),
     /// Places or releases a legal hold. The reply is [`Reply::None`].
     Hold(HoldChange),
+    /// Revokes a step, extends the term, or corrects a document row or the result.
+    Amend(Box<super::amend::Request>),
+    /// Creates a case that another system accepted.
+    Import(Box<super::import::OldCase>),
+    /// Assigns the case or comments on it.
+    Work(Box<super::work::Command>),
+    /// Sets the office in which the applicant collects the result. The reply is [`Reply::None`].
+    ChooseIssuer {
+        office: String,
+    },
+    /// An action of an authority's own staff. The reply is [`Reply::None`].
+    Authority(Box<super::authority::AuthorityAction>),
+    /// Joins a complex request, or stops waiting in one. The reply is [`Reply::None`].
+    Complex(super::complex::Command),
 }
 
 // The case itself decides which documents and steps a portal or connector may change.
@@ -188,8 +202,24 @@ rows! { Command {
     Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::DOCUMENTS),
     Self::PutAnswers(_) => completes(&["/okno.v1.CaseService/PutAnswers"], APPLICANT).since(level::SERVICES),
     Self::RecordFee(_) => completes(&["/okno.v1.CaseService/RecordFee"], OPERATOR).since(level::SERVICES),
+    Self::Complex(_) => completes(
+        &["/okno.v1.ComplexRequestService/JoinComplexRequest", "/okno.v1.ComplexRequestService/StopWaiting"],
+        OPERATOR,
+    )
+    .since(level::SERVICES),
     Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
+    Self::Amend(_) => completes(super::amend::METHODS, OPERATOR).since(level::SERVICES),
+    Self::Import(_) =>
+        begins(&["/okno.v1.MigrationService/ImportCase"], crate::command::ADMINS).since(level::SERVICES),
+    Self::Work(_) => completes(
+        &["/okno.v1.WorkService/AssignCase", "/okno.v1.WorkService/AddComment", "/okno.v1.WorkService/MarkCommentRead"],
+        OPERATOR,
+    )
+    .since(level::SERVICES),
+    Self::ChooseIssuer { .. } =>
+        completes(&["/okno.v1.RegionService/ChooseIssuingOffice"], OPERATOR).since(level::SERVICES),
+    Self::Authority(_) => completes(&["/okno.v1.AuthorityService/HandleAuthoritySet"], OPERATOR).since(level::SERVICES),
 } }
 
 impl Command {
@@ -479,6 +509,10 @@ pub enum Event {
         parts: Vec<String>,
     },
     Restricted(Box<Restriction>),
+    Amended(Box<super::amend::Amended>),
+    Imported(Arc<super::import::Imported>),
+    Work(super::work::Event),
+    Complex(super::complex::Event),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -638,7 +672,7 @@ pub struct Assignment {
     pub officer: String,
     pub since_ms: i64,
     /// True if the office's queue assigned the officer by workload (R-C13). Otherwise the officer opened the
-    /// case or took it over.
+    /// case, took it over or got it from a head.
     pub by_load: bool,
 }
 
@@ -675,4 +709,9 @@ pub enum Part {
     Erased(Arc<Tombstone>),
     /// The hold, blocks and withdrawn consent, named `restrictions:0001`.
     Restrictions(Arc<Restrictions>),
+    /// The state in which the case was imported, named `imported:0001`.
+    Imported(Arc<super::import::Imported>),
+    Work(super::work::Part),
+    /// The links to the other cases of a complex request, named `complex:0001`.
+    Complex(Arc<super::complex::Links>),
 }

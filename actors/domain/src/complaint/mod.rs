@@ -4,27 +4,40 @@
 //! Invariants:
 //!
 //! - Complaints are numbered consecutively per office and year, with a gap after a restore.
-//! - A complaint ends once, by a decision or by being forwarded. Only the office's head may end it, since it
-//!   may be about any officer.
-//! - Nobody ends a complaint against themselves. If it is against every head of the office, it goes to the
-//!   centre's founder (210-ФЗ 11.2, part 1), and any other officer may record that it was forwarded.
+//! - A complaint ends by a decision or by being forwarded. Only the office's head or the director decides it, since
+//!   it may be about any officer. The decision can be revoked until its answer is sent.
+//! - Nobody handles a complaint against themselves. One against the centre or its head goes to the founder
+//!   (210-ФЗ 11.2, part 1), and one against an authority goes there. Any officer may record that it was forwarded.
+//! - A correction has a reason and keeps what it replaced.
 //! - While it is open, its deadline follows the current production calendar. The deadline is frozen when it
 //!   ends.
 
+mod changes;
+mod redact;
 mod respondent;
+mod terms;
+
+pub use changes::{ATTACHMENTS_MAX, CORRECTIONS_MAX, Correction, Sent, Superseded};
+pub use terms::{DeadlineStatus, Recipient};
 
 use crate::{
     access,
-    catalogue::{Catalogue, Deadline, Term},
+    catalogue::{Deadline, Term},
     command::{OPERATOR, completes, rows},
     directory::{Directory, Role},
-    entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row},
+    entity::{
+        Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row, Send,
+    },
     erasure::{self, Category, Summary, Tombstone},
+    file::{FileId, FileRef},
     level,
     message::Message,
     number::CaseNumber,
     privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions},
-    refusal::{COMPLAINT_AGAINST_CALLER, COMPLAINT_CLOSED, COMPLAINT_UNKNOWN, TIMER_UNKNOWN, refuse},
+    refusal::{
+        COMPLAINT_AGAINST_CALLER, COMPLAINT_CLOSED, COMPLAINT_FOR_AUTHORITY, COMPLAINT_FOR_FOUNDER,
+        COMPLAINT_UNKNOWN, TIMER_UNKNOWN, refuse,
+    },
     register::{
         RegisterMessage, allow_line, decision_of, expect_text, invalid_field, number_wanted, unexpected,
     },
@@ -70,6 +83,16 @@ impl Ground {
     }
 }
 
+/// Whose act a complaint is about, which determines who decides it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Respondent {
+    Employee,
+    /// The head of the office or the director of the network.
+    Head,
+    Centre,
+    Authority,
+}
+
 /// The content of a complaint, as entered by the officer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lodged {
@@ -83,6 +106,9 @@ pub struct Lodged {
     pub against: String,
     pub text: String,
     pub case: Option<LinkedCase>,
+    /// `None` if the client did not say. Only `against` then tells whether the complaint is against the head.
+    #[serde(with = "Since::<9>", skip_serializing_if = "Since::<9>::is_absent")]
+    pub respondent: Option<Respondent>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,6 +131,19 @@ pub enum Outcome {
     },
 }
 
+impl Outcome {
+    /// Returns the outcome's code in reports and templates.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::Upheld => "upheld",
+            Self::PartlyUpheld => "partly-upheld",
+            Self::Rejected => "rejected",
+            Self::Unanswered => "unanswered",
+            Self::Forwarded { .. } => "forwarded",
+        }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ended {
     pub outcome: Outcome,
@@ -119,6 +158,12 @@ pub struct Ended {
     pub by: Principal,
     /// The deadline as calculated when the complaint ended.
     pub deadline: Option<Deadline>,
+    /// The day by which the violation will be remedied, if the complaint is upheld.
+    #[serde(with = "Since::<9>", skip_serializing_if = "Since::<9>::is_absent")]
+    pub remedy_by: Option<Date>,
+    /// The last day for sending the answer, if one is due.
+    #[serde(with = "Since::<9>", skip_serializing_if = "Since::<9>::is_absent")]
+    pub answer_due: Option<Date>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,6 +182,10 @@ pub struct Root {
     pub ended: Option<Ended>,
     #[serde(with = "Since::<9>")]
     pub restrictions: Restrictions,
+    #[serde(with = "Since::<9>")]
+    pub attachments: Vec<FileRef>,
+    #[serde(with = "Since::<9>")]
+    pub sent: Option<Sent>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,9 +201,32 @@ pub enum Command {
         answer: String,
         reference: String,
         on: Option<Date>,
+        #[serde(with = "Since::<9>")]
+        remedy_by: Option<Date>,
     },
     Erase(Box<erasure::Order>),
     Hold(HoldChange),
+    /// Replaces the content and the registration date. `seen` is the number of corrections that the caller saw.
+    Correct {
+        lodged: Box<Lodged>,
+        on: Date,
+        seen: u32,
+        reason: String,
+    },
+    /// Takes the decision back, so that the complaint is open again.
+    Revoke {
+        reason: String,
+    },
+    Attach(Vec<FileRef>),
+    RemoveFile {
+        file: FileId,
+        reason: String,
+    },
+    /// Records that the answer was sent. `on` is the date, if it is not today.
+    RecordSent {
+        means: String,
+        on: Option<Date>,
+    },
 }
 
 // Recording is allowed while new work is blocked, so that a complainant is not turned away.
@@ -163,33 +235,55 @@ rows! { Command {
     Self::End { .. } => completes(&["/okno.v1.ComplaintService/EndComplaint"], OPERATOR).since(level::DOCUMENTS),
     Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
+    Self::Correct { .. } =>
+        completes(&["/okno.v1.ComplaintService/CorrectComplaint"], OPERATOR).since(level::SERVICES),
+    Self::Revoke { .. } =>
+        completes(&["/okno.v1.ComplaintService/RevokeComplaintDecision"], OPERATOR).since(level::SERVICES),
+    Self::Attach(_) =>
+        completes(&["/okno.v1.ComplaintService/AttachComplaintFiles"], OPERATOR).since(level::SERVICES),
+    Self::RemoveFile { .. } =>
+        completes(&["/okno.v1.ComplaintService/RemoveComplaintFile"], OPERATOR).since(level::SERVICES),
+    Self::RecordSent { .. } =>
+        completes(&["/okno.v1.ComplaintService/RecordComplaintAnswerSent"], OPERATOR).since(level::SERVICES),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     Recorded(Box<Recorded>),
-    Numbered { number: u64 },
+    Numbered {
+        number: u64,
+    },
     Ended(Box<Ended>),
     Erased(Arc<Tombstone>),
     Restricted(Restriction),
+    /// `recorded` is the new record, if the correction replaced it.
+    Corrected {
+        correction: Arc<Correction>,
+        recorded: Option<Box<Recorded>>,
+    },
+    Attached(Box<FileRef>),
+    AnswerSent(Box<Sent>),
 }
 
-/// The only part of a complaint is its tombstone, named [`erasure::PART`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
+    /// The tombstone, named [`erasure::PART`].
     Erased(Arc<Tombstone>),
+    Correction(Arc<Correction>),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Complaint(Box<Root>, Option<Arc<Tombstone>>);
-
-/// A complaint's deadline and whether it was missed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct DeadlineStatus {
-    /// The deadline. `None` if the production calendar is not loaded for a year that the term spans.
-    pub deadline: Option<Deadline>,
-    /// True if the complaint is still open after its last day, or was ended after that day.
-    pub overdue: bool,
+pub struct Complaint {
+    root: Box<Root>,
+    corrections: Vec<Arc<Correction>>,
+    erased: Option<Arc<Tombstone>>,
+}
+
+fn check_lodged(lodged: &Lodged) -> Result<(), Refusal> {
+    expect_text("complainant", "Кто жалуется", &lodged.complainant, LINE_MAX)?;
+    allow_line("contact", "Куда ответить", &lodged.contact, LINE_MAX)?;
+    allow_line("against", "На кого", &lodged.against, LINE_MAX)?;
+    expect_text("text", "Суть жалобы", &lodged.text, TEXT_MAX)
 }
 
 fn today(office: &str, directory: &Directory, now_ms: i64) -> Date {
@@ -198,12 +292,12 @@ fn today(office: &str, directory: &Directory, now_ms: i64) -> Date {
 
 impl Complaint {
     pub fn head(&self) -> &Root {
-        &self.0
+        &self.root
     }
 
     /// Returns what decides the complaint's retention term, or `None` while it is open.
     pub fn age(&self) -> Option<Age<'_>> {
-        self.0.ended.as_ref().map(|ended| Age {
+        self.root.ended.as_ref().map(|ended| Age {
             class: RecordClass::Complaint,
             scope: "",
             since_ms: ended.at_ms,
@@ -212,41 +306,25 @@ impl Complaint {
 
     /// Returns the display number, e.g. `12/2026`, or an empty string until a number is assigned.
     pub fn number(&self) -> String {
-        let recorded = self.0.recorded.as_ref().filter(|_| self.0.number != 0);
-        recorded.map_or_else(String::new, |recorded| format!("{}/{}", self.0.number, recorded.on.year()))
-    }
-
-    pub fn deadline_status(
-        &self,
-        catalogue: &Catalogue,
-        directory: &Directory,
-        now_ms: i64,
-    ) -> DeadlineStatus {
-        let Some(Recorded { lodged, on, .. }) = &self.0.recorded else { return DeadlineStatus::default() };
-        let (deadline, day) = match &self.0.ended {
-            Some(ended) => (ended.deadline.clone(), ended.on),
-            None => {
-                let region = directory.office(&lodged.office).map_or("", |office| &office.region);
-                let deadline = catalogue.deadline(&lodged.ground.term(), *on, region).ok();
-                (deadline, today(&lodged.office, directory, now_ms))
-            }
-        };
-        DeadlineStatus { overdue: deadline.as_ref().is_some_and(|deadline| deadline.date < day), deadline }
+        let recorded = self.root.recorded.as_ref().filter(|_| self.root.number != 0);
+        recorded.map_or_else(String::new, |recorded| format!("{}/{}", self.root.number, recorded.on.year()))
     }
 
     /// Returns true if the complaint is against the person with this id.
     pub fn is_against(&self, person: &str, directory: &Directory) -> bool {
-        self.0.recorded.as_ref().zip(directory.person(person)).is_some_and(
+        self.root.recorded.as_ref().zip(directory.person(person)).is_some_and(
             |(Recorded { lodged, .. }, person)| {
                 let office = directory.office(&lodged.office).map_or("", |office| &office.name);
-                respondent::names(&lodged.against, person, office)
+                let is_own_head = person.role == Role::Head && person.offices.contains(&lodged.office);
+                (is_own_head && lodged.respondent == Some(Respondent::Head))
+                    || respondent::names(&lodged.against, person, office)
             },
         )
     }
 
     /// Returns true if the office has a head, and the complaint is against every one of them.
     pub fn is_against_head(&self, directory: &Directory) -> bool {
-        let Some(Recorded { lodged, .. }) = &self.0.recorded else { return false };
+        let Some(Recorded { lodged, .. }) = &self.root.recorded else { return false };
         let mut heads = directory
             .people()
             .filter(|person| person.role == Role::Head && person.offices.contains(&lodged.office))
@@ -254,43 +332,62 @@ impl Complaint {
         heads.peek().is_some() && heads.all(|head| self.is_against(&head.id, directory))
     }
 
-    fn authorise_end(&self, outcome: &Outcome, context: &Context<'_>) -> Result<(), Refusal> {
-        let office = self.office()?;
-        access::officer_of(context, office)?;
-        if self.is_against(&context.origin.principal.id, context.directory) {
+    /// Checks that the caller is the director or works in the office, and that the complaint is not against them.
+    /// Unless `any_officer` is set, a caller from the office must be its head.
+    fn expect_staff(&self, any_officer: bool, context: &Context<'_>) -> Result<(), Refusal> {
+        let (office, caller) = (self.office()?, &context.origin.principal.id);
+        let is_director =
+            context.directory.person(caller).is_some_and(|person| person.role == Role::Director);
+        if !is_director {
+            access::officer_of(context, office)?;
+        }
+        if self.is_against(caller, context.directory) {
             return Err(refuse(COMPLAINT_AGAINST_CALLER));
         }
-        if matches!(outcome, Outcome::Forwarded { .. }) && self.is_against_head(context.directory) {
-            return Ok(());
+        if is_director || any_officer { Ok(()) } else { access::head_of(context, office) }
+    }
+
+    fn authorise_end(&self, outcome: &Outcome, context: &Context<'_>) -> Result<(), Refusal> {
+        let (recipient, forwards) =
+            (self.recipient(context.directory), matches!(outcome, Outcome::Forwarded { .. }));
+        self.expect_staff(forwards && recipient.is_some(), context)?;
+        match recipient.filter(|_| !forwards) {
+            Some(Recipient::Founder) => Err(refuse(COMPLAINT_FOR_FOUNDER)),
+            Some(Recipient::Authority) => Err(refuse(COMPLAINT_FOR_AUTHORITY)),
+            None => Ok(()),
         }
-        access::head_of(context, office)
+    }
+
+    pub fn recorded(&self) -> Result<&Recorded, Refusal> {
+        self.root.recorded.as_ref().ok_or_else(|| refuse(COMPLAINT_UNKNOWN))
     }
 
     fn office(&self) -> Result<&str, Refusal> {
-        let recorded = self.0.recorded.as_ref().ok_or_else(|| refuse(COMPLAINT_UNKNOWN))?;
-        Ok(&recorded.lodged.office)
+        Ok(&self.recorded()?.lodged.office)
     }
 
     fn erase(&self, order: &erasure::Order, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        if self.1.is_some() {
+        if self.erased.is_some() {
             return Ok(decision_of(Vec::new(), ()));
         }
-        order.expect_free(&self.0.restrictions, self.age(), context)?;
+        order.expect_free(&self.root.restrictions, self.age(), context)?;
         let summary = self.office().map(|office| Summary {
             number: self.number(),
             office: office.to_owned(),
             service: String::new(),
-            categories: vec![Category::Name, Category::Contacts, Category::Statement],
+            categories: [Category::Name, Category::Contacts, Category::Statement]
+                .into_iter()
+                .chain(self.held_files().next().map(|_| Category::Files))
+                .collect(),
         });
-        let tombstone = order.tombstone(summary, self.0.ended.is_none(), context)?;
-        Ok(decision_of(vec![Event::Erased(tombstone)], ()))
+        let tombstone = order.tombstone(summary, self.root.ended.is_none(), context)?;
+        let sends =
+            self.held_files().map(|id| Send { target: id.entity(), message: Message::FileErased }).collect();
+        Ok(Decision { sends, ..decision_of(vec![Event::Erased(tombstone)], ()) })
     }
 
     fn record(lodged: &Lodged, on: Option<Date>, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        expect_text("complainant", "Кто жалуется", &lodged.complainant, LINE_MAX)?;
-        allow_line("contact", "Куда ответить", &lodged.contact, LINE_MAX)?;
-        allow_line("against", "На кого", &lodged.against, LINE_MAX)?;
-        expect_text("text", "Суть жалобы", &lodged.text, TEXT_MAX)?;
+        check_lodged(lodged)?;
         let today = today(&lodged.office, context.directory, context.now_ms);
         let on = on.unwrap_or(today);
         if on > today || on < plus_days(today, -BACK_DAYS_MAX) {
@@ -314,30 +411,37 @@ impl Entity for Complaint {
     type Part = Part;
 
     fn empty(_id: &str) -> Self {
-        Self(Box::default(), None)
+        Self::default()
     }
 
     fn exists(&self) -> bool {
-        self.0.recorded.is_some() || self.1.is_some()
+        self.root.recorded.is_some() || self.erased.is_some()
     }
 
     fn tombstone(&self) -> Option<&Tombstone> {
-        self.1.as_deref()
+        self.erased.as_deref()
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         match command {
             Command::Erase(order) => self.erase(order, context),
-            _ if self.1.is_some() => Err(erasure::erased()),
+            _ if self.erased.is_some() => Err(erasure::erased()),
             Command::Hold(change) => {
                 self.office()?;
-                Ok(decision_of(vec![Event::Restricted(self.0.restrictions.decide(change, context)?)], ()))
+                Ok(decision_of(vec![Event::Restricted(self.root.restrictions.decide(change, context)?)], ()))
             }
             // The id is derived from the request, so this is a retry.
             Command::Record { .. } if self.exists() => Ok(decision_of(Vec::new(), ())),
             Command::Record { lodged, on } => Self::record(lodged, *on, context),
-            Command::End { .. } if self.0.ended.is_some() => Err(refuse(COMPLAINT_CLOSED)),
-            Command::End { outcome, answer, reference, on } => {
+            Command::Correct { lodged, on, seen, reason } => {
+                self.correct((lodged.as_ref(), *on), *seen, reason, context)
+            }
+            Command::Revoke { reason } => self.revoke(reason, context),
+            Command::Attach(files) => self.attach(files),
+            Command::RemoveFile { file, reason } => self.remove_file(*file, reason, context),
+            Command::RecordSent { means, on } => self.record_sent(means, *on, context),
+            Command::End { .. } if self.root.ended.is_some() => Err(refuse(COMPLAINT_CLOSED)),
+            Command::End { outcome, answer, reference, on, remedy_by } => {
                 if let Outcome::Forwarded { to } = outcome {
                     expect_text("forwarded_to", "Куда направлена", to, LINE_MAX)?;
                 }
@@ -345,7 +449,7 @@ impl Entity for Complaint {
                 allow_line("reference", "Исходящий номер", reference, LINE_MAX)?;
                 let today = today(self.office()?, context.directory, context.now_ms);
                 let on = on.unwrap_or(today);
-                if on > today || self.0.recorded.as_ref().is_some_and(|recorded| on < recorded.on) {
+                if on > today || self.root.recorded.as_ref().is_some_and(|recorded| on < recorded.on) {
                     let russian = "День решения — не раньше регистрации и не позже сегодняшнего";
                     return Err(invalid_field(
                         "ended_on",
@@ -353,7 +457,20 @@ impl Entity for Complaint {
                         "a day from that of registration to today",
                     ));
                 }
+                if remedy_by.is_some_and(|day| {
+                    day < on || !matches!(outcome, Outcome::Upheld | Outcome::PartlyUpheld)
+                }) {
+                    let russian =
+                        "Срок устранения бывает у удовлетворённой жалобы, и он не раньше дня решения";
+                    return Err(invalid_field(
+                        "remedy_by",
+                        russian,
+                        "only if upheld, and not before the decision",
+                    ));
+                }
                 let ended = Ended {
+                    remedy_by: *remedy_by,
+                    answer_due: terms::answer_due(outcome, on, self.office()?, context),
                     outcome: outcome.clone(),
                     answer: answer.clone(),
                     reference: reference.clone(),
@@ -376,14 +493,16 @@ impl Entity for Complaint {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match message {
-            Message::Privacy(message) if self.0.recorded.is_some() => {
-                self.0.restrictions.receive((source, *message), context.now_ms, Event::Restricted)
+            Message::Privacy(message) if self.root.recorded.is_some() => {
+                self.root.restrictions.receive((source, *message), context.now_ms, Event::Restricted)
             }
             Message::Register(RegisterMessage::PlaceGiven { number })
-                if self.0.recorded.is_some() && self.0.number == 0 =>
+                if self.root.recorded.is_some() && self.root.number == 0 =>
             {
                 Ok(decision_of(vec![Event::Numbered { number: *number }], ()))
             }
+            // A file only acknowledges a hold.
+            _ if source.kind == Kind::File => Ok(decision_of(Vec::new(), ())),
             _ => Err(unexpected(source, message)),
         }
     }
@@ -394,48 +513,76 @@ impl Entity for Complaint {
 
     fn evolve(&mut self, event: &Event, _meta: &EventMeta) {
         match event {
-            Event::Recorded(recorded) => self.0.recorded = Some(recorded.as_ref().clone()),
-            Event::Restricted(change) => self.0.restrictions.apply(change),
-            Event::Numbered { number } => self.0.number = *number,
-            Event::Ended(ended) => self.0.ended = Some(ended.as_ref().clone()),
-            Event::Erased(tombstone) => *self = Self(Box::default(), Some(Arc::clone(tombstone))),
+            Event::Recorded(recorded) => self.root.recorded = Some(recorded.as_ref().clone()),
+            Event::Restricted(change) => self.root.restrictions.apply(change),
+            Event::Numbered { number } => self.root.number = *number,
+            Event::Ended(ended) => self.root.ended = Some(ended.as_ref().clone()),
+            Event::Erased(tombstone) => {
+                *self = Self { erased: Some(Arc::clone(tombstone)), ..Self::default() }
+            }
+            Event::Corrected { correction, recorded } => {
+                self.apply_correction(correction, recorded.as_deref())
+            }
+            Event::Attached(file) => self.root.attachments.push(file.as_ref().clone()),
+            Event::AnswerSent(sent) => self.root.sent = Some(sent.as_ref().clone()),
         }
     }
 
     fn touched(event: &Event) -> Vec<PartName> {
-        matches!(event, Event::Erased(_)).then(|| erasure::PART.to_owned()).into_iter().collect()
+        match event {
+            Event::Erased(_) => {
+                (1..=CORRECTIONS_MAX).map(changes::part_name).chain([erasure::PART.to_owned()]).collect()
+            }
+            Event::Corrected { correction, .. } => vec![changes::part_name(correction.number)],
+            _ => Vec::new(),
+        }
     }
 
     fn level(event: &Event) -> u32 {
-        if matches!(event, Event::Erased(_) | Event::Restricted(_)) {
-            level::LIFE_CYCLE
-        } else {
-            level::DOCUMENTS
+        match event {
+            Event::Recorded(_) | Event::Numbered { .. } | Event::Ended(_) => level::DOCUMENTS,
+            Event::Erased(_) | Event::Restricted(_) => level::LIFE_CYCLE,
+            Event::Corrected { .. } | Event::Attached(_) | Event::AnswerSent(_) => level::SERVICES,
         }
     }
 
     fn root(&self) -> Root {
-        (*self.0).clone()
+        (*self.root).clone()
     }
 
     fn part(&self, name: &str) -> Option<Part> {
-        self.1.clone().filter(|_| name == erasure::PART).map(Part::Erased)
+        if name == erasure::PART {
+            return self.erased.clone().map(Part::Erased);
+        }
+        self.corrections
+            .iter()
+            .find(|one| changes::part_name(one.number) == name)
+            .cloned()
+            .map(Part::Correction)
     }
 
     fn load(_id: &str, root: Root, mut parts: Vec<(PartName, Part)>) -> Self {
-        Self(Box::new(root), parts.pop().map(|(_, Part::Erased(tombstone))| tombstone))
+        let mut complaint = Self { root: Box::new(root), ..Self::default() };
+        parts.sort_by(|(one, _), (other, _)| one.cmp(other));
+        for (_, part) in parts {
+            match part {
+                Part::Erased(tombstone) => complaint.erased = Some(tombstone),
+                Part::Correction(correction) => complaint.corrections.push(correction),
+            }
+        }
+        complaint
     }
 
     fn rows(&self, part: Option<&str>) -> Vec<Row> {
-        if let (Some(erasure::PART), Some(tombstone)) = (part, &self.1) {
+        if let (Some(erasure::PART), Some(tombstone)) = (part, &self.erased) {
             return tombstone.rows(Kind::Complaint);
         }
-        let (None, Some(Recorded { lodged, on, at_ms, .. })) = (part, &self.0.recorded) else {
+        let (None, Some(Recorded { lodged, on, at_ms, .. })) = (part, &self.root.recorded) else {
             return Vec::new();
         };
         let mut rows = vec![keys::complaint_by_day(&lodged.office, *on, *at_ms)];
-        rows.extend(self.0.ended.is_none().then(|| keys::complaint_open(&lodged.office, *on, *at_ms)));
-        rows.extend(self.0.restrictions.row());
+        rows.extend(self.is_pending().then(|| keys::complaint_open(&lodged.office, *on, *at_ms)));
+        rows.extend(self.root.restrictions.row());
         rows
     }
 
@@ -446,6 +593,15 @@ impl Entity for Complaint {
         match command {
             Command::Record { lodged, .. } => access::officer_of(context, &lodged.office),
             Command::End { outcome, .. } => self.authorise_end(outcome, context),
+            Command::Attach(_) | Command::RecordSent { .. } => self.expect_staff(true, context),
+            Command::Correct { .. } | Command::RemoveFile { .. } => {
+                self.expect_staff(self.recorded()?.by == context.origin.principal, context)
+            }
+            Command::Revoke { .. } => {
+                let is_own =
+                    self.root.ended.as_ref().is_some_and(|ended| ended.by == context.origin.principal);
+                self.expect_staff(is_own, context)
+            }
             Command::Erase(order) => order.authorise(context),
             Command::Hold(_) => privacy::expect_responsible(context),
         }

@@ -76,7 +76,7 @@ fn mean_head(against: &[String], office: &str) -> bool {
 }
 
 /// Returns true if `against` names the person by surname or id, or names the head of the office called `office`
-/// and the person is a head.
+/// and the person is a head. The director is named only by that very title.
 pub(super) fn names(against: &str, person: &Person, office: &str) -> bool {
     let said = words(against);
     let surname = words(person.name.split_whitespace().next().unwrap_or_default());
@@ -85,6 +85,9 @@ pub(super) fn names(against: &str, person: &Person, office: &str) -> bool {
     said.iter().any(|word| surname.iter().any(|part| part.chars().count() > 1 && is_same_word(part, word)))
         || against.split_whitespace().any(is_id)
         || (person.role == Role::Head && mean_head(&said, office))
+        || (person.role == Role::Director
+            && mean_head(&said, office)
+            && said.iter().any(|word| word.starts_with("директор")))
 }
 
 #[cfg(test)]
@@ -92,7 +95,13 @@ mod tests {
     use super::*;
 
     fn is_named(against: &str, name: &str, role: Role) -> bool {
-        let person = Person { id: "p.primer".into(), name: name.into(), role, offices: Vec::new() };
+        let person = Person {
+            id: "p.primer".into(),
+            name: name.into(),
+            role,
+            offices: Vec::new(),
+            position: Default::default(),
+        };
         names(against, &person, "МФЦ «Тихая улица»")
     }
 

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The maximum length of names and addresses, in characters.
-const NAME_MAX: usize = 300;
+pub(super) const NAME_MAX: usize = 300;
 /// The maximum length of codes and ids.
 const CODE_MAX: usize = 64;
 /// The maximum length of an office code, which appears in the index keys of every case.
@@ -23,6 +23,7 @@ pub(super) fn office(office: &Office) -> Result<(), Refusal> {
     expect_len("office.name", &office.name, NAME_MAX)?;
     expect_len("office.address", &office.address, NAME_MAX)?;
     expect_len("office.time_zone", &office.time_zone, CODE_MAX)?;
+    office.details.check()?;
     if !office.region.is_empty() {
         expect_code("office.region", &office.region, CODE_MAX)?;
     }

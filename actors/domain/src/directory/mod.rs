@@ -6,9 +6,12 @@
 //! - Every window belongs to an existing office. Every office of a person existed when the person was stored.
 //! - A workstation is assigned to at most one window.
 //! - Queue settings and special days belong to an existing office and are removed with it.
+//! - Absences and their substitutes name existing people.
 //! - The version increases by one with every change. A command that changes nothing produces no event.
 
+mod absences;
 mod check;
+mod details;
 mod devices;
 mod grants;
 mod opening;
@@ -19,6 +22,8 @@ mod typed;
 mod types;
 mod zone;
 
+pub use absences::{Absence, Absences};
+pub use details::{OfficeDetails, Position};
 pub use opening::{OpeningHours, Timetable};
 pub use queue_settings::{
     BookingSettings, CLOSED_DAYS_MAX, DayHours, ExternalSystem, PriorityCategory, QueueSettings,
@@ -50,7 +55,7 @@ use std::{
     collections::BTreeMap,
     sync::{Arc, LazyLock},
 };
-use types::{grant_part, office_part, person_part, settings_part, special_part, window_part};
+use types::{absences_part, grant_part, office_part, person_part, settings_part, special_part, window_part};
 
 /// The id of the single directory entity.
 pub const ENTITY_ID: &str = "region";
@@ -70,6 +75,8 @@ pub struct Directory {
     /// The grants by id, one map for each of [`Grantee::ALL`].
     grants: [BTreeMap<String, Arc<Grant>>; 3],
     privacy: Policy,
+    /// The absences, keyed by person. No list is empty.
+    absences: BTreeMap<String, Arc<Absences>>,
     /// Maps a workstation to its window. Derived from `windows`.
     workstations: BTreeMap<String, (String, String)>,
 }
@@ -166,8 +173,9 @@ impl Directory {
         Ok(self.unless_same(existing, window, || Event::WindowPut(Arc::new(window.clone()))))
     }
 
-    fn put_person(&self, person: &Person) -> Result<Vec<Event>, Refusal> {
+    fn put_person(&self, person: &Person, context: &Context<'_>) -> Result<Vec<Event>, Refusal> {
         check::person(person)?;
+        person.check_position(self.person(&person.id), context.catalogue)?;
         for office in &person.offices {
             self.known_office(office)?;
         }
@@ -243,7 +251,9 @@ impl Directory {
         Ok(match command {
             Command::PutOffice(office) => self.put_office(office, context.now_ms)?,
             Command::PutWindow(window) => self.put_window(window)?,
-            Command::PutPerson(person) => self.put_person(person)?,
+            Command::PutPerson(person) => self.put_person(person, context)?,
+            Command::PutAbsence { person, absence } => self.put_absence(person, absence, context.now_ms)?,
+            Command::RemoveAbsence { person, first_day } => self.remove_absence(person, *first_day)?,
             Command::PutQueueSettings(settings) => self.put_queue_settings(settings)?,
             Command::PutTimetable { settings, days } => {
                 let mut events = self.put_queue_settings(settings)?;
@@ -262,7 +272,9 @@ impl Directory {
                 if self.person(id).is_none() {
                     return Err(refuse(DIRECTORY_ENTRY_UNKNOWN).with("person", id.clone()));
                 }
-                vec![Event::PersonRemoved { id: id.clone() }]
+                let mut events = self.remove_from_absences(id);
+                events.push(Event::PersonRemoved { id: id.clone() });
+                events
             }
             Command::Resting { seen, change } => self.conditional(seen, change, context)?,
             Command::PutGrant(grant) => self.put_grant(grant, context)?,
@@ -401,6 +413,12 @@ impl Entity for Directory {
             Event::PersonRemoved { id } => {
                 self.people.remove(id);
             }
+            Event::AbsencesPut(all) if all.periods.is_empty() => {
+                self.absences.remove(&all.person);
+            }
+            Event::AbsencesPut(all) => {
+                self.absences.insert(all.person.clone(), Arc::clone(all));
+            }
             Event::GrantPut(grant) => self.insert_grant(Arc::clone(grant)),
             Event::TermsConfirmed { generation } => self.privacy.generation = Some(*generation),
             Event::RetentionPut(rule) => self.privacy.put(rule),
@@ -424,6 +442,7 @@ impl Entity for Directory {
             Event::PersonPut(person) => person_part(&person.id),
             Event::WindowRemoved { office, number } => window_part(office, number),
             Event::PersonRemoved { id } => person_part(id),
+            Event::AbsencesPut(all) => absences_part(&all.person),
             Event::TermsConfirmed { .. } => retention::GENERATION_PART.to_owned(),
             Event::RetentionPut(rule) => rule.part_name(),
             Event::PrivacySettingsPut(_) => retention::SETTINGS_PART.to_owned(),
@@ -447,6 +466,9 @@ impl Entity for Directory {
             Event::QueueSettingsPut(settings) if settings.rating_needs_code => level::ACCESS,
             Event::GrantPut(_) | Event::ModeSet { .. } | Event::StartedStrict => level::ACCESS,
             Event::WindowPut(window) if window.scanner.is_some() => level::INTAKE,
+            Event::AbsencesPut(_) => level::SERVICES,
+            Event::OfficePut(office) if *office.details != OfficeDetails::default() => level::SERVICES,
+            Event::PersonPut(person) if person.position != Position::default() => level::SERVICES,
             Event::PersonPut(person) => person.role.level(),
             _ => level::BASE,
         }
@@ -470,6 +492,7 @@ impl Entity for Directory {
             "privacy" if name == retention::GENERATION_PART => {
                 self.privacy.generation.map(|generation| Part::TermsConfirmed { generation })
             }
+            "absences" => self.absences.get(key).cloned().map(Part::Absences),
             "retention" => self.retention_part(key),
             "privacy" if name == retention::SETTINGS_PART => {
                 self.privacy.settings.clone().map(Part::PrivacySettings)
@@ -492,6 +515,9 @@ impl Entity for Directory {
                 Part::TermsConfirmed { generation } => directory.privacy.generation = Some(generation),
                 Part::Retention(rule) => directory.privacy.put(&rule),
                 Part::PrivacySettings(settings) => directory.privacy.settings = Some(settings),
+                Part::Absences(all) => {
+                    directory.absences.insert(all.person.clone(), all);
+                }
                 Part::Grant(grant) => directory.insert_grant(grant),
                 Part::Window(window) => directory.insert_window(window),
                 Part::Person(person) => {
@@ -523,6 +549,9 @@ impl Entity for Directory {
             Command::CasesUpToDate { .. } | Command::CreateKey(_) => Ok(()),
             Command::PutRetention { .. } | Command::PutPrivacySettings(_) => {
                 privacy::expect_responsible(context)
+            }
+            Command::PutAbsence { person, .. } | Command::RemoveAbsence { person, .. } => {
+                self.expect_superior(person, context)
             }
             Command::Resting { change, .. } => self.authorise(change, context),
             _ => access::administrator(context).and_then(|()| self.expect_same_own_rights(command, context)),

@@ -37,6 +37,11 @@ impl Directory {
                 number.clone_from(&known.number);
             }
         };
+        let person = |id: &mut String| {
+            if let Some(known) = self.person_typed(id) {
+                id.clone_from(&known.id);
+            }
+        };
         match &mut command {
             // The code is stored as given. One that only looks like another office's creates a new office.
             Command::PutOffice(put) => *put = zone::resolve(put, self.office(&put.code), now_ms)?,
@@ -47,9 +52,11 @@ impl Directory {
             }
             Command::RemoveOffice { code } => office(code),
             Command::RemoveWindow { office, number } => window(office, number),
-            Command::RemovePerson { id } => {
-                if let Some(known) = self.person_typed(id) {
-                    id.clone_from(&known.id);
+            Command::RemovePerson { id } | Command::RemoveAbsence { person: id, .. } => person(id),
+            Command::PutAbsence { person: id, absence } => {
+                person(id);
+                if !absence.substitute.is_empty() {
+                    person(&mut absence.substitute);
                 }
             }
             Command::PutGrant(grant) => {

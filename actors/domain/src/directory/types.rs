@@ -1,6 +1,6 @@
 //! The entries, commands, events and replies of the directory.
 
-use super::{queue_settings::QueueSettings, scanner::Scanner};
+use super::{Absence, Absences, OfficeDetails, Position, queue_settings::QueueSettings, scanner::Scanner};
 use crate::{
     command::{ADMINS, NODE, completes, rows},
     entity::PartName,
@@ -47,6 +47,8 @@ pub struct Office {
     /// The ids of the hall boards that are bound to this office.
     #[serde(with = "Since::<9>")]
     pub boards: Vec<String>,
+    #[serde(with = "Since::<9>")]
+    pub details: Box<OfficeDetails>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -93,11 +95,29 @@ pub enum Role {
     Editor,
     /// Reads the audit trail and the report of rights, and has no access to cases or queues.
     Security,
+    /// Heads the network: reads the cases and reports of all offices, and handles complaints.
+    Director,
+    /// Carries paper between offices.
+    Courier,
+    /// Tells callers the status of their cases and books visits, in any office.
+    CallOperator,
+    /// Works for an authority, and handles the sets that were sent to it.
+    Authority,
 }
 
 impl Role {
-    pub const ALL: [Self; 6] =
-        [Self::Officer, Self::Head, Self::Administrator, Self::Auditor, Self::Editor, Self::Security];
+    pub const ALL: [Self; 10] = [
+        Self::Officer,
+        Self::Head,
+        Self::Administrator,
+        Self::Auditor,
+        Self::Editor,
+        Self::Security,
+        Self::Director,
+        Self::Courier,
+        Self::CallOperator,
+        Self::Authority,
+    ];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -107,13 +127,19 @@ impl Role {
             Self::Auditor => "auditor",
             Self::Editor => "editor",
             Self::Security => "security",
+            Self::Director => "director",
+            Self::Courier => "courier",
+            Self::CallOperator => "call-operator",
+            Self::Authority => "authority",
         }
     }
 
     /// Returns the lowest feature level at which a person may have this role.
     pub const fn level(self) -> u32 {
         match self {
-            Self::Editor => level::SERVICES,
+            Self::Editor | Self::Director | Self::Courier | Self::CallOperator | Self::Authority => {
+                level::SERVICES
+            }
             Self::Security => level::ACCESS,
             Self::Officer | Self::Head | Self::Administrator | Self::Auditor => level::BASE,
         }
@@ -133,6 +159,8 @@ pub struct Person {
     pub role: Role,
     /// The codes of the offices that the person works in.
     pub offices: Vec<String>,
+    #[serde(with = "Since::<9>")]
+    pub position: Position,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -186,6 +214,15 @@ pub enum Command {
         confirmed: bool,
     },
     PutPrivacySettings(Box<privacy::Settings>),
+    /// Adds an absence, or replaces the one with the same first day.
+    PutAbsence {
+        person: String,
+        absence: Absence,
+    },
+    RemoveAbsence {
+        person: String,
+        first_day: Date,
+    },
 }
 
 /// The state in which the caller of a conditional change saw the entry.
@@ -211,6 +248,7 @@ impl Command {
             Self::PutTimetable { settings, .. } => {
                 return vec![settings_part(&settings.office), special_part(&settings.office)];
             }
+            Self::PutAbsence { person, .. } | Self::RemoveAbsence { person, .. } => absences_part(person),
             Self::Resting { change, .. } => return change.parts(),
             Self::PutGrant(grant) => grant_part(grant.kind, &grant.id),
             Self::RevokeGrant { kind, id } => grant_part(*kind, id),
@@ -235,6 +273,10 @@ pub(super) fn settings_part(office: &str) -> PartName {
 
 pub(super) fn person_part(id: &str) -> PartName {
     format!("person:{id}")
+}
+
+pub(super) fn absences_part(id: &str) -> PartName {
+    format!("absences:{id}")
 }
 
 pub(super) fn grant_part(kind: Grantee, id: &str) -> PartName {
@@ -276,6 +318,9 @@ rows! { Command {
         completes(&["/okno.v1.PrivacyService/PutRetentionTerm"], ADMINS).since(level::LIFE_CYCLE),
     Self::PutPrivacySettings(_) =>
         completes(&["/okno.v1.PrivacyService/PutPrivacySettings"], ADMINS).since(level::LIFE_CYCLE),
+    Self::PutAbsence { .. } => completes(&["/okno.v1.DirectoryService/PutAbsence"], ADMINS).since(level::SERVICES),
+    Self::RemoveAbsence { .. } =>
+        completes(&["/okno.v1.DirectoryService/RemoveAbsence"], ADMINS).since(level::SERVICES),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -319,6 +364,8 @@ pub enum Event {
     TermsConfirmed {
         generation: u64,
     },
+    /// A person's absences were replaced with this list.
+    AbsencesPut(Arc<Absences>),
 }
 
 impl Event {
@@ -360,7 +407,7 @@ pub struct Root {
 }
 
 /// A directory entry, stored as a part named `office:<code>`, `window:<office>:<number>`, `person:<id>`,
-/// `queue-settings:<office>`, `special-days:<office>` or `grant:<kind>:<id>`.
+/// `queue-settings:<office>`, `special-days:<office>`, `absences:<id>` or `grant:<kind>:<id>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Office(Arc<Office>),
@@ -372,4 +419,5 @@ pub enum Part {
     Retention(Arc<RetentionRule>),
     PrivacySettings(Arc<privacy::Settings>),
     TermsConfirmed { generation: u64 },
+    Absences(Arc<Absences>),
 }

@@ -13,7 +13,6 @@ use crate::{
         correspondence::{Correspondence, Correspondences},
     },
     channel::{self, InboundRecord, InboundState, Outgoing},
-    complaint::{self, Lodged},
     entity::Kind,
     entry,
     exchange::{BodyRef, Outcome},
@@ -39,7 +38,7 @@ pub const fn is_shared(kind: Kind) -> bool {
 pub fn event(event: &AnyEvent) -> Option<AnyEvent> {
     match event {
         AnyEvent::Case(event) => case_event(event).map(AnyEvent::Case),
-        AnyEvent::Complaint(event) => Some(AnyEvent::Complaint(complaint_event(event)?)),
+        AnyEvent::Complaint(event) => event.redacted().map(AnyEvent::Complaint),
         AnyEvent::Entry(entry::Event::Numbered { .. } | entry::Event::Erased(_)) => Some(event.clone()),
         AnyEvent::Entry(_) => None,
         AnyEvent::Queue(event) => Some(AnyEvent::Queue(queue_event(event))),
@@ -139,6 +138,15 @@ fn case_event(event: &case::Event) -> Option<case::Event> {
             cleared: stepped.cleared.clone(),
             edition: stepped.edition,
         })),
+        // Reports credit a hand-out to the office that holds the paper.
+        E::Handover(_) if event.located().is_some() => event.clone(),
+        E::Imported(imported) => E::Imported(Arc::new(case::import::Imported {
+            old_number: String::new(),
+            life: life(&imported.life),
+            due: imported.due.clone(),
+            marks: imported.marks.clone(),
+            on_portal: imported.on_portal,
+        })),
         E::Asked(update) => E::Asked(exchange_update(update)),
         E::Exchanged(update) => E::Exchanged(exchange_update(update)),
         E::Erased { tombstone, .. } => E::Erased { tombstone: Arc::clone(tombstone), parts: Vec::new() },
@@ -179,6 +187,11 @@ fn step(step: &Step) -> Step {
         }
         Step::SendToAuthority { .. } => Step::SendToAuthority { register_number: none() },
         Step::Resume { .. } => Step::Resume { note: none() },
+        Step::Revoke { step, of, .. } => Step::Revoke { step: *step, of: *of, reason: none() },
+        Step::Extend(extension) => {
+            let (until, before) = (extension.until, extension.before.clone());
+            Step::Extend(Box::new(case::extend::Extension { until, ground: none(), before }))
+        }
         Step::ReceiveResult { .. } => Step::ReceiveResult { reference: none(), note: none() },
         Step::ReceiveRefusal { .. } => Step::ReceiveRefusal { reason: none(), reference: none() },
         Step::MakeReady { .. } => Step::MakeReady { note: none() },
@@ -291,40 +304,6 @@ fn outcome(outcome: &Outcome) -> Outcome {
         Outcome::Answered | Outcome::Expired | Outcome::Withdrawn | Outcome::Refused { .. } => {
             outcome.clone()
         }
-    }
-}
-
-fn complaint_event(event: &complaint::Event) -> Option<complaint::Event> {
-    use complaint::Event as E;
-    let none = String::new;
-    match event {
-        E::Recorded(recorded) => Some(E::Recorded(Box::new(complaint::Recorded {
-            lodged: Lodged {
-                office: recorded.lodged.office.clone(),
-                complainant: none(),
-                contact: none(),
-                ground: recorded.lodged.ground,
-                against: none(),
-                text: none(),
-                case: None,
-            },
-            on: recorded.on,
-            at_ms: recorded.at_ms,
-            by: recorded.by.clone(),
-        }))),
-        E::Ended(ended) => Some(E::Ended(Box::new(complaint::Ended {
-            outcome: match &ended.outcome {
-                complaint::Outcome::Forwarded { .. } => complaint::Outcome::Forwarded { to: none() },
-                decided => decided.clone(),
-            },
-            answer: none(),
-            reference: none(),
-            on: ended.on,
-            at_ms: ended.at_ms,
-            by: ended.by.clone(),
-            deadline: ended.deadline.clone(),
-        }))),
-        other => matches!(other, E::Numbered { .. } | E::Erased(_)).then(|| other.clone()),
     }
 }
 

@@ -19,6 +19,7 @@ use jiff::civil::Date;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
+#[derive(Clone)]
 struct Fact {
     what: &'static str,
     at_ms: i64,
@@ -169,6 +170,10 @@ struct CaseProgress<'a> {
     /// The request group that sent the set through a channel, unless it failed. Its request was already
     /// reported as a fact.
     set_sent: Option<u32>,
+    /// Each step's number, the facts that it stands for, and the value of `ready` before it.
+    taken: Vec<(u32, Vec<Fact>, Option<Date>)>,
+    /// The facts of revoked steps.
+    revoked: Vec<Fact>,
 }
 
 /// Adds the facts of a case's commit at `index`. It folds the case's whole history to find the previous fact.
@@ -213,6 +218,11 @@ impl<'a> CaseProgress<'a> {
         let mut facts = Vec::new();
         match event {
             case::Event::Opened(opened) => self.opening = Some(&opened.opening),
+            case::Event::Imported(imported) => {
+                let offset = self.opening.map_or(0, |opening| gathering.offset_minutes(&opening.office));
+                self.due = Some(imported.due.deadlines.ready.date);
+                self.ready = imported.ready_ms().map(|at_ms| local_date(at_ms, offset));
+            }
             case::Event::Stepped(stepped) => {
                 self.due = stepped.due.as_ref().map(|due| due.deadlines.ready.date);
                 let is_internal = stepped.request.as_ref().is_some_and(|request| request.internal.is_some());
@@ -255,7 +265,28 @@ impl<'a> CaseProgress<'a> {
             _ => {}
         }
         let offset = self.opening.map_or(0, |opening| gathering.offset_minutes(&opening.office));
-        facts.extend(steps(event).iter().flat_map(|step| self.of_step(step, offset)));
+        facts.extend(steps(event).iter().flat_map(|step| self.follow_step(step, offset)));
+        facts
+    }
+
+    /// Returns a step's new facts. The monitoring cannot take a fact back, so a step that is taken again after its
+    /// revocation does not report the same fact twice.
+    fn follow_step(&mut self, record: &StepRecord, offset_minutes: i32) -> Vec<Fact> {
+        if let Step::Revoke { step, .. } = record.step {
+            if let Some((_, facts, ready)) = self.taken.iter_mut().find(|(number, ..)| *number == step) {
+                self.revoked.append(facts);
+                self.ready = *ready;
+            }
+            return Vec::new();
+        }
+        let ready = self.ready;
+        let mut facts = self.of_step(record, offset_minutes);
+        self.taken.push((record.number, facts.clone(), ready));
+        facts.retain(|fact| {
+            let sent =
+                self.revoked.iter().position(|old| (old.what, &old.details) == (fact.what, &fact.details));
+            sent.map(|at| self.revoked.remove(at)).is_none()
+        });
         facts
     }
 

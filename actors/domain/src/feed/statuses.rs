@@ -18,7 +18,9 @@ fn statuses(events: &[AnyEvent]) -> impl Iterator<Item = &StepRecord> {
     let is_news = |step: &&StepRecord| match (step.from, step.to) {
         (from, to) if from == to => false,
         // The portal never knew about a draft, and archiving is internal to the centre.
-        (State::Draft, State::Withdrawn) | (_, State::Archived) => false,
+        (State::Draft, State::Withdrawn) | (_, State::Draft | State::Archived) | (State::Archived, _) => {
+            false
+        }
         _ => true,
     };
     case_events(events).flat_map(steps).map(AsRef::as_ref).filter(is_news)
@@ -41,9 +43,12 @@ pub(super) fn add<J: Journal>(
     let Some(applicant) = case.applicants().next().and_then(portal_identity) else { return Ok(()) };
     let root = case.head();
     let number = root.number.ok_or_else(|| Stall::NoNumber(id.to_owned()))?.to_string();
+    // The previous system has announced such an application, under its own number.
+    let announced = case.imported().filter(|imported| imported.on_portal);
+    let number = announced.map_or(number, |imported| imported.old_number.clone());
     let history = gathering.journal.history(id, index - 1)?;
-    let mut first =
-        !history.iter().any(|(at, events)| *at > gathering.root.from && statuses(events).next().is_some());
+    let mut first = announced.is_none()
+        && !history.iter().any(|(at, events)| *at > gathering.root.from && statuses(events).next().is_some());
     for step in statuses(events) {
         let at_ms = step.stamp.at_ms;
         let mut body = json!({

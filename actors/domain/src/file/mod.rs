@@ -14,7 +14,7 @@
 mod reference;
 
 pub(crate) use reference::level_of;
-pub use reference::{FileId, FileRef, Media, NAME_MAX, held, plain_name, released};
+pub use reference::{FileId, FileRef, Media, NAME_MAX, held, plain_name, released, shared};
 
 use crate::{
     command::{NODE, completes, rows},

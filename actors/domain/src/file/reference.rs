@@ -130,6 +130,11 @@ pub fn held(id: FileId, office: &str) -> Send {
     Send { target: id.entity(), message: Message::FileHeld { office: office.to_owned() } }
 }
 
+/// Returns the messages that let another office read a held file. They leave its references as they are.
+pub fn shared(id: FileId, office: &str) -> [Send; 2] {
+    [held(id, office), released(id)]
+}
+
 /// Returns the message that removes one reference added by [`held`]. Answered by [`Message::FileNoted`].
 pub fn released(id: FileId) -> Send {
     Send { target: id.entity(), message: Message::FileReleased }

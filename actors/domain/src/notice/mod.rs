@@ -64,10 +64,14 @@ pub enum Occasion {
     PapersWanted,
     /// The office refused to accept an electronic application.
     Declined,
+    /// The term was extended.
+    Extended,
+    /// The step that the last notice reported was revoked.
+    Corrected,
 }
 
 impl Occasion {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::PapersWanted,
         Self::Declined,
         Self::Accepted,
@@ -79,6 +83,8 @@ impl Occasion {
         Self::Unclaimed,
         Self::Issued,
         Self::Withdrawn,
+        Self::Extended,
+        Self::Corrected,
     ];
 
     pub const fn name(self) -> &'static str {
@@ -94,6 +100,8 @@ impl Occasion {
             Self::Withdrawn => "withdrawn",
             Self::PapersWanted => "papers-wanted",
             Self::Declined => "declined",
+            Self::Extended => "extended",
+            Self::Corrected => "corrected",
         }
     }
 }

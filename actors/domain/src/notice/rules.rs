@@ -161,6 +161,9 @@ impl Rules {
 
     /// Returns the lowest feature level at which these rules may be stored.
     pub fn level(&self) -> u32 {
+        if self.templates.iter().any(|one| matches!(one.occasion, Occasion::Extended | Occasion::Corrected)) {
+            return crate::level::SERVICES;
+        }
         if self.routes.contains_key(&Method::Call) { crate::level::STATE } else { crate::level::DOCUMENTS }
     }
 

@@ -112,6 +112,12 @@ impl NameQuery {
         Self { any_part: true, ..self }
     }
 
+    /// Narrows the query to the beginning of the last name, which the index finds without a scan.
+    #[must_use]
+    pub fn by_beginning(self) -> Self {
+        Self { any_part: false, ..self }
+    }
+
     pub const fn is_for_any_part(&self) -> bool {
         self.any_part
     }

@@ -17,7 +17,8 @@ use crate::{
     entity::{Decision, Principal, Refusal},
     refusal::{
         BOOKING_EARLY, BOOKING_LATE, BOOKING_OFF, BOOKING_STATE, BOOKING_UNKNOWN, BOOKINGS_LIMIT,
-        OFFICE_CLOSED, SLOT_PAST, SLOT_TAKEN, SLOT_TOO_FAR, SLOT_UNKNOWN, refuse,
+        FIELD_INVALID, IMPORT_CONFLICT, OFFICE_CLOSED, SLOT_PAST, SLOT_TAKEN, SLOT_TOO_FAR, SLOT_UNKNOWN,
+        refuse,
     },
     time::{MINUTE_MS, local_date, plus_days},
     validators::expect_len,
@@ -31,6 +32,8 @@ use std::sync::Arc;
 pub const BOOKINGS_MAX: usize = 20_000;
 /// The maximum length of a booking's reference, in characters.
 const REFERENCE_MAX: usize = 64;
+/// The number of days ahead beyond which an imported booking's date counts as mistyped.
+const IMPORT_HORIZON_DAYS: i32 = 366;
 /// The number of codes tried when looking for an unused one.
 const CODES_TRIED_MAX: u32 = 64;
 /// The number of possible six-digit codes.
@@ -102,6 +105,18 @@ pub struct Booking {
     pub state: BookingState,
 }
 
+/// A booking as another system describes it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OldBooking {
+    pub purpose: Purpose,
+    pub service: String,
+    pub category: String,
+    pub slot_ms: i64,
+    /// The six digits that the visitor knows. If it is empty, the booking gets a new code.
+    pub code: String,
+    pub reference: String,
+}
+
 impl Queue {
     pub fn booking(&self, booking: &BookingRef) -> Option<&Booking> {
         self.bookings.get(booking).map(Arc::as_ref)
@@ -168,6 +183,53 @@ impl Queue {
             return Err(refuse(SLOT_TAKEN).with("slot_ms", slot_ms.to_string()));
         }
         self.expect_booking_quota((service, day), reference, at)?;
+        self.add_booking(self.free_name(day, at)?, (purpose, service, category), slot_ms, reference, at)
+    }
+
+    /// Imports a booking, or replies with the one that an earlier import made. The time was promised to the visitor,
+    /// so it need not be a free slot.
+    pub(super) fn import_booking(
+        &self,
+        old: &OldBooking,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let day = local_date(old.slot_ms, at.offset_minutes);
+        let name = BookingRef { day, code: old.code.clone() };
+        let is_same = |known: &&Arc<Booking>| {
+            (known.slot_ms, known.purpose, &known.service) == (old.slot_ms, old.purpose, &old.service)
+                && if old.code.is_empty() { known.reference == old.reference } else { known.booking == name }
+        };
+        if let Some(known) = self.bookings.values().find(is_same) {
+            return Ok(self.draft(at).done(Reply::Booking(Arc::clone(known))));
+        }
+        if self.bookings.contains_key(&name) {
+            return Err(refuse(IMPORT_CONFLICT));
+        }
+        if old.slot_ms <= at.now_ms {
+            return Err(refuse(SLOT_PAST).with("slot_ms", old.slot_ms.to_string()));
+        }
+        if day > plus_days(at.day, IMPORT_HORIZON_DAYS) {
+            return Err(refuse(SLOT_TOO_FAR).with("horizon_days", IMPORT_HORIZON_DAYS.to_string()));
+        }
+        self.group(old.purpose, &old.service, day, at)?;
+        self.weight(&old.category, at)?;
+        expect_len("reference", &old.reference, REFERENCE_MAX)?;
+        let name = match old.code.len() {
+            0 => self.free_name(day, at)?,
+            6 if old.code.bytes().all(|byte| byte.is_ascii_digit()) => name,
+            _ => return Err(refuse(FIELD_INVALID).with("code", "six digits")),
+        };
+        self.add_booking(name, (old.purpose, &old.service, &old.category), old.slot_ms, &old.reference, at)
+    }
+
+    fn add_booking(
+        &self,
+        name: BookingRef,
+        (purpose, service, category): (Purpose, &str, &str),
+        slot_ms: i64,
+        reference: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         // Cancelled bookings do not count towards the limit: the oldest is removed to make room.
         let full = self.bookings.len() >= BOOKINGS_MAX;
         let oldest = full.then(|| self.oldest_cancelled()).flatten();
@@ -175,12 +237,12 @@ impl Queue {
             return Err(refuse(BOOKINGS_LIMIT).with("bookings", format!("at most {BOOKINGS_MAX}")));
         }
         let booking = Arc::new(Booking {
-            booking: self.free_name(day, at)?,
+            booking: name,
             purpose,
             service: service.to_owned(),
             category: category.to_owned(),
             slot_ms,
-            lapses_ms: slot_ms + i64::from(settings.late_minutes) * MINUTE_MS,
+            lapses_ms: slot_ms + i64::from(at.settings.booking.late_minutes) * MINUTE_MS,
             reference: reference.to_owned(),
             booked_ms: at.now_ms,
             booked_by: at.context.origin.principal.clone(),

@@ -511,7 +511,11 @@ impl Entity for Queue {
         self.expect_granted(command, context)?;
         let office = &self.id;
         match (context.origin.principal.kind.as_str(), command) {
+            (_, Command::ImportBooking(_)) => access::administrator(context),
             ("operator", Command::CloseDay) => access::head_of(context, office),
+            ("operator", Command::Book { .. } | Command::CancelBooking { .. }) => {
+                access::books_for(context, office)
+            }
             ("operator", _) => access::officer_of(context, office),
             ("workstation", _) => {
                 let own = access::workstation_of(context, office)?;

@@ -159,7 +159,7 @@ impl Queue {
         Ok(())
     }
 
-    /// Returns the office's officer with the fewest cases, preferring those at work.
+    /// Returns the office's officer with the fewest cases, preferring those at work and skipping the absent.
     fn least_loaded<'a>(&self, at: &QueueContext<'a>) -> Result<&'a Person, Refusal> {
         let at_work: BTreeSet<&str> = self
             .desks()
@@ -172,6 +172,7 @@ impl Queue {
             .directory
             .people()
             .filter(|person| person.role == Role::Officer && person.offices.contains(&self.id))
+            .filter(|person| at.context.directory.absence_on(&person.id, at.day).is_none())
             .min_by_key(|person| {
                 (!at_work.contains(person.id.as_str()), self.load_of(&person.id), person.id.clone())
             })

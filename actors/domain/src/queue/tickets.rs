@@ -79,6 +79,7 @@ impl Queue {
             Command::Book { purpose, service, category, slot_ms, reference } => {
                 self.book(*purpose, service, category, *slot_ms, reference, at)
             }
+            Command::ImportBooking(old) => self.import_booking(old, at),
             Command::CancelBooking { booking } => self.cancel_booking(booking, at),
             Command::CheckIn { booking } => self.check_in(booking, at),
             Command::CloseDay => self.close_day(at),

@@ -214,9 +214,12 @@ pub enum Command {
         service: String,
         note: String,
     },
+    ImportBooking(Box<super::bookings::OldBooking>),
 }
 
 rows! { Command {
+    Self::ImportBooking(_) =>
+        begins(&["/okno.v1.MigrationService/ImportBooking"], crate::command::ADMINS).since(level::SERVICES),
     Self::TakeTicket { .. } => begins(&["/okno.v1.QueueService/TakeTicket"], HALL),
     // Visitors already in the hall are still called and served while the kiosk turns others away.
     Self::CallNext { .. } => completes(&["/okno.v1.QueueService/CallNext"], WINDOW),
@@ -271,6 +274,7 @@ impl Command {
             | Self::Unattended { .. }
             | Self::Attended { .. }
             | Self::Book { .. }
+            | Self::ImportBooking(_)
             | Self::CancelBooking { .. }
             | Self::CheckIn { .. }
             | Self::CloseDay

@@ -33,18 +33,22 @@ const GENERATION_NUMBERS: u64 = 10_000;
 pub enum RegisterMessage {
     /// Case → entry: creates the entry for the case's result. Answered by [`RegisterMessage::Entered`].
     Enter(Box<NewEntry>),
-    /// Entry → case: the entry was created.
+    /// Entry → case: the entry was created or changed.
     Entered,
     /// Entry or complaint → counter: requests the next number. Answered by [`RegisterMessage::PlaceGiven`].
     PlaceWanted,
     /// Counter → requester: the number assigned to it.
     PlaceGiven { number: u64 },
+    /// Case → entry: the result was revoked. Answered by [`RegisterMessage::Entered`].
+    Revoke,
+    /// Case → entry: these columns have new values, which may be empty. Answered by [`RegisterMessage::Entered`].
+    Correct(Vec<crate::entry::Value>),
 }
 
 impl RegisterMessage {
     pub const fn role(&self) -> MessageRole {
         match self {
-            Self::Enter(_) | Self::PlaceWanted => MessageRole::Request,
+            Self::Enter(_) | Self::Revoke | Self::Correct(_) | Self::PlaceWanted => MessageRole::Request,
             Self::Entered | Self::PlaceGiven { .. } => MessageRole::Answer,
         }
     }
@@ -53,9 +57,15 @@ impl RegisterMessage {
         match self {
             Self::Enter(_) => "enter",
             Self::Entered => "entered",
+            Self::Revoke => "revoke-entry",
+            Self::Correct(_) => "correct-entry",
             Self::PlaceWanted => "place-wanted",
             Self::PlaceGiven { .. } => "place-given",
         }
+    }
+
+    pub const fn level(&self) -> u32 {
+        if matches!(self, Self::Revoke | Self::Correct(_)) { level::SERVICES } else { level::DOCUMENTS }
     }
 
     pub(crate) fn to(self, target: EntityRef) -> Send {

@@ -5,14 +5,15 @@ use super::{
     Order, OrderKind, Print, Purpose, Reply, Report, SCANS_MAX, State, Transfer, parse_id,
 };
 use crate::{
-    case::stamp,
+    case::{location::known_office, stamp},
     entity::{Context, Decision, Entity, EntityRef, Kind, Refusal, Send},
     erasure::{Ground, Notice},
     file::{self, FileRef},
+    level,
     message::Message,
     refusal::{
         self, AUTHORITY_UNKNOWN, CASE_CHECKED_OFF, CASE_NOT_ON_TRANSFER, CASE_ON_TRANSFER, FIELD_INVALID,
-        MESSAGE_UNEXPECTED, TRANSFER_BUSY, TRANSFER_EMPTY, TRANSFER_EXISTS, TRANSFER_LIMIT,
+        MESSAGE_UNEXPECTED, PAPER_RECEIVED, TRANSFER_BUSY, TRANSFER_EMPTY, TRANSFER_EXISTS, TRANSFER_LIMIT,
         TRANSFER_NOT_PRINTED, TRANSFER_STATE, TRANSFER_UNKNOWN, refuse,
     },
     typed::with_known,
@@ -52,10 +53,7 @@ impl Transfer {
             Command::Open { authority, purpose } => self.open(authority, *purpose, context),
             _ if !self.exists() => Err(refuse(TRANSFER_UNKNOWN).with("transfer", self.id())),
             Command::Add { case, reason } => self.add(case, reason, context),
-            Command::Remove { case } => {
-                self.expect(&[State::Open])?;
-                send_order(self.line_at_rest(case)?.clone(), OrderKind::Unlist, context)
-            }
+            Command::Remove { case } => self.remove(case, context),
             Command::KeepPrint { revision, file } => self.store_print(*revision, file),
             Command::HandOver { given_by, taken_by } => self.hand_over(given_by, taken_by, context),
             Command::AttachScan { file } => self.attach(file),
@@ -101,7 +99,12 @@ impl Transfer {
         if self.exists() {
             return Err(refuse(TRANSFER_EXISTS).with("transfer", self.id()));
         }
-        if context.catalogue.authority(authority).is_none() {
+        if purpose == Purpose::Office {
+            level::require(level::SERVICES, context)?;
+            if known_office(authority, context)?.code == office {
+                return Err(refuse(FIELD_INVALID).with("to_office", "another office than the sender"));
+            }
+        } else if context.catalogue.authority(authority).is_none() {
             let known = context.catalogue.authorities().map(|authority| authority.code.as_str());
             return Err(with_known(refuse(AUTHORITY_UNKNOWN), "authority", authority, known));
         }
@@ -148,6 +151,19 @@ impl Transfer {
         send_order(line, OrderKind::List { number, authority, purpose: self.root.purpose, reason }, context)
     }
 
+    fn remove(&self, case: &str, context: &Context<'_>) -> Decided {
+        let is_out = self.line(case).is_some_and(|line| line.stands == LineStatus::Out);
+        if !(is_out && self.destination().is_some()) {
+            self.expect(&[State::Open])?;
+        }
+        send_order(self.line_at_rest(case)?.clone(), OrderKind::Unlist, context)
+    }
+
+    /// Lets the receiving office, if there is one, read a file that the register holds.
+    fn share(&self, file: &FileRef) -> Vec<Send> {
+        self.destination().into_iter().flat_map(|office| file::shared(file.id, office)).collect()
+    }
+
     fn holds(&self, file: &FileRef) -> bool {
         let print = self.root.print.iter().map(|print| &print.file);
         print.chain(&self.root.scans).any(|own| own.id == file.id)
@@ -176,16 +192,14 @@ impl Transfer {
         self.expect_complete()?;
         required("given_by", given_by)?;
         required("taken_by", taken_by)?;
-        if self.print().is_none() {
-            return Err(refuse(TRANSFER_NOT_PRINTED));
-        }
+        let print = self.print().ok_or_else(|| refuse(TRANSFER_NOT_PRINTED))?;
         let handed = HandoverRecord {
             given_by: given_by.to_owned(),
             taken_by: taken_by.to_owned(),
             stamp: stamp(self.office(), context),
         };
         let sends = self.lines().into_iter().map(|line| order(&line.case, OrderKind::HandOver, context));
-        Ok((vec![Event::HandedOver(handed)], sends.collect()))
+        Ok((vec![Event::HandedOver(handed)], sends.chain(self.share(&print.file)).collect()))
     }
 
     fn attach(&self, file: &FileRef) -> Decided {
@@ -196,7 +210,8 @@ impl Transfer {
         if self.root.scans.len() >= SCANS_MAX {
             return Err(refuse(TRANSFER_LIMIT).with("scans", format!("at most {SCANS_MAX}")));
         }
-        Ok((vec![Event::ScanAttached(file.clone())], vec![file::held(file.id, self.office())]))
+        let sends = [vec![file::held(file.id, self.office())], self.share(file)].concat();
+        Ok((vec![Event::ScanAttached(file.clone())], sends))
     }
 
     fn check_off(&self, case: &str, back: &AuthorityResponse, context: &Context<'_>) -> Decided {
@@ -204,11 +219,15 @@ impl Transfer {
         expect_line("reference", &back.reference, LINE_MAX)?;
         if let Some(reason) = &back.refusal {
             required("refusal", reason)?;
+            if self.destination().is_some() {
+                return Err(refuse(FIELD_INVALID).with("outcome", "none on a register between offices"));
+            }
         }
         let line = self.line_at_rest(case)?;
         match line.stands {
             LineStatus::Out => send_order(line.clone(), OrderKind::CheckOff(back.clone()), context),
             LineStatus::Listed => Err(refuse(TRANSFER_BUSY)),
+            LineStatus::Delivered => Err(refuse(PAPER_RECEIVED)),
             LineStatus::ResultBack | LineStatus::RefusalBack | LineStatus::PapersBack => {
                 Err(refuse(CASE_CHECKED_OFF).with("stands", line.stands.name()))
             }

@@ -1,6 +1,6 @@
-//! A transfer register (реестр передачи, R-C4): a list of cases that go to one authority on paper, and of
-//! what has come back. Each is an entity `transfer/<office>:<n>`, where `n` numbers the office's registers
-//! from 1.
+//! A transfer register (реестр передачи, R-C4): a list of cases that go on paper to one authority or
+//! to another office, and of what has become of them. Each is an entity `transfer/<office>:<n>`, where `n`
+//! numbers the sending office's registers from 1.
 //!
 //! The register sends orders, and each case decides for itself (`crate::case::handover`). This ensures that a
 //! case is on at most one register. The register has a line per case, which stores the case's latest report.
@@ -23,6 +23,7 @@ pub use types::{
 
 use crate::{
     access,
+    directory::Role,
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
@@ -80,6 +81,16 @@ impl Transfer {
 
     pub fn office(&self) -> &str {
         parse_id(&self.id).map_or("", |(office, _)| office)
+    }
+
+    /// Returns the receiving office of a register between offices.
+    pub fn destination(&self) -> Option<&str> {
+        (self.root.purpose == Purpose::Office).then_some(&self.root.authority)
+    }
+
+    /// Returns the office that gives this command: the receiver checks cases off, and the sender does the rest.
+    pub fn acting_office(&self, command: &Command) -> &str {
+        self.destination().filter(|_| matches!(command, Command::CheckOff { .. })).unwrap_or(self.office())
     }
 
     /// Returns the root: the register's state without its lines.
@@ -204,6 +215,7 @@ impl Entity for Transfer {
     fn level(event: &Event) -> u32 {
         match event {
             Event::ScanAttached(scan) => scan.media.level(),
+            Event::Opened { purpose: Purpose::Office, .. } => level::SERVICES,
             Event::LineErased { .. } => level::LIFE_CYCLE,
             _ => level::DOCUMENTS,
         }
@@ -230,6 +242,11 @@ impl Entity for Transfer {
         if matches!(self.state(), State::Open | State::HandedOver) {
             found.push(rows::transfer(Table::TransferUnfinished, office, n));
         }
+        if let (Some(to), Some(handed), State::HandedOver) =
+            (self.destination(), &self.root.handed, self.state())
+        {
+            found.push(rows::transfer_incoming(to, handed.stamp.at_ms));
+        }
         found
     }
 
@@ -239,6 +256,12 @@ impl Entity for Transfer {
 
     fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         command.row().check(context)?;
-        access::officer_of(context, self.office())
+        let is_courier = context.directory.person(&context.origin.principal.id).is_some_and(|person| {
+            person.role == Role::Courier && person.offices.iter().any(|own| own == self.office())
+        });
+        if is_courier && matches!(command, Command::HandOver { .. }) {
+            return Ok(());
+        }
+        access::officer_of(context, self.acting_office(command))
     }
 }

@@ -19,7 +19,7 @@ pub const SCANS_MAX: usize = 10;
 /// The maximum length of a name, reason or reference, in characters.
 pub const LINE_MAX: usize = 300;
 
-/// The kind of items that a transfer register delivers to the authority.
+/// The kind of items that a transfer register delivers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Purpose {
     /// The document sets of accepted cases. A result or a refusal comes back for each.
@@ -27,6 +27,8 @@ pub enum Purpose {
     Sets,
     /// Results that nobody collected. Nothing comes back.
     Unclaimed,
+    /// The paper of cases that go to another office, which checks each one off.
+    Office,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +43,7 @@ pub enum Command {
         case: String,
         reason: String,
     },
+    /// Takes a case off an open register, or takes back paper that did not reach the other office.
     Remove {
         case: String,
     },
@@ -94,17 +97,20 @@ pub enum LineStatus {
     /// The case is not on the register: it is not added yet, was declined, or was removed.
     Off,
     Listed,
-    /// The case is with the authority.
+    /// The case is with the authority, or on its way to another office.
     Out,
     ResultBack,
     RefusalBack,
-    /// The documents came back for a case that was withdrawn in the meantime, or for correction.
+    /// The documents came back for a case that was withdrawn in the meantime, for correction, or
+    /// undelivered.
     PapersBack,
     /// The unclaimed result was returned to the authority.
     Returned,
     /// The case is on the signed sheet, but did not record the handover because its state changed at the same
     /// moment.
     Astray,
+    /// The other office has received the paper.
+    Delivered,
 }
 
 impl LineStatus {
@@ -118,6 +124,7 @@ impl LineStatus {
             Self::PapersBack => "papers-back",
             Self::Returned => "returned",
             Self::Astray => "astray",
+            Self::Delivered => "delivered",
         }
     }
 
@@ -190,7 +197,7 @@ pub struct HandoverRecord {
 pub struct Root {
     /// The register's number as printed.
     pub number: String,
-    /// The authority's code in the catalogue.
+    /// The authority's code in the catalogue or, with [`Purpose::Office`], the receiving office's code.
     pub authority: String,
     pub purpose: Purpose,
     /// The stamp of the opening, or `None` if the register is not opened.

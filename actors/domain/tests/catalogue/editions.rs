@@ -40,10 +40,13 @@ impl Region {
             directory.evolve(&directory::Event::OfficePut(Arc::new(office)), &meta(0));
         }
         for (id, role) in [("editor", Role::Editor), ("head", Role::Head)] {
-            let person =
-                Person {
-                    id: id.into(), name: "Примерова".into(), role, offices: vec!["north".into()]
-                };
+            let person = Person {
+                id: id.into(),
+                name: "Примерова".into(),
+                role,
+                offices: vec!["north".into()],
+                position: Default::default(),
+            };
             directory.evolve(&directory::Event::PersonPut(Arc::new(person)), &meta(0));
         }
         let mut region = Self {

@@ -296,6 +296,7 @@ fn nobody_resets_their_own_second_factor() {
         name: "Осинина Ольга".into(),
         role: directory::Role::Administrator,
         offices: Vec::new(),
+        position: Default::default(),
     };
     world.origin = origin("admin", "root", "");
     world.directory(&directory::Command::PutPerson(person)).expect("a good person");
@@ -545,6 +546,7 @@ fn only_those_who_edit_services_have_drafts_without_an_office() {
         name: "Осинина Ольга".into(),
         role: directory::Role::Editor,
         offices: Vec::new(),
+        position: Default::default(),
     };
     world.level = level::SERVICES;
     world.directory(&directory::Command::PutPerson(person)).expect("a good person");

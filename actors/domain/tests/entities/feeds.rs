@@ -540,3 +540,40 @@ fn every_route_is_told_from_start_to_end_and_the_portal_gets_no_second_applicati
         assert_eq!(scene.reported(Source::Statuses).len(), statuses, "{route:?}");
     }
 }
+
+#[test]
+fn the_portal_gets_the_restored_state_and_the_monitoring_counts_a_repeated_step_once() {
+    let [send, result, ..] = to_the_end();
+    let mut scene = Scene::new();
+    scene.world.level = level::SERVICES;
+    scene.install(FACTS, true);
+    scene.install(STATUSES, true);
+    let case = scene.open(person(), None);
+    scene.steps(&case, [Step::Accept, send, result.clone()]);
+    scene.officer().case(&case, &crate::entities::corrections::revoke(0)).unwrap();
+    scene.steps(&case, [result]);
+    let states =
+        Vec::from_iter(scene.reported(Source::Statuses).iter().map(|status| status["state"].clone()));
+    assert_eq!(states, ["accepted", "at-authority", "result-received", "at-authority", "result-received"]);
+    let facts = Vec::from_iter(scene.reported(Source::Facts).iter().map(|fact| fact["type"].clone()));
+    assert_eq!(facts, ["application", "service-started", "request-sent", "result-received"]);
+}
+
+#[test]
+fn an_import_is_not_told_and_later_work_continues_the_portals_application() {
+    use crate::entities::imports::{ID, import, old};
+    let [_, result, ..] = to_the_end();
+    for on_portal in [true, false] {
+        let mut scene = Scene::new();
+        scene.world.level = level::SERVICES;
+        scene.install(FACTS, true);
+        scene.install(STATUSES, true);
+        import(&mut scene.world, case::import::OldCase { on_portal, ..old(case::State::AtAuthority) })
+            .unwrap();
+        assert!(scene.reported(Source::Facts).is_empty() && scene.reported(Source::Statuses).is_empty());
+        scene.steps(ID, vec![result.clone()]);
+        let status = scene.reported(Source::Statuses).remove(0);
+        assert_eq!(status["first"], !on_portal);
+        assert_eq!(status["number"] == "МФЦ-12/26", on_portal);
+    }
+}

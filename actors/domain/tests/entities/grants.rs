@@ -264,6 +264,7 @@ fn an_admin_who_runs_the_cluster_cannot_give_anybody_rights() {
         name: "Вымыслов".into(),
         role: directory::Role::Auditor,
         offices: Vec::new(),
+        position: Default::default(),
     };
     let hire = directory::Command::PutPerson(auditor);
     let wrapped =

@@ -3,6 +3,7 @@
 
 use crate::entities::{
     laws::person,
+    locations::{FAR, HOME, add_offices, collect_in, deliver},
     privacy,
     services::{publish, register_result},
     world::{World, local, moment, origin},
@@ -59,7 +60,10 @@ impl Scene {
 
     fn rules(&mut self, text: &str) {
         let rules = Arc::new(Rules::read(text).expect("good rules"));
+        // The shipped rules have occasions of a later level than most of these tests run at.
+        let own = std::mem::replace(&mut self.world.level, level::SERVICES);
         self.world.load(catalogue::Command::LoadNotices(rules)).expect("loaded");
+        self.world.level = own;
     }
 
     fn by(&mut self, (kind, id): (&str, &str), command: &Command) -> Result<(), Refusal> {
@@ -474,4 +478,52 @@ fn a_block_puts_notices_off_and_a_withdrawn_consent_ends_them() {
     scene.at("2026-03-02T13:00");
     scene.choose(EMAIL, "");
     scene.work("mail", sent()).expect("the applicant has asked again");
+}
+
+#[test]
+fn a_revoked_step_recalls_its_notice_or_corrects_it() {
+    use crate::entities::corrections::{extend_until, revoke};
+    let mut scene = Scene::new();
+    scene.world.level = level::SERVICES;
+    scene.step(Step::Accept);
+    scene.choose("", PHONE);
+    let deliver = |scene: &mut Scene| scene.work("sms", sent()).map(|(_, order)| order["occasion"].clone());
+    assert_eq!(deliver(&mut scene).unwrap(), "accepted");
+    scene.give(&extend_until("2026-04-01")).unwrap();
+    assert_eq!(deliver(&mut scene).unwrap(), "extended");
+    scene.make_ready();
+    scene.give(&revoke(0)).unwrap();
+    assert_eq!(deliver(&mut scene), None, "the applicant was not told yet");
+
+    let ready = || Step::MakeReady { note: String::new() };
+    scene.step(ready());
+    assert_eq!(deliver(&mut scene).unwrap(), "ready");
+    scene.give(&revoke(0)).unwrap();
+    assert_eq!(deliver(&mut scene).unwrap(), "corrected");
+    scene.step(ready());
+    assert_eq!(deliver(&mut scene).unwrap(), "ready");
+    scene.issue();
+    assert_eq!(deliver(&mut scene), None);
+}
+
+#[test]
+fn the_applicant_is_invited_again_when_the_result_reaches_another_office() {
+    let mut scene = Scene::new();
+    add_offices(&mut scene.world);
+    scene.step(Step::Accept);
+    scene.make_ready();
+    scene.choose(EMAIL, "");
+    let invitations = |scene: &Scene| {
+        let office = |notice: &Notice| {
+            let order = scene.world.body(notice.order.as_ref().expect("sent")).expect("kept");
+            serde_json::from_slice::<Value>(order).expect("JSON")["facts"]["office"].clone()
+        };
+        scene.notices().iter().map(office).collect::<Vec<_>>()
+    };
+    scene.give(&collect_in(FAR)).expect("a known office");
+    assert_eq!(invitations(&scene), ["МФЦ tikhaya"], "nobody is sent after paper that has not arrived");
+    assert_eq!(scene.statuses(), ["ready mail dropped outdated"]);
+    deliver(&mut scene.world, (HOME, FAR), "tikhaya:1", &scene.case);
+    scene.world.advance_to(scene.world.now_ms);
+    assert_eq!(invitations(&scene), ["МФЦ tikhaya", "МФЦ dalnyaya"]);
 }

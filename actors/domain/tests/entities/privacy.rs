@@ -30,6 +30,7 @@ fn world() -> World {
         name: "Дубов".into(),
         role: Role::Security,
         offices: Vec::new(),
+        position: Default::default(),
     };
     world.directory(&directory::Command::PutPerson(officer)).unwrap();
     world

@@ -58,6 +58,7 @@ fn world(by_load: bool) -> World {
         name: "Вымыслов Борис".into(),
         role: directory::Role::Head,
         offices: vec![OFFICE.into()],
+        position: Default::default(),
     };
     world.directory(&directory::Command::PutPerson(person)).expect("a good entry");
     world

@@ -27,10 +27,13 @@ fn world() -> World {
     for (id, role, office) in
         [("pyotr", directory::Role::Head, "tikhaya"), ("olga", directory::Role::Head, "rechnaya")]
     {
-        let person =
-            directory::Person {
-                id: id.into(), name: "Примеров".into(), role, offices: vec![office.into()]
-            };
+        let person = directory::Person {
+            id: id.into(),
+            name: "Примеров".into(),
+            role,
+            offices: vec![office.into()],
+            position: Default::default(),
+        };
         world.directory(&directory::Command::PutPerson(person)).unwrap();
     }
     world.origin = origin("operator", "anna", "");
@@ -116,6 +119,27 @@ fn results_feed_registers_with_what_their_columns_ask_for() {
     let book = world.held::<Register>("permits");
     assert_eq!((book.state.root().last, book.root_bytes(), book.rows().len()), (2, 8, 1), "it does not grow");
     assert!(!world.log.iter().any(|line| line.contains("refuses")), "{:?}", world.log);
+}
+
+#[test]
+fn an_entry_follows_the_correction_the_revocation_and_the_return_of_its_result() {
+    use crate::entities::corrections::{correct_result, revoke};
+    let mut world = world();
+    world.level = okno_domain::level::SERVICES;
+    world.register(permits()).unwrap();
+    let case = decided(&mut world, result());
+    for (command, text, is_struck) in [
+        (correct_result("РП-8"), "РП-8", false),
+        (revoke(0), "РП-8", true),
+        (case::Command::Advance { step: result() }, "РП-7 от 02.03.2026", false),
+    ] {
+        world.case(&case, &command).unwrap();
+        let entry = &world.held::<Entry>(&entry_id("permits", &case)).state;
+        assert_eq!(
+            (texts(entry)[2], entry.head().struck.is_some(), entry.head().number),
+            (text, is_struck, 1)
+        );
+    }
 }
 
 #[test]
@@ -250,6 +274,7 @@ pub fn record(ground: Ground, on: Option<&str>) -> complaint::Command {
         ground,
         against: String::new(),
         text: "Не приняли".into(),
+        respondent: None,
         case: None,
     };
     complaint::Command::Record { lodged: Box::new(lodged), on: on.map(|day| day.parse().unwrap()) }
@@ -288,6 +313,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
     let end_on = |outcome, on: Option<&str>| complaint::Command::End {
         outcome,
         answer: "Извините".into(),
+        remedy_by: None,
         reference: String::new(),
         on: on.map(|day| day.parse().unwrap()),
     };

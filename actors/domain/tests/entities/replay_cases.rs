@@ -362,6 +362,7 @@ fn only_the_last_replayed_event_notifies_the_applicant() {
     let module = channel::files::read(&module).unwrap();
     let configure = channel::Command::Configure { settings: Box::new(module.settings) };
     world.by(ADMIN, |world| world.channel(&module.code, &configure)).unwrap();
+    world.level = okno_domain::level::SERVICES;
     let rules = Rules::read(include_str!("../../../../ops/notices/rules.toml")).unwrap();
     world.load(catalogue::Command::LoadNotices(Arc::new(rules))).unwrap();
     let mut apart = Partition::of(world);

@@ -284,6 +284,7 @@ fn directory_command(name: &str, args: &mut Args<'_>) -> Result<directory::Comma
             name: args.take("name").into(),
             role: Role::parse(args.take("role")).ok_or("which role?")?,
             offices: args.list("offices"),
+            position: Default::default(),
         }),
         "remove-office" => directory::Command::RemoveOffice { code: first },
         "remove-window" => directory::Command::RemoveWindow { office: first, number: args.next()?.into() },

@@ -43,8 +43,13 @@ fn the_decider_or_a_head_signs_and_only_nodes_record_checks() {
     give(&mut world, &case, anna, Command::Advance { step: Step::Accept }).unwrap();
     world.origin = origin("admin", "dev", "");
     for (id, role) in [("boris", Role::Officer), ("vera", Role::Head)] {
-        let person =
-            Person { id: id.into(), name: "Вымыслов".into(), role, offices: vec!["tikhaya".into()] };
+        let person = Person {
+            id: id.into(),
+            name: "Вымыслов".into(),
+            role,
+            offices: vec!["tikhaya".into()],
+            position: Default::default(),
+        };
         world.directory(&directory::Command::PutPerson(person)).unwrap();
     }
     let (content, signature) = (stored(&mut world, 0, Media::Other), stored(&mut world, 1, Media::Signature));

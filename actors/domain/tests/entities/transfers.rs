@@ -558,3 +558,25 @@ fn a_register_follows_the_route_and_frees_a_returned_case() {
     desk.open(ONE, Purpose::Sets);
     assert_eq!(desk.add(ONE, &case, ""), no("CASE_NOT_READY"));
 }
+
+#[test]
+fn a_check_off_is_revoked_but_the_handover_of_the_paper_is_not() {
+    let revoke = crate::entities::corrections::revoke(0);
+    let mut desk = Desk::new();
+    desk.world.level = level::SERVICES;
+    let case = desk.accepted(COMPLETE);
+    desk.open(ONE, Purpose::Sets);
+    desk.add(ONE, &case, "").unwrap();
+    desk.print(ONE).unwrap();
+    desk.hand_over(ONE).unwrap();
+    desk.check_off(&case, None, false).unwrap();
+    desk.world.case(&case, &revoke).unwrap();
+    assert_eq!(
+        (desk.statuses(ONE), desk.register(ONE).state()),
+        (vec![LineStatus::Out], transfer::State::HandedOver)
+    );
+    let refusal = desk.world.case(&case, &revoke).unwrap_err();
+    assert!(refusal.reason == "PAPER_LEFT" && refusal.text_ru.ends_with("по реестру № 1"), "{refusal:?}");
+    desk.check_off(&case, Some("нет оснований"), false).unwrap();
+    assert_eq!(desk.statuses(ONE), [LineStatus::RefusalBack]);
+}

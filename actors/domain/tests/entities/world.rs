@@ -241,6 +241,7 @@ impl World {
             name: "Вымыслова Анна".into(),
             role: directory::Role::Officer,
             offices: vec!["tikhaya".into()],
+            position: Default::default(),
         };
         world.directory(&directory::Command::PutPerson(person)).expect("a good person");
         world.origin = origin("operator", "anna", "ws-1");

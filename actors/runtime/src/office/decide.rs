@@ -91,7 +91,7 @@ impl Office {
                 let done = Answer::Done { reply: Some(known.reply), index: self.state.position().index };
                 return Ok(if same { done } else { Answer::Refused(call::reused()) });
             }
-            if !self.can_decide(&call.entity, &call.command) {
+            if !self.can_decide(&call.entity, &call.command) || self.lacks_paper(&call.entity)? {
                 return Ok(Answer::Refused(refuse(LINE_NEEDED)));
             }
         }
@@ -101,10 +101,19 @@ impl Office {
         Ok(answer)
     }
 
+    /// Returns true for a case whose paper has left or is about to. Another office may be working on it.
+    fn lacks_paper(&self, entity: &EntityKey) -> Result<bool, StorageError> {
+        let Some(this) = entity_ref(entity).filter(|this| this.kind == Kind::Case) else { return Ok(false) };
+        Ok(self.load::<Case>(this)?.is_some_and(|cell| {
+            cell.state().location().is_some() && !cell.state().paper_lies_in(&self.office)
+        }))
+    }
+
     fn can_decide(&self, entity: &EntityKey, command: &AnyCommand) -> bool {
         use account::Command::{Fail, FailInBrowser, SignIn, SignOut, Use};
         match command {
             AnyCommand::Case(case::Command::Open(opening)) => opening.office == *self.office,
+            AnyCommand::Case(case::Command::ChooseIssuer { .. }) => false,
             // The replica contains no cases or accounts of other offices.
             AnyCommand::Case(_) | AnyCommand::File(_) => true,
             AnyCommand::Account(command) => {

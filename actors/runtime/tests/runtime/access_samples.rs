@@ -13,10 +13,13 @@ use std::sync::Arc;
 
 fn directory() -> Vec<Record> {
     let key = ClusterKey::new([7; 32].into(), 5);
-    let person =
-        Person {
-            id: "oleg".into(), name: "Примеров".into(), role: Role::Security, offices: Vec::new()
-        };
+    let person = Person {
+        id: "oleg".into(),
+        name: "Примеров".into(),
+        role: Role::Security,
+        offices: Vec::new(),
+        position: Default::default(),
+    };
     let events = [
         directory::Event::KeyCreated(key.clone()),
         directory::Event::PersonPut(Arc::new(person)),

@@ -21,7 +21,7 @@ use okno_storage::commit::Record;
 use serde::Serialize;
 use std::sync::Arc;
 
-fn encoded(what: fn(Kind) -> RecordKind, value: &impl Serialize) -> Record {
+pub fn encoded(what: fn(Kind) -> RecordKind, value: &impl Serialize) -> Record {
     codec::encode_at(what(Kind::Case), SERVICES, value).expect("small")
 }
 

@@ -43,6 +43,7 @@ pub fn env(level: u32) -> CellEnv {
         name: "Вымыслова Анна".into(),
         role: directory::Role::Officer,
         offices: vec!["tikhaya".into()],
+        position: Default::default(),
     };
     directory.evolve(&directory::Event::PersonPut(Arc::new(person)), &meta);
     CellEnv {

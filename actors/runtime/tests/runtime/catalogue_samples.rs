@@ -82,6 +82,7 @@ pub fn records() -> Vec<Record> {
         name: "Примерова Вера".into(),
         role: Role::Editor,
         offices: Vec::new(),
+        position: Default::default(),
     });
     [
         encoded(RecordKind::Event(Kind::Catalogue), [catalogue::Event::Put(full.clone())]),

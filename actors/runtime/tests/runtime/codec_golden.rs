@@ -352,6 +352,7 @@ fn written(level: u32) -> Written {
         name: "Вымыслова Анна".into(),
         role: directory::Role::Officer,
         offices: vec!["tikhaya".into()],
+        position: Default::default(),
     };
     for command in [
         directory::Command::PutOffice(office),
@@ -501,9 +502,14 @@ fn every_record_encoding_is_unchanged() {
                 crate::form_samples::blank_records().into_iter().for_each(|record| written.add(record));
                 crate::catalogue_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::application_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::import_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::work_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::correction_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::transfer_samples::office_records().into_iter().for_each(|record| written.add(record));
             }
             if level >= okno_domain::level::ACCESS {
                 crate::access_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::staff_samples::records().into_iter().for_each(|record| written.add(record));
                 let (segment, hash) = ("2-1000-1-0123456789ab".into(), "ab".repeat(32));
                 let lost = Some(TrailLoss { sequence: 5, found_ms: START_MS });
                 let head = TrailHead { node: 2, generation: 1, segment, sequence: 7, hash, lost };
@@ -511,6 +517,7 @@ fn every_record_encoding_is_unchanged() {
                 crate::scan_samples::cold_records().into_iter().for_each(|record| written.add(record));
                 crate::scan_samples::picture_records().into_iter().for_each(|record| written.add(record));
                 crate::privacy_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::complex_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::canary_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::grant_samples::records().into_iter().for_each(|record| written.add(record));
             }

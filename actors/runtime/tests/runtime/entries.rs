@@ -14,6 +14,7 @@ fn person(id: &str, name: &str) -> Command {
         name: name.into(),
         role: Role::Officer,
         offices: vec!["tikhaya".into()],
+        position: Default::default(),
     })
 }
 

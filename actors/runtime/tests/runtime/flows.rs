@@ -405,6 +405,7 @@ async fn the_directory_view_is_never_stale() {
             name: "Вымыслова Вера".into(),
             role: okno_domain::directory::Role::Officer,
             offices: vec!["tikhaya".into()],
+            position: Default::default(),
         };
         let target = EntityRef { kind: Kind::Directory, id: okno_domain::directory::ENTITY_ID.into() };
         let put = AnyCommand::Directory(okno_domain::directory::Command::PutPerson(person));

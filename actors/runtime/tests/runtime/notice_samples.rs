@@ -49,7 +49,7 @@ pub fn add(to: &mut impl Samples) {
     let holder = EntityRef { kind: Kind::Channel, id: "sms".into() };
     let body = |number| BodyRef::of(&holder, number, &Content(b"{}".to_vec()));
     let each = (1..)
-        .zip(Occasion::ALL)
+        .zip(Occasion::ALL.into_iter().filter(|occasion| *occasion < Occasion::Extended))
         .zip(fates.into_iter().cycle())
         .zip([Method::Mail, Method::Sms].into_iter().cycle());
     let notices = each.map(|(((number, occasion), fate), way)| Notice {

@@ -43,7 +43,13 @@ pub fn script(text: &str) -> AnyCommand {
 }
 
 fn person(id: &str, name: &str) -> Person {
-    Person { id: id.into(), name: name.into(), role: Role::Auditor, offices: Vec::new() }
+    Person {
+        id: id.into(),
+        name: name.into(),
+        role: Role::Auditor,
+        offices: Vec::new(),
+        position: Default::default(),
+    }
 }
 
 pub fn refusal(reason: &str) -> Refusal {

@@ -124,6 +124,7 @@ fn complaints(to: &mut Samples) {
             ground,
             against: "Бюро".into(),
             text: "Долго".into(),
+            respondent: None,
             case: Some(LinkedCase { id: "golden".into(), number: None }),
         };
         Recorded { lodged, on: DAY, at_ms: AT_MS, by: by.clone() }
@@ -138,6 +139,8 @@ fn complaints(to: &mut Samples) {
             at_ms: AT_MS,
             by: by.clone(),
             deadline,
+            remedy_by: None,
+            answer_due: None,
         }
     };
     let grounds =

@@ -6,6 +6,7 @@ use okno_domain::{
         self, Stamp, State, Step, StepRecord,
         handover::{Handover, HandoverEvent, Placement, Sending},
         inbox::{Review, ReviewResult},
+        location::{Located, Location, LocationChange},
     },
     catalogue::{self, Catalogue, InSet, files},
     entity::Kind,
@@ -130,6 +131,8 @@ fn of_cases() -> Vec<Record> {
         placement: Some(placement.clone()),
         sending: Some(sending.clone()),
         review: Some(asked.clone()),
+        location: None,
+        receipt: None,
     };
     let step = StepRecord {
         number: 1,
@@ -152,6 +155,43 @@ fn of_cases() -> Vec<Record> {
         encoded(RecordKind::Event(Kind::Case), events.map(|event| case::Event::Handover(Box::new(event)))),
     ]
     .concat()
+}
+
+/// Returns the records of paper that moves between offices.
+pub fn office_records() -> Vec<Record> {
+    fn record(what: RecordKind, value: &impl Serialize) -> Record {
+        codec::encode_at(what, okno_domain::level::SERVICES, value).expect("small")
+    }
+    let (office, purpose) = (|| String::from("dalnyaya"), Purpose::Office);
+    let (transfer, number) = (String::from("tikhaya:8"), String::from("8"));
+    let opened = Event::Opened { number: number.clone(), authority: office(), purpose, stamp: stamp() };
+    let location = Location {
+        holder: office(),
+        issuer: "tikhaya".into(),
+        destination: office(),
+        arrivals: 1,
+        arrived_after: 3,
+        changed_ms: START_MS,
+        registers: [transfer.clone()].into(),
+    };
+    let placement =
+        Placement { transfer, number, purpose, stands: LineStatus::Delivered, reason: String::new() };
+    let handover = Handover { placement: Some(placement), location: Some(location), ..Handover::default() };
+    let mut records = vec![
+        record(RecordKind::Event(Kind::Transfer), &opened),
+        record(RecordKind::Part(Kind::Case), &case::Part::Handover(Arc::new(handover))),
+    ];
+    records.extend([LocationChange::Chosen, LocationChange::Addressed, LocationChange::Arrived].map(
+        |change| {
+            let located =
+                Located { change, office: office(), office_name: "Дальний".into(), at_ms: START_MS };
+            record(
+                RecordKind::Event(Kind::Case),
+                &case::Event::Handover(Box::new(HandoverEvent::Located(located))),
+            )
+        },
+    ));
+    records
 }
 
 fn of_the_catalogue() -> Vec<Record> {

@@ -210,6 +210,7 @@ impl World {
             name: "Вымыслова Анна".into(),
             role: directory::Role::Officer,
             offices: vec!["tikhaya".into()],
+            position: Default::default(),
         };
         let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() };
         for command in [

@@ -29,6 +29,20 @@ pub struct State<'a> {
     open: u64,
     /// The stage in which the case resumes after a suspension.
     before: Stage,
+    /// The steps in force, from the last one that no officer can revoke.
+    taken: Vec<Taken>,
+}
+
+/// A step in force, with the part of the state that preceded it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct Taken {
+    number: u32,
+    request: u32,
+    stage: Stage,
+    open: u64,
+    before: Stage,
+    /// The reason for which its revocation is refused.
+    barred: Option<&'static str>,
 }
 
 /// The sequential model of one case.
@@ -123,6 +137,7 @@ impl<'a> CaseModel<'a> {
                 next.documents.retain(|(number, _)| number != document);
                 vec![Decision::Done(Box::new(next), Reply::DocumentRemoved)]
             }
+            Call::Advance(Step::Revoke { step }) => vec![revoke(state, *step)],
             Call::Advance(step) => self.advance(state, stage, step, op),
             // Queue calls and invalid requests can never be applied to a case.
             _ => Vec::new(),
@@ -195,6 +210,7 @@ impl<'a> CaseModel<'a> {
             Step::Withdraw | Step::RefuseAcceptance => Stage::Withdrawn,
             Step::MarkUnclaimed => Stage::Unclaimed,
             Step::Archive => Stage::Archived,
+            Step::Revoke { .. } => return Vec::new(),
         };
         // Reset the field once it no longer matters, so that fewer states are distinct.
         if to != Stage::Suspended {
@@ -202,6 +218,23 @@ impl<'a> CaseModel<'a> {
         }
         next.stage = Some(to);
         next.steps_last += 1;
+        // The clients are officers, and only a head revokes a hand-out.
+        let barred = match step {
+            Step::Accept | Step::RegisterResult => Some("STEP_IRREVOCABLE"),
+            Step::Issue | Step::CompleteOnTheSpot => Some("HEAD_REQUIRED"),
+            _ => None,
+        };
+        if barred.is_some() {
+            next.taken.clear();
+        }
+        next.taken.push(Taken {
+            number: next.steps_last,
+            request,
+            stage,
+            open: state.open,
+            before: state.before,
+            barred,
+        });
         let reply = Reply::Advanced { step: next.steps_last, stage: to, request };
         let mut decisions = Vec::with_capacity(2);
         let mut may = true;
@@ -254,6 +287,7 @@ impl<'a> Model for CaseModel<'a> {
             requests_last: 0,
             open: 0,
             before: Stage::Draft,
+            taken: Vec::new(),
         }
     }
 
@@ -306,6 +340,21 @@ impl<'a> Model for CaseModel<'a> {
     }
 }
 
+/// Revokes the step with this number, by restoring the state that preceded it. No number is ever reused.
+fn revoke<'a>(state: &State<'a>, number: u32) -> Decision<'a> {
+    let mut next = state.clone();
+    let Some(last) = next.taken.pop().filter(|last| last.number == number) else {
+        return Decision::Refused("STEP_NOT_LAST");
+    };
+    if let Some(reason) = last.barred.or((state.steps_last >= STEPS_MAX).then_some("CASE_LIMIT")) {
+        return Decision::Refused(reason);
+    }
+    (next.stage, next.open, next.before) = (Some(last.stage), last.open, last.before);
+    next.steps_last += 1;
+    let reply = Reply::Advanced { step: next.steps_last, stage: last.stage, request: last.request };
+    Decision::Done(Box::new(next), reply)
+}
+
 const fn bit(request: u32) -> u64 {
     1 << ((request - 1) % 64)
 }
@@ -343,5 +392,6 @@ pub const fn possible(route: Route, from: Stage, step: &Step) -> bool {
         }
         Step::MarkUnclaimed => matches!(from, F::ReadyForIssue),
         Step::Archive => matches!(from, F::Issued | F::Withdrawn | F::Unclaimed),
+        Step::Revoke { .. } => false,
     }
 }

@@ -212,6 +212,7 @@ async fn set_up(cluster: &Cluster) {
         name: "Примеров Сосед".into(),
         role: "officer".into(),
         offices: vec![OFFICE.into()],
+        position: None,
     };
     admin
         .call(proto::PutPersonRequest { meta: None, person: Some(person) })

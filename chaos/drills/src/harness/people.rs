@@ -32,6 +32,7 @@ pub fn offices() -> Vec<proto::Office> {
         kiosks: vec![kiosk.into()],
         priority_categories: Vec::new(),
         boards: None,
+        details: None,
     };
     vec![
         office(QUIET_OFFICE, "МФЦ «Тихая улица»", "hall-tikhaya"),
@@ -62,6 +63,7 @@ pub fn people() -> Vec<proto::OfficePerson> {
         name: name.into(),
         role: "officer".into(),
         offices: vec![office.into()],
+        position: None,
     };
     let head = proto::OfficePerson {
         role: "head".into(),

@@ -112,12 +112,14 @@ fn entries() -> Vec<directory::Command> {
         ..QueueSettings::default()
     })));
     all.extend(super::places::entries());
+    all.extend(super::deliveries::entries());
     for client in 0..CLIENTS_MAX {
         all.push(directory::Command::PutPerson(Person {
             id: officer(client).id,
             name: format!("Вымыслов {client}"),
             role: Role::Officer,
             offices: offices_of(client).into_iter().map(str::to_owned).collect(),
+            position: Default::default(),
         }));
     }
     all

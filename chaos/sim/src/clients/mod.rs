@@ -13,6 +13,7 @@
 
 pub mod caller;
 pub mod crowd;
+pub mod deliveries;
 pub mod desks;
 pub mod exchange;
 pub mod fixtures;

@@ -104,6 +104,7 @@ pub fn entries() -> Vec<directory::Command> {
             name: "Вымыслова".into(),
             role,
             offices: HALLS.map(str::to_owned).into(),
+            position: Default::default(),
         })
     }));
     all

@@ -41,7 +41,7 @@ pub fn command(call: &Call) -> Option<AnyCommand> {
         Call::RemoveDocument { document } => {
             AnyCommand::Case(case::Command::RemoveDocument { document: *document })
         }
-        Call::Advance(step) => AnyCommand::Case(case::Command::Advance { step: domain_step(step) }),
+        Call::Advance(step) => AnyCommand::Case(step_command(step)),
         Call::TakeTicket { purpose, service, category } => AnyCommand::Queue(queue::Command::TakeTicket {
             purpose: match purpose {
                 Purpose::Apply => queue::Purpose::Apply,
@@ -110,9 +110,10 @@ fn document(reference: &str, sheets: u32) -> AnyCommand {
     })
 }
 
-fn domain_step(step: &Step) -> case::Step {
+fn step_command(step: &Step) -> case::Command {
     use case::Step as To;
-    match step {
+    let step = match step {
+        Step::Revoke { step } => return case::amend::Action::Revoke { step: *step }.because("по ошибке"),
         Step::Accept => To::Accept,
         Step::RequestInteragency => {
             To::RequestInteragency { authority: "bureau".into(), subject: "справка".into() }
@@ -138,7 +139,8 @@ fn domain_step(step: &Step) -> case::Step {
         Step::RefuseAcceptance => {
             To::RefuseAcceptance { grounds: Vec::new(), reason: "нет паспорта".into() }
         }
-    }
+    };
+    case::Command::Advance { step }
 }
 
 /// Converts a call's result to the checkers' outcome.

@@ -69,6 +69,8 @@ struct KnownCase {
     stage: Option<Stage>,
     documents: Vec<u32>,
     requests_last: u32,
+    /// The numbers of the steps that are believed to be in force.
+    steps: Vec<u32>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -198,6 +200,10 @@ impl Knowledge {
 
     fn advance(&self, random: &mut Random) -> NextCall {
         let case = &self.cases[self.some_case(random)];
+        // Clients share their knowledge, so several of them may revoke the same step at once.
+        if let Some(&step) = case.steps.iter().max().filter(|_| random.percent(20)) {
+            return NextCall::Of(Subject::Case(case.id.clone()), Call::Advance(Step::Revoke { step }));
+        }
         let usual: &[Step] = match case.stage {
             Some(Stage::Draft) => &[
                 Step::Accept,
@@ -306,7 +312,13 @@ impl Knowledge {
     /// Records a case that somebody tried to open. It may exist whatever the response was.
     pub fn heard_of(&mut self, id: &str) {
         if !self.cases.iter().any(|case| case.id == id) {
-            let case = KnownCase { id: id.to_owned(), stage: None, documents: Vec::new(), requests_last: 0 };
+            let case = KnownCase {
+                id: id.to_owned(),
+                stage: None,
+                documents: Vec::new(),
+                requests_last: 0,
+                steps: Vec::new(),
+            };
             self.cases.push(case);
         }
     }
@@ -334,7 +346,13 @@ impl Knowledge {
                         }
                         case.documents.push(*document);
                     }
-                    Reply::Advanced { stage, request, .. } => {
+                    Reply::Advanced { step, stage, request } => {
+                        match &operation.call {
+                            Call::Advance(Step::Revoke { step: revoked }) => {
+                                case.steps.retain(|own| own != revoked)
+                            }
+                            _ => case.steps.push(*step),
+                        }
                         case.stage = Some(*stage);
                         case.requests_last = case.requests_last.max(*request);
                     }

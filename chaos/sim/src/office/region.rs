@@ -78,7 +78,11 @@ pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     entries.extend((0..=CLERKS).map(|number| {
         let offices = vec![if number < CLERKS { OFFICE } else { NEIGHBOUR }.to_owned()];
         PutPerson(Person {
-            id: clerk(number).id, name: "Вымыслова".into(), role: Role::Officer, offices
+            id: clerk(number).id,
+            name: "Вымыслова".into(),
+            role: Role::Officer,
+            offices,
+            position: Default::default(),
         })
     }));
     entries.push(PutQueueSettings(Box::new(QueueSettings {

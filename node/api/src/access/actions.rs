@@ -30,7 +30,7 @@ pub fn of(rule: &Rule) -> Recorded {
         (_, "SignOut") => Action::SignOut,
         (_, "GetReport" | "GetReportFile" | "ListReportFacts" | "ListJournalLines")
         | (_, "GetFileContent" | "GetSheet" | "PrintCaseForm" | "PrintPaymentDocument" | "PrintTransfer")
-        | (_, "GetPersonExport")
+        | (_, "GetPersonExport" | "RenderComplaint" | "RenderComplexReceipt" | "ExportCases")
         | (_, "CreateBackup" | "GetSupportData" | "GetCaseProof") => Action::Exported,
         ("AuditService", _) => Action::Read,
         (_, "AttachConnector" | "PullMessages" | "SettleMessages") => return Recorded::Deliveries,

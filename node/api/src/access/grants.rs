@@ -66,7 +66,11 @@ impl Backend {
     /// tell a case beyond its reach from one that does not exist.
     pub fn check_case(&self, context: &CallContext, case: &Case) -> Result<(), Failure> {
         match self.reach(context.caller(), case) {
-            None => self.check_scope(context, &self.scope(context)?, &case.head().office)?,
+            None => {
+                let scope = self.scope(context)?;
+                let own = case.reading_offices().find(|office| scope.covers(office));
+                self.check_scope(context, &scope, own.unwrap_or(&case.head().office))?;
+            }
             Some(Reach::Exchange | Reach::Whole) => context.audit.access_granted(),
             Some(Reach::None | Reach::Progress) => {
                 self.record_denial(context, "CASE_UNKNOWN");

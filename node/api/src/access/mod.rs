@@ -12,6 +12,7 @@ pub(crate) mod audit;
 pub(crate) mod grants;
 pub(crate) mod offices;
 pub mod recorder;
+pub(crate) mod roles;
 pub(crate) mod scope;
 mod subjects;
 
@@ -127,7 +128,12 @@ const NON_COMMAND_RULES: &[Rule] = &[
     personal(rule("/okno.v1.CaseService/GetCase", &[Operator, Portal, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.CaseService/GetAnswers", &[Operator, Portal, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.CaseService/ListInternalRequests", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.WorkService/ListWork", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.WorkService/ListComments", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.WorkService/ListUnreadComments", &[Operator])),
     personal(rule("/okno.v1.CaseService/ListCases", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.MigrationService/ExportCases", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.MigrationService/CheckImportRow", &[Operator, Admin]),
     personal(rule("/okno.v1.CaseService/GetCaseHistory", &[Operator, Portal, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.ScanService/ListScans", &[Operator, Portal, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.SignatureService/ListSignatures", &[Operator, Auditor, Admin])),
@@ -184,6 +190,10 @@ const NON_COMMAND_RULES: &[Rule] = &[
     rule("/okno.v1.AccessService/ListGrants", &[Operator, Auditor, Admin]),
     rule("/okno.v1.DirectoryService/GetPerson", &[Operator, Auditor, Admin]),
     rule("/okno.v1.DirectoryService/ListPeople", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.DirectoryService/ListAbsences", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.AuthorityService/ListAuthoritySets", &[Operator])),
+    personal(rule("/okno.v1.AuthorityService/GetAuthoritySet", &[Operator])),
+    personal(rule("/okno.v1.CallCentreService/FindCaseStatus", &[Operator])),
     rule("/okno.v1.DirectoryService/GetQueueSettings", CLIENTS),
     always(rule("/okno.v1.ClusterService/GetStatus", CLIENTS)),
     always(rule("/okno.v1.ClusterService/ListMembers", CLIENTS)),
@@ -227,6 +237,8 @@ const NON_COMMAND_RULES: &[Rule] = &[
     personal(rule("/okno.v1.HandoverService/GetDocumentSet", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.HandoverService/ListInbox", &[Operator, Auditor, Admin])),
     rule("/okno.v1.HandoverService/ListTransfers", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.RegionService/SearchRegion", &[Operator])),
+    personal(rule("/okno.v1.RegionService/GetRegionCase", &[Operator])),
     personal(rule("/okno.v1.NoticeService/ListCaseNotices", &[Operator, Portal, Connector, Auditor, Admin])),
     rule("/okno.v1.NoticeService/GetNoticeRules", &[Operator, Portal, Connector, Auditor, Admin]),
     rule("/okno.v1.ChannelService/ListChannels", &[Operator, Auditor, Admin]),
@@ -241,6 +253,9 @@ const NON_COMMAND_RULES: &[Rule] = &[
     personal(rule("/okno.v1.ComplaintService/GetComplaint", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.ComplaintService/ListComplaints", &[Operator, Auditor, Admin])),
     rule("/okno.v1.ComplaintService/GetComplaintCounts", &[Operator, Connector, Auditor, Admin]),
+    personal(rule("/okno.v1.ComplaintService/RenderComplaint", &[Operator])),
+    personal(rule("/okno.v1.ComplexRequestService/GetComplexRequest", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.ComplexRequestService/RenderComplexReceipt", &[Operator])),
     personal(rule("/okno.v1.CorrespondenceService/ListWaitingRequests", &[Operator, Auditor, Admin])),
     rule("/okno.v1.GuideService/GetGuide", PUBLIC_READERS),
     rule("/okno.v1.GuideService/ListGuides", PUBLIC_READERS),

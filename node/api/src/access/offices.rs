@@ -42,9 +42,9 @@ fn sees_queue(context: &CallContext, directory: &Directory, office: &str) -> boo
     let own = directory.offices_of(holder, id);
     let allowed = match holder {
         Holder::Operator => directory.person(id).is_some_and(|person| match person.role {
-            Role::Administrator | Role::Auditor => true,
+            Role::Administrator | Role::Auditor | Role::Director => true,
             Role::Officer | Role::Head => own.contains(&office),
-            Role::Editor | Role::Security => false,
+            Role::Editor | Role::Security | Role::Courier | Role::CallOperator | Role::Authority => false,
         }),
         // Earlier releases bound no board to an office.
         Holder::Board if own.is_empty() => !directory.is_strict(),
@@ -54,8 +54,10 @@ fn sees_queue(context: &CallContext, directory: &Directory, office: &str) -> boo
 }
 
 /// Returns the office that a command acts in, or `None` if its entity belongs to no office or does not exist.
+/// If it may act in several, `own` is preferred.
 fn office_of(
     view: &Snapshot,
+    own: &str,
     target: &EntityRef,
     command: &AnyCommand,
 ) -> Result<Option<String>, StorageError> {
@@ -64,7 +66,22 @@ fn office_of(
         (AnyCommand::Case(case::Command::Open(opening)), _) => Some(opening.office.clone()),
         (AnyCommand::Complaint(complaint::Command::Record { lodged, .. }), _) => Some(lodged.office.clone()),
         (AnyCommand::Entry(entry::Command::Add { office, .. }), _) => Some(office.clone()),
-        (_, Kind::Case) => view.entity::<Case>(id)?.map(|case| case.value.head().office.clone()),
+        (AnyCommand::Case(case::Command::ChooseIssuer { office }), _) if office == own => {
+            Some(office.clone())
+        }
+        (AnyCommand::Case(case::Command::Advance { step: case::Step::Issue { .. } }), _) => {
+            view.entity::<Case>(id)?.map(|case| case.value.holding_office().to_owned())
+        }
+        (_, Kind::Case) => view.entity::<Case>(id)?.map(|case| {
+            case.value
+                .other_holder()
+                .filter(|holder| *holder == own)
+                .unwrap_or(&case.value.head().office)
+                .to_owned()
+        }),
+        (AnyCommand::Transfer(command @ transfer::Command::CheckOff { .. }), _) => {
+            view.entity::<transfer::Transfer>(id)?.map(|found| found.value.acting_office(command).to_owned())
+        }
         (_, Kind::Entry) => view.entity::<Entry>(id)?.map(|entry| entry.value.head().content.office.clone()),
         (_, Kind::Complaint) => view
             .entity::<Complaint>(id)?
@@ -136,7 +153,7 @@ impl Backend {
             return Ok(());
         }
         self.read_barrier(context, None).await?;
-        match self.blocking_read(|| office_of(&self.query.snapshot()?, target, command))? {
+        match self.blocking_read(|| office_of(&self.query.snapshot()?, own, target, command))? {
             Some(office) if office != own => {
                 let russian = "Через сервер офиса доступен только этот офис. Откройте страницы центра";
                 Err(self.foreign(context, &office, russian, "an office server reaches only its own office"))

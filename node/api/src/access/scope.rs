@@ -33,7 +33,7 @@ impl MessageCategory {
                 (Self::Parked, Role::Officer | Role::Head) => {
                     directory.person(id).is_some_and(|person| !person.offices.is_empty())
                 }
-                (Self::Dead, Role::Officer | Role::Head) | (_, Role::Editor | Role::Security) => false,
+                _ => false,
             },
             _ => false,
         };
@@ -66,8 +66,8 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Returns the caller's scope. Officers and heads may read the cases of their own offices, auditors all
-    /// cases, and administrators and editors none. Connector, portal, auditor and admin certificates
+    /// Returns the caller's scope. Officers and heads may read the cases of their own offices, auditors and
+    /// directors all cases, and other roles none. Connector, portal, auditor and admin certificates
     /// may read all cases unless a grant limits them. A limited portal or connector has no office as a whole: it
     /// reaches single cases ([`super::grants`]). Other kinds are refused.
     pub fn of(kind: Kind, id: &str, directory: &Directory) -> Result<Self, Failure> {
@@ -76,7 +76,13 @@ impl Scope {
                 let person = directory.person(id).ok_or_else(person_unknown)?;
                 match person.role {
                     Role::Officer | Role::Head => Ok(Self::Offices(person.offices.clone())),
-                    Role::Auditor => Ok(Self::All),
+                    Role::Auditor | Role::Director => Ok(Self::All),
+                    Role::Courier | Role::CallOperator | Role::Authority => Err(Failure::refused(
+                        RefusalClass::PermissionDenied,
+                        "ACCESS_DENIED",
+                        "Сотруднику с вашей ролью дела не показываются",
+                        "a person with this role does not read cases",
+                    )),
                     Role::Administrator => Err(Failure::refused(
                         RefusalClass::PermissionDenied,
                         "ACCESS_DENIED",
@@ -139,6 +145,11 @@ impl Scope {
             Self::All => true,
             Self::Offices(offices) => offices.iter().any(|own| own == office),
         }
+    }
+
+    /// Returns true if one of these offices owns the case, holds its paper or is about to receive it.
+    pub fn covers_case(&self, case: &okno_domain::case::Case) -> bool {
+        case.reading_offices().any(|office| self.covers(office))
     }
 
     pub fn check(&self, office: &str) -> Result<(), Failure> {

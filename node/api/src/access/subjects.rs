@@ -33,6 +33,8 @@ pub fn of(request: &dyn Any) -> String {
         AdvanceCaseRequest(one) => step(one).unwrap_or_default(),
         PutPersonRequest(one) => one.person.as_ref().map(person).unwrap_or_default(),
         RemovePersonRequest(one) => format!("person={}", one.person_id),
+        PutAbsenceRequest(one) => format!("person={}", one.person_id),
+        RemoveAbsenceRequest(one) => format!("person={}", one.person_id),
         PutSignatoryRequest(one) => format!("person={}", one.person_id),
         SetEsiaLinkRequest(one) => format!("person={} esia={}", one.id, one.oid),
         PutGrantRequest(one) => one.grant.as_ref().map(grant).unwrap_or_default(),
@@ -107,7 +109,11 @@ fn term(term: &v1::RetentionTerm) -> String {
 }
 
 fn person(person: &v1::OfficePerson) -> String {
-    format!("person={} role={} offices={}", person.person_id, person.role, person.offices.join(","))
+    let authority = person.position.as_ref().filter(|position| !position.authority.is_empty());
+    let authority = authority
+        .map(|at| format!(" authority={} department={}", at.authority, at.department.replace(' ', "_")));
+    let (offices, authority) = (person.offices.join(","), authority.unwrap_or_default());
+    format!("person={} role={} offices={offices}{authority}", person.person_id, person.role)
 }
 
 fn grant(grant: &v1::Grant) -> String {

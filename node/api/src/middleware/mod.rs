@@ -396,6 +396,10 @@ impl MiddlewareState {
                 &format!("a certificate of kind {} may not call this", caller.kind.name()),
             ));
         }
+        if let Some(sessions) = self.sessions.as_ref().filter(|_| caller.kind == Kind::Operator) {
+            access::roles::check_method(caller, rule.method, &sessions.query().world().directory)
+                .inspect_err(|failure| self.denied(&connection, method, failure.reason()))?;
+        }
         if let Err(failure) = self.serving().and_then(|()| self.site.check(request.headers())) {
             if !rule.always {
                 return Err(failure);

@@ -77,7 +77,7 @@ fn sound(web: &WebSection) -> Result<(), InvalidSetting> {
         if Role::parse(role).is_none() {
             return Err(InvalidSetting::new(
                 "second_factor",
-                "expected officer, head, administrator, editor, auditor or security",
+                "expected officer, head, administrator, editor, auditor, security, director, courier, call-operator or authority",
             ));
         }
     }

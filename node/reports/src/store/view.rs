@@ -110,12 +110,12 @@ impl View {
         if !self.read(day, kind, bytes)?.retractions {
             return record::records(bytes).try_for_each(each);
         }
-        let (mut last, mut retracted) = (HashMap::new(), HashSet::new());
+        let (mut last, mut retracted) = (HashMap::<_, Vec<usize>>::new(), HashSet::new());
         for (place, record) in record::records(bytes).enumerate() {
             if record.retracts() {
-                retracted.extend(last.remove(record.subject));
+                retracted.extend(last.get_mut(record.subject).and_then(Vec::pop));
             } else {
-                last.insert(record.subject, place);
+                last.entry(record.subject).or_default().push(place);
             }
         }
         let mut left = record::records(bytes).enumerate().filter(|(place, _)| !retracted.contains(place));

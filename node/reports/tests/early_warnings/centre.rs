@@ -139,7 +139,13 @@ impl Centre {
                 ..Default::default()
             };
             let (name, role) = (format!("Специалист {number}"), directory::Role::Officer);
-            let person = directory::Person { id: id.into(), name, role, offices: vec![OFFICE.into()] };
+            let person = directory::Person {
+                id: id.into(),
+                name,
+                role,
+                offices: vec![OFFICE.into()],
+                position: Default::default(),
+            };
             commands.extend([directory::Command::PutWindow(window), directory::Command::PutPerson(person)]);
         }
         for command in commands {

@@ -46,8 +46,8 @@ type CasePage = Result<(Vec<String>, Option<ListCursor>), StorageError>;
 /// One kind of case migration: how to find the cases that need it, update them, and record completion.
 struct Migration {
     /// Returns the command that records the migration as complete, with its target. Returns `None` if there
-    /// is nothing to record.
-    completion: fn(&World) -> Option<(EntityRef, AnyCommand)>,
+    /// is nothing to record at the given feature level.
+    completion: fn(&World, u32) -> Option<(EntityRef, AnyCommand)>,
     /// Returns the next page of cases that need the migration.
     find: fn(&Query, Option<&ListCursor>) -> CasePage,
     command: case::Command,
@@ -57,10 +57,11 @@ struct Migration {
 }
 
 const LEVEL: Migration = Migration {
-    completion: |world| {
-        let wanted = world.directory.version() > 0 && world.directory.cases_level() < level::NUMBERS;
+    completion: |world, current| {
+        let level = if current >= level::SERVICES { level::SERVICES } else { level::NUMBERS };
+        let wanted = world.directory.version() > 0 && world.directory.cases_level() < level;
         let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
-        let done = directory::Command::CasesUpToDate { level: level::NUMBERS };
+        let done = directory::Command::CasesUpToDate { level };
         wanted.then_some((target, AnyCommand::Directory(done)))
     },
     find: |query, after| query.outdated_cases(after, PAGE),
@@ -70,7 +71,7 @@ const LEVEL: Migration = Migration {
 };
 
 const DAYS: Migration = Migration {
-    completion: |world| {
+    completion: |world, _| {
         let basis = world.catalogue.deadline_basis(&world.directory);
         let wanted = world.catalogue.version() > 0 && world.catalogue.recounted_basis() != Some(basis);
         let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
@@ -89,7 +90,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
 
 async fn run_migration(backend: &NodeBackend, migration: &Migration) {
     // The index of the last `World` (catalogue and directory) that needed no migration. The check is skipped
-    // until it changes.
+    // until it or the feature level changes.
     let mut idle_at = None;
     // The completion command of the last scan, the time of the next scan, and the current backoff.
     let mut last: Option<(AnyCommand, Instant, Backoff)> = None;
@@ -103,11 +104,12 @@ async fn run_migration(backend: &NodeBackend, migration: &Migration) {
             continue;
         }
         let world = backend.query.world();
-        if idle_at == Some(world.index) {
+        let level = backend.platform.level();
+        if idle_at == Some((world.index, level)) {
             continue;
         }
-        let Some((target, done)) = (migration.completion)(&world) else {
-            (idle_at, last) = (Some(world.index), None);
+        let Some((target, done)) = (migration.completion)(&world, level) else {
+            (idle_at, last) = (Some((world.index, level)), None);
             continue;
         };
         let mut backoff = match &last {

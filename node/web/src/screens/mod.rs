@@ -1,13 +1,18 @@
 //! The screens: one module each, with its routes.
 
+mod absences;
 mod account;
 mod admin;
 mod applicant;
 pub mod audit;
+mod authority;
 mod blanks;
 pub mod board;
+mod call_centre;
 mod cases;
 mod complaints;
+mod complex;
+mod corrections;
 pub mod desk;
 mod device;
 mod editor;
@@ -17,6 +22,7 @@ mod handover;
 mod head;
 mod kiosk;
 pub mod lists;
+mod migration;
 pub mod names;
 mod notices;
 pub mod office;
@@ -25,6 +31,7 @@ pub mod privacy;
 mod public;
 mod ratings;
 mod reception;
+mod region;
 mod registers;
 mod requests;
 pub mod scanner;
@@ -32,6 +39,7 @@ mod scans;
 mod sign_in;
 mod signing;
 mod word_index;
+mod work;
 
 use crate::{
     error::PageError,
@@ -55,9 +63,13 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(editor::routes())
         .merge(applicant::routes())
         .merge(audit::routes())
+        .merge(absences::routes())
+        .merge(authority::routes())
+        .merge(call_centre::routes())
         .merge(blanks::routes())
         .merge(board::routes())
         .merge(cases::routes())
+        .merge(work::routes())
         .merge(desk::routes())
         .merge(files::routes())
         .merge(scans::routes())
@@ -66,6 +78,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(handover::routes())
         .merge(head::routes())
         .merge(kiosk::routes())
+        .merge(migration::routes())
         .merge(ratings::routes())
         .merge(public::routes())
         .merge(prints::routes())
@@ -74,8 +87,11 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(notices::routes())
         .merge(office::routes())
         .merge(reception::routes())
+        .merge(region::routes())
         .merge(registers::routes())
         .merge(complaints::routes())
+        .merge(complex::routes())
+        .merge(corrections::routes())
         .merge(device::routes())
 }
 
@@ -96,7 +112,12 @@ async fn home(signed: SignedIn) -> Redirect {
         "administrator" => "/admin/people",
         "editor" => "/services",
         "security" => "/audit",
+        "director" => "/director",
+        "courier" => "/courier",
+        "call-operator" => "/calls",
+        "authority" => "/authority",
         "auditor" => "/account",
+        "officer" | "head" if signed.window().is_empty() => "/today",
         _ => "/desk",
     })
 }

@@ -59,6 +59,13 @@ pub async fn people(visit: &Visit, office: &str) -> PageResult<Names> {
     Ok(people.into_iter().map(|person| (person.person_id, person.name)).collect())
 }
 
+/// Returns the UTC offset, in minutes, for pages that belong to no office. It is that of the first office.
+pub async fn region_offset(visit: &Visit) -> PageResult<i32> {
+    let offices =
+        visit.background(v1::ListOfficesRequest { page_size: 1, ..Default::default() }).await?.offices;
+    Ok(offices.first().map_or(0, |office| office.utc_offset_minutes))
+}
+
 /// Returns the display name for a code, or the code itself if it is unknown or no longer exists.
 pub fn named<'a>(names: &'a Names, code: &'a str) -> &'a str {
     names.get(code).map_or(code, String::as_str)

@@ -12,6 +12,10 @@ pub fn role(l: Language, role: &str) -> &str {
         "auditor" => l.t("Аудитор", "Auditor"),
         "security" => l.t("Специалист по безопасности", "Security officer"),
         "editor" => l.t("Методолог", "Service editor"),
+        "director" => l.t("Директор сети", "Director of the network"),
+        "courier" => l.t("Курьер", "Courier"),
+        "call-operator" => l.t("Оператор колл-центра", "Call-centre operator"),
+        "authority" => l.t("Сотрудник ведомства", "Authority employee"),
         other => other,
     }
 }

@@ -2,8 +2,10 @@
 
 pub mod application;
 pub mod labels;
+mod menu;
 pub mod page;
 pub mod parts;
+pub mod tabs;
 pub mod time;
 
 /// The language of a page. Texts are written inline in both languages: `l.t("Вызвать", "Call")`.

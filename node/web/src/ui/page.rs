@@ -1,48 +1,11 @@
 //! The layouts of all pages. On navigation the script replaces only `main`, so that the page's WebSocket
 //! stays open.
 
-use super::{Language, labels};
-use crate::{
-    assets,
-    screens::{audit, office::banner::LinkBanner},
-    visit::{EDITOR_ROLES, SignedIn},
-};
+use super::{Language, labels, menu};
+use crate::{assets, screens::office::banner::LinkBanner, visit::SignedIn};
 use maud::{DOCTYPE, Markup, html};
 
-/// A menu item: its path, its Russian and English labels, and the roles that see it.
-type MenuItem = (&'static str, &'static str, &'static str, &'static [&'static str]);
-
 const OFFICERS: &[&str] = &["officer", "head"];
-const HEADS: &[&str] = &["head"];
-const ADMINS: &[&str] = &["administrator"];
-
-const MENU: &[MenuItem] = &[
-    ("/desk", "Приём", "Reception", OFFICERS),
-    ("/inbox", "Входящие", "Inbox", OFFICERS),
-    ("/cases", "Дела", "Cases", OFFICERS),
-    ("/transfers", "Передача", "Transfer", OFFICERS),
-    ("/handing-out", "Выдача", "Handing out", OFFICERS),
-    ("/requests", "Запросы", "Requests", OFFICERS),
-    ("/registers", "Реестры", "Registers", OFFICERS),
-    ("/complaints", "Жалобы", "Complaints", OFFICERS),
-    ("/guides", "Подсказки", "Guides", OFFICERS),
-    ("/head", "Показатели", "Figures", HEADS),
-    ("/admin/people", "Сотрудники", "People", ADMINS),
-    ("/admin/offices", "Офисы и окна", "Offices and windows", ADMINS),
-    ("/admin/queue", "Очередь", "Queue", ADMINS),
-    ("/services", "Услуги", "Services", EDITOR_ROLES),
-    ("/admin/catalogue", "Каталог", "Catalogue", ADMINS),
-    ("/admin/guides", "Подсказки", "Guides", ADMINS),
-    ("/admin/registers", "Реестры", "Registers", ADMINS),
-    ("/admin/forms", "Бланки", "Forms", ADMINS),
-    ("/admin/devices", "Устройства", "Devices", ADMINS),
-    ("/admin/grants", "Права систем", "Grants", ADMINS),
-    ("/admin/machines", "Серверы офисов", "Office machines", ADMINS),
-    ("/head/reports", "Отчёты", "Reports", &["administrator", "auditor"]),
-    ("/audit", "Аудит", "Audit", audit::READERS),
-    ("/privacy", "Персональные данные", "Personal data", crate::screens::privacy::RESPONSIBLE),
-    ("/admin/cluster", "Система", "System", ADMINS),
-];
 
 /// `figures` selects the styles of reports, which are denser and follow the device's dark mode.
 fn document(l: Language, title: &str, figures: bool, body: Markup) -> Markup {
@@ -102,7 +65,6 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     // Hide the menu until the password and second factor have been set up.
     let working = !signed.me.password_due && !signed.me.second_factor_due;
-    let menu = MENU.iter().filter(|(.., roles)| working && roles.contains(&signed.me.role.as_str()));
     let officer = working && OFFICERS.contains(&signed.me.role.as_str());
     let line = LinkBanner::of(signed);
     let (tasks, at_tasks) = (line.count(), path == "/tasks");
@@ -110,10 +72,9 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
         body data-live=[working.then_some("/live")] {
             a.skip href="#main" { (l.t("К содержанию", "To the content")) }
             header {
+                a.brand href="/" { (l.t("Окно", "Okno")) }
                 nav aria-label=(l.t("Разделы", "Sections")) {
-                    @for (address, russian, english, _) in menu {
-                        a href=(address) aria-current=[path.starts_with(address).then_some("page")] { (l.t(russian, english)) }
-                    }
+                    @if working { (menu::links(l, &signed.me.role, path)) }
                     @if officer {
                         a href="/tasks" aria-current=[at_tasks.then_some("page")] data-unless-empty[!at_tasks] hidden[!at_tasks && tasks.0.is_empty()] {
                             (l.t("Расхождения", "Tasks")) " " span #task-count { (tasks) }
@@ -121,8 +82,7 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
                     }
                 }
                 div.me {
-                    a href="/account" { (signed.me.name) }
-                    " " small { (labels::role(l, &signed.me.role)) }
+                    div { a href="/account" title=(signed.me.name) { (signed.me.name) } small { (labels::role(l, &signed.me.role)) } }
                     form method="post" action="/sign-out" { (super::parts::request()) button.plain { (l.t("Выйти", "Sign out")) } }
                 }
             }

@@ -155,7 +155,8 @@ async fn create_offices(admin: &Client, officer: &Client, windows: u32) -> Resul
     let mut own = me.offices;
     own.retain(|code| !code.starts_with("trial-"));
     own.extend(offices.iter().map(|office| office.code.clone()));
-    let person = v1::OfficePerson { person_id: me.id, name: me.name, role: me.role, offices: own };
+    let person =
+        v1::OfficePerson { person_id: me.id, name: me.name, role: me.role, offices: own, position: None };
     admin.call(v1::PutPersonRequest { meta: None, person: Some(person) }).await?;
     Ok(offices)
 }

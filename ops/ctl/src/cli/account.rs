@@ -93,7 +93,7 @@ async fn has_account(session: &Session, id: &str) -> Result<bool, Failure> {
 async fn add(session: &Session, args: &PersonArgs) -> Result<(), Failure> {
     let (earlier, mut replaced) = (session.preliminary(), Vec::new());
     let had_account = has_account(&earlier, &args.id).await?;
-    if args.name.is_some() || args.role.is_some() || args.offices.is_some() {
+    if args.name.is_some() || args.role.is_some() || args.offices.is_some() || args.has_position() {
         let read = GetPersonRequest { read: None, person_id: args.id.clone() };
         let before = edit::find(&earlier, read).await?.ok().and_then(|found| found.person);
         directory::put_person(&earlier, args, SeenArgs::default()).await?;

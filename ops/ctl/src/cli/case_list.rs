@@ -50,7 +50,7 @@ pub struct ListArgs {
     all: bool,
 }
 
-fn state(text: &str) -> Result<CaseState, String> {
+pub fn state(text: &str) -> Result<CaseState, String> {
     CaseState::from_str_name(&format!("CASE_STATE_{}", text.to_uppercase().replace('-', "_")))
         .filter(|state| *state != CaseState::Unspecified)
         .ok_or_else(|| "expected a state such as draft, at-authority or ready-for-issue".to_owned())
@@ -141,6 +141,7 @@ fn describe_filter(by: &case_filter::By) -> String {
             format!("whose applicant has the telephone {}{}", by.text, within(&by.office))
         }
         case_filter::By::Officer(by) => format!("that is open and {} works on", by.officer),
+        case_filter::By::Held(by) => format!("of another office that {} holds", by.office),
         case_filter::By::Deadline(by) => {
             let day =
                 |text: &str, none: &str| if text.is_empty() { none.to_owned() } else { text.to_owned() };

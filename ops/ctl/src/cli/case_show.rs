@@ -94,7 +94,9 @@ fn show(case: &Case, served_by: u64) -> String {
     let mut text = key_values([
         ("case", case.case_id.clone()),
         ("number", case.number.clone()),
+        ("old number", case.old_number.clone()),
         ("office", case.office.clone()),
+        ("paper", case.location.as_ref().map(super::region::location).unwrap_or_default()),
         ("service", format!("{} {}", case.service, case.service_name)),
         ("edition", if case.edition == 0 { String::new() } else { case.edition.to_string() }),
         ("route", route),
@@ -161,11 +163,14 @@ fn show(case: &Case, served_by: u64) -> String {
         text.push_str("\n\n");
         text.push_str(&table(["REQUEST", "AUTHORITY", "SUBJECT", "SENT", "ANSWER"], rows));
     }
-    if !case.steps.is_empty() {
-        let rows = case.steps.iter().map(|s| {
+    let revoked = case.revoked_steps.iter().map(|s| (s, if s.step == "revoke" { "" } else { " (revoked)" }));
+    let mut steps: Vec<_> = case.steps.iter().map(|s| (s, "")).chain(revoked).collect();
+    steps.sort_by_key(|(s, _)| s.number);
+    if !steps.is_empty() {
+        let rows = steps.into_iter().map(|(s, mark)| {
             [
                 s.number.to_string(),
-                s.step.clone(),
+                format!("{}{mark}", s.step),
                 enum_name(s.to().as_str_name(), "CASE_STATE_"),
                 timestamp(s.time.as_ref()),
                 s.actor.as_ref().map(|a| format!("{}/{}", a.kind, a.id)).unwrap_or_default(),

@@ -156,13 +156,13 @@ struct RefusalArgs {
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-enum Days {
+pub enum Days {
     Working,
     Calendar,
 }
 
 impl Days {
-    fn term(self, days: u32) -> Term {
+    pub fn term(self, days: u32) -> Term {
         let kind = match self {
             Self::Working => DayKind::Working,
             Self::Calendar => DayKind::Calendar,

@@ -4,6 +4,7 @@ use super::{
     Failure, Session,
     applicants::{self, CorrectArgs, PartyArgs, warnings},
     case_answers::{self, AnswersArgs},
+    case_corrections::{self, CorrectionCommand},
     case_fee::{self, FeeArgs},
     case_list::{self, ListArgs},
     case_show,
@@ -55,6 +56,8 @@ pub enum CaseCommand {
     },
     /// Perform a step of the case's life cycle
     Advance(AdvanceArgs),
+    #[command(flatten)]
+    Correction(CorrectionCommand),
     /// Show a case
     Show {
         /// Case id, or the case number on the receipt
@@ -125,13 +128,24 @@ pub struct DocumentArgs {
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-enum Form {
+pub enum Form {
     Original,
     Copy,
     /// The original and a copy
     Both,
     /// The applicant showed the original and took it back
     Shown,
+}
+
+impl Form {
+    pub const fn wire(self) -> (DocumentForm, DocumentHandling) {
+        match self {
+            Self::Original => (DocumentForm::Original, DocumentHandling::Unspecified),
+            Self::Copy => (DocumentForm::Copy, DocumentHandling::Unspecified),
+            Self::Both => (DocumentForm::Original, DocumentHandling::OriginalAndCopy),
+            Self::Shown => (DocumentForm::Original, DocumentHandling::Shown),
+        }
+    }
 }
 
 #[derive(Debug, Args)]
@@ -177,6 +191,7 @@ pub async fn run(session: &Session, command: CaseCommand) -> Result<(), Failure>
         CaseCommand::Fee(args) => case_fee::run(session, args).await,
         CaseCommand::InternalRequests { office } => case_show::internal_requests(session, office).await,
         CaseCommand::Advance(args) => case_steps::advance(session, args).await,
+        CaseCommand::Correction(command) => case_corrections::run(session, command).await,
         CaseCommand::Show { case } => case_show::run(session, resolve_case_id(session, case).await?).await,
         CaseCommand::List(args) => case_list::run(session, args).await,
         CaseCommand::History { case } => history(session, case).await,
@@ -187,13 +202,13 @@ pub async fn run(session: &Session, command: CaseCommand) -> Result<(), Failure>
     }
 }
 
-/// Resolves a case id or case number to the id. A number is recognized by having no letters and fewer than 32
-/// digits.
+/// Resolves a case id, a case number or an imported case's old number to the id.
 pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, Failure> {
     // Case ids are lowercase.
     let case = case.trim().to_lowercase();
-    let digits = case.chars().filter(char::is_ascii_digit).count();
-    if digits >= 32 || case.chars().any(char::is_alphabetic) {
+    if case.chars().filter(char::is_ascii_hexdigit).count() >= 32
+        || !case.contains(|one: char| one.is_ascii_digit())
+    {
         return Ok(case);
     }
     let request = ListCasesRequest {
@@ -201,7 +216,21 @@ pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, 
         filter: Some(CaseFilter { by: Some(case_filter::By::Number(case.clone())) }),
         ..ListCasesRequest::default()
     };
-    let mut found = session.call(request).await?;
+    let mut found = match session.call(request).await {
+        // A text with letters that is no old number is refused as a mistyped id by the call that follows.
+        Err(Failure::Call(okno_client::CallError::Refused(_))) if case.contains(char::is_alphabetic) => {
+            return Ok(case);
+        }
+        found => found?,
+    };
+    if found.cases.len() > 1 {
+        let all: Vec<_> =
+            found.cases.iter().map(|one| format!("{} (office {})", one.case_id, one.office)).collect();
+        return Err(Failure::Usage(format!(
+            "several cases have or had the number {case}: {}",
+            all.join(", ")
+        )));
+    }
     let erased = Some(found.erased_id).filter(|id| !id.is_empty());
     found.cases.pop().map(|found| found.case_id).or(erased).ok_or_else(|| {
         // Scripts get the same reason as for an unknown id.
@@ -242,12 +271,7 @@ async fn open(session: &Session, args: OpenArgs) -> Result<(), Failure> {
 }
 
 async fn add_document(session: &Session, args: DocumentArgs) -> Result<(), Failure> {
-    let (form, handling) = match args.form {
-        Form::Original => (DocumentForm::Original, DocumentHandling::Unspecified),
-        Form::Copy => (DocumentForm::Copy, DocumentHandling::Unspecified),
-        Form::Both => (DocumentForm::Original, DocumentHandling::OriginalAndCopy),
-        Form::Shown => (DocumentForm::Original, DocumentHandling::Shown),
-    };
+    let (form, handling) = args.form.wire();
     let request = AddDocumentRequest {
         meta: session.meta(),
         case_id: resolve_case_id(session, args.case).await?,

@@ -1,7 +1,7 @@
 //! `oknoctl directory …`: edits and displays offices, service windows and staff.
 
 use super::{
-    Failure, Session,
+    Failure, Session, absences,
     edit::{self, SeenArgs},
     lookalike,
     output::{self, conflict_warning, key_values, table},
@@ -24,12 +24,15 @@ pub enum DirectoryCommand {
     /// Manage the people who work with the system
     #[command(subcommand)]
     Person(PersonCommand),
+    /// Manage the absences of staff and their substitutes
+    #[command(subcommand)]
+    Absence(absences::AbsenceCommand),
 }
 
 #[derive(Debug, Subcommand)]
 pub enum OfficeCommand {
     /// Add an office, or update the given fields of an existing one
-    Put(OfficeArgs),
+    Put(Box<OfficeArgs>),
     /// Show an office with its windows, or list all offices
     Show { code: Option<String> },
     /// Remove an office that no window or person refers to
@@ -63,6 +66,33 @@ pub struct OfficeArgs {
     /// Categories of citizens who are called with priority; "" for none
     #[arg(long, value_delimiter = ',')]
     priority_categories: Option<Vec<String>>,
+    /// Telephone number that applicants see on the receipt and the status page
+    #[arg(long)]
+    phone: Option<String>,
+    /// E-mail address
+    #[arg(long)]
+    email: Option<String>,
+    /// Latitude and longitude, such as "55.7963, 49.1088"
+    #[arg(long)]
+    coordinates: Option<String>,
+    /// Name of the legal entity that runs the office
+    #[arg(long)]
+    legal_name: Option<String>,
+    /// Address of the legal entity
+    #[arg(long)]
+    legal_address: Option<String>,
+    /// ИНН of the legal entity
+    #[arg(long)]
+    inn: Option<String>,
+    /// КПП of the legal entity
+    #[arg(long)]
+    kpp: Option<String>,
+    /// ОГРН of the legal entity
+    #[arg(long)]
+    ogrn: Option<String>,
+    /// The body that founded the legal entity
+    #[arg(long)]
+    founder: Option<String>,
     #[command(flatten)]
     seen: SeenArgs,
 }
@@ -75,10 +105,20 @@ impl OfficeArgs {
             return Err(Failure::Usage(format!("--name is missing: {} is a new office", self.code)));
         }
         let mut office = before.unwrap_or_else(|| Office { code: self.code.clone(), ..Office::default() });
+        let details = office.details.get_or_insert_default();
         for (given, field) in [
             (&self.name, &mut office.name),
             (&self.address, &mut office.address),
             (&self.region, &mut office.region),
+            (&self.phone, &mut details.phone),
+            (&self.email, &mut details.email),
+            (&self.coordinates, &mut details.coordinates),
+            (&self.legal_name, &mut details.legal_name),
+            (&self.legal_address, &mut details.legal_address),
+            (&self.inn, &mut details.inn),
+            (&self.kpp, &mut details.kpp),
+            (&self.ogrn, &mut details.ogrn),
+            (&self.founder, &mut details.founder),
         ] {
             if let Some(given) = given {
                 field.clone_from(given);
@@ -173,12 +213,29 @@ pub struct PersonArgs {
     /// The person's name; required for a new person
     #[arg(long)]
     pub name: Option<String>,
-    /// Role: officer, head, administrator, editor or auditor; defaults to officer for a new person
+    /// Role: officer, head, administrator, editor, auditor, security, director, courier, call-operator or
+    /// authority; defaults to officer for a new person
     #[arg(long)]
     pub role: Option<String>,
     /// Codes of the offices the person works in; "" for none
     #[arg(long, value_delimiter = ',')]
     pub offices: Option<Vec<String>>,
+    /// Job title, printed beside the person's signature
+    #[arg(long)]
+    post: Option<String>,
+    /// Code of the authority that the person works for; required for the role authority
+    #[arg(long, value_name = "CODE")]
+    authority: Option<String>,
+    /// Department of that authority, as its services name it; "" for all
+    #[arg(long)]
+    department: Option<String>,
+}
+
+impl PersonArgs {
+    /// Returns true if an option changes the person's position.
+    pub fn has_position(&self) -> bool {
+        self.post.is_some() || self.authority.is_some() || self.department.is_some()
+    }
 }
 
 #[derive(Debug, Subcommand)]
@@ -206,10 +263,11 @@ pub async fn run(session: &Session, command: DirectoryCommand) -> Result<(), Fai
         DirectoryCommand::Office(command) => office(session, command).await,
         DirectoryCommand::Window(command) => window(session, command).await,
         DirectoryCommand::Person(command) => person(session, command).await,
+        DirectoryCommand::Absence(command) => absences::run(session, command).await,
     }
 }
 
-fn version(version: u64) -> String {
+pub fn version(version: u64) -> String {
     format!("directory version {version}")
 }
 
@@ -242,6 +300,7 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
             let response = session.call(GetOfficeRequest { read: session.read(), code }).await?;
             output::print(session.format, &response, |r| {
                 let office = r.office.clone().unwrap_or_default();
+                let details = office.details.unwrap_or_default();
                 let text = key_values([
                     ("code", office.code),
                     ("name", office.name),
@@ -251,6 +310,15 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
                     ("kiosks", office.kiosks.join(", ")),
                     ("boards", office.boards.unwrap_or_default().ids.join(", ")),
                     ("called first", office.priority_categories.join(", ")),
+                    ("phone", details.phone),
+                    ("email", details.email),
+                    ("coordinates", details.coordinates),
+                    ("legal name", details.legal_name),
+                    ("legal address", details.legal_address),
+                    ("inn", details.inn),
+                    ("kpp", details.kpp),
+                    ("ogrn", details.ogrn),
+                    ("founder", details.founder),
                 ]);
                 format!("{text}\n\n{}", windows(&r.windows))
             });
@@ -357,7 +425,18 @@ pub async fn put_person(
             ..OfficePerson::default()
         };
         let mut person = before.unwrap_or_else(new);
-        for (given, field) in [(&args.name, &mut person.name), (&args.role, &mut person.role)] {
+        let position = person.position.get_or_insert_default();
+        if args.role.as_ref().is_some_and(|role| role != "authority") {
+            position.authority.clear();
+            position.department.clear();
+        }
+        for (given, field) in [
+            (&args.name, &mut person.name),
+            (&args.role, &mut person.role),
+            (&args.post, &mut position.post),
+            (&args.authority, &mut position.authority),
+            (&args.department, &mut position.department),
+        ] {
             if let Some(given) = given {
                 field.clone_from(given);
             }
@@ -385,5 +464,12 @@ fn windows(windows: &[Window]) -> String {
 fn people(people: &[OfficePerson]) -> String {
     let rows =
         people.iter().map(|p| [p.person_id.clone(), p.name.clone(), p.role.clone(), p.offices.join(" ")]);
-    table(["ID", "NAME", "ROLE", "OFFICES"], rows)
+    if people.iter().all(|person| person.position.is_none()) {
+        return table(["ID", "NAME", "ROLE", "OFFICES"], rows);
+    }
+    let rows = rows.zip(people).map(|([id, name, role, offices], person)| {
+        let position = person.position.clone().unwrap_or_default();
+        [id, name, role, offices, position.post, position.authority, position.department]
+    });
+    table(["ID", "NAME", "ROLE", "OFFICES", "POST", "AUTHORITY", "DEPARTMENT"], rows)
 }

@@ -23,10 +23,17 @@ pub enum TransferCommand {
         /// List unclaimed results instead
         #[arg(long)]
         unclaimed: bool,
+        /// List instead the results that are collected in another office
+        #[arg(long, conflicts_with = "unclaimed")]
+        for_offices: bool,
     },
-    /// Open a register for an authority
+    /// Open a register for an authority or for another office
     Open {
-        authority: String,
+        #[arg(required_unless_present = "to_office")]
+        authority: Option<String>,
+        /// Send the paper to this office instead of an authority
+        #[arg(long, value_name = "OFFICE", conflicts_with_all = ["authority", "unclaimed"])]
+        to_office: Option<String>,
         #[arg(long)]
         office: String,
         /// Open a register for returning unclaimed results
@@ -43,7 +50,7 @@ pub enum TransferCommand {
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Remove a case from a register that is still open
+    /// Remove a case from a register that is still open, or take back paper that did not reach another office
     Remove { transfer: String, case: String },
     /// Print a register and store the sheet with it as a file
     Print { transfer: String },
@@ -53,7 +60,7 @@ pub enum TransferCommand {
         /// Name of the person who signed for the office
         #[arg(long, value_name = "NAME")]
         given_by: String,
-        /// Name of the person who signed for the authority
+        /// Name of the person who signed for the authority, or of the courier
         #[arg(long, value_name = "NAME")]
         taken_by: String,
     },
@@ -82,6 +89,16 @@ pub enum TransferCommand {
         #[arg(long)]
         ready: bool,
     },
+    /// Record that a case's paper has arrived from another office
+    Receive {
+        /// Id of the sender's register, as shown by list --incoming
+        transfer: String,
+        /// Case id, or the case number on the receipt
+        case: String,
+        /// Also mark a result that is collected here as ready for issue
+        #[arg(long)]
+        ready: bool,
+    },
     /// Cancel a register that has not been handed over
     Cancel { transfer: String },
     /// Show a register with its cases, and which of them are still with the authority
@@ -93,6 +110,9 @@ pub enum TransferCommand {
         /// List only registers that are open or still have cases with the authority
         #[arg(long)]
         unfinished: bool,
+        /// List the registers that are on their way to this office
+        #[arg(long, conflicts_with = "unfinished")]
+        incoming: bool,
         #[arg(long, default_value_t = 100)]
         limit: u32,
     },
@@ -130,8 +150,12 @@ pub enum InboxCommand {
     Refuse { case: String, reason: String },
 }
 
-const fn purpose(unclaimed: bool) -> i32 {
-    (if unclaimed { TransferPurpose::Unclaimed } else { TransferPurpose::Sets }) as i32
+const fn purpose(unclaimed: bool, between_offices: bool) -> i32 {
+    (match (unclaimed, between_offices) {
+        (_, true) => TransferPurpose::Office,
+        (true, false) => TransferPurpose::Unclaimed,
+        (false, false) => TransferPurpose::Sets,
+    }) as i32
 }
 
 pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(), Failure> {
@@ -143,8 +167,8 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
         };
     }
     match command {
-        TransferCommand::Ready { office, authority, unclaimed } => {
-            let purpose = purpose(unclaimed);
+        TransferCommand::Ready { office, authority, unclaimed, for_offices } => {
+            let purpose = purpose(unclaimed, for_offices);
             let request = v1::ListReadyCasesRequest {
                 read,
                 office,
@@ -156,13 +180,32 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
             output::print(format, &every_page!(session, request, cases), |r| {
                 let rows = r.cases.iter().map(|ready| {
                     let case = ready.case.clone().unwrap_or_default();
-                    [case.number, ready.authority.clone(), case.service, case.applicant, gaps(&ready.gaps)]
+                    let issuer =
+                        case.location.filter(|_| for_offices).map(|location| location.issuing_office);
+                    [
+                        case.number,
+                        issuer.unwrap_or_else(|| ready.authority.clone()),
+                        case.service,
+                        case.applicant,
+                        gaps(&ready.gaps),
+                    ]
                 });
-                table(["CASE", "AUTHORITY", "SERVICE", "APPLICANT", "LACKING"], rows)
+                table(
+                    [
+                        "CASE",
+                        if for_offices { "OFFICE" } else { "AUTHORITY" },
+                        "SERVICE",
+                        "APPLICANT",
+                        "LACKING",
+                    ],
+                    rows,
+                )
             });
         }
-        TransferCommand::Open { authority, office, unclaimed } => {
-            told!(v1::OpenTransferRequest { meta, office, authority, purpose: purpose(unclaimed) });
+        TransferCommand::Open { authority, to_office, office, unclaimed } => {
+            let purpose = purpose(unclaimed, to_office.is_some());
+            let (authority, to_office) = (authority.unwrap_or_default(), to_office.unwrap_or_default());
+            told!(v1::OpenTransferRequest { meta, office, authority, purpose, to_office });
         }
         TransferCommand::Add { transfer, case, reason } => {
             told!(v1::AddToTransferRequest { meta, transfer_id: transfer, case, reason });
@@ -193,13 +236,22 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
                 make_ready: ready,
             });
         }
+        TransferCommand::Receive { transfer: transfer_id, case, ready: make_ready } => {
+            told!(v1::CheckOffCaseRequest { meta, transfer_id, case, make_ready, ..Default::default() });
+        }
         TransferCommand::Cancel { transfer } => {
             told!(v1::CancelTransferRequest { meta, transfer_id: transfer })
         }
         TransferCommand::Show { transfer } => told!(v1::GetTransferRequest { read, transfer_id: transfer }),
-        TransferCommand::List { office, unfinished, limit } => {
-            let request =
-                v1::ListTransfersRequest { read, office, unfinished, page_size: 100, ..Default::default() };
+        TransferCommand::List { office, unfinished, incoming, limit } => {
+            let request = v1::ListTransfersRequest {
+                read,
+                office,
+                unfinished,
+                incoming,
+                page_size: 100,
+                ..Default::default()
+            };
             output::print(format, &every_page!(session, request, transfers, at_most limit), transfers_table);
         }
         TransferCommand::Set { case } => {
@@ -252,6 +304,7 @@ fn details(transfer: Option<&v1::Transfer>) -> String {
         ("register", transfer.transfer_id.clone()),
         ("number", transfer.number.clone()),
         ("authority", transfer.authority.clone()),
+        ("to office", transfer.to_office.clone()),
         ("purpose", enum_name(transfer.purpose().as_str_name(), "TRANSFER_PURPOSE_")),
         ("state", state(transfer) + if transfer.settled { "" } else { "; some cases have yet to answer" }),
         ("cases", format!("{}, {} of them out", transfer.cases, transfer.out)),
@@ -278,7 +331,7 @@ fn transfers_table(response: &v1::ListTransfersResponse) -> String {
     let rows = response.transfers.iter().map(|one| {
         [
             one.transfer_id.clone(),
-            one.authority.clone(),
+            if one.to_office.is_empty() { one.authority.clone() } else { one.to_office.clone() },
             enum_name(one.purpose().as_str_name(), "TRANSFER_PURPOSE_"),
             state(one),
             one.cases.to_string(),

@@ -35,18 +35,22 @@ macro_rules! every_page {
     }};
 }
 
+mod absences;
 mod account;
 mod alarms;
 mod applicants;
 mod attend;
 mod audit;
+mod authority;
 mod backup;
 mod backup_extract;
 mod blanks;
 mod bodies;
 mod bucket;
 mod call;
+mod call_centre;
 mod case_answers;
+mod case_corrections;
 mod case_fee;
 mod case_list;
 mod case_show;
@@ -60,6 +64,7 @@ mod certificates;
 mod channel;
 mod cluster;
 mod complaints;
+mod complex;
 mod confirm;
 mod connection;
 mod connector;
@@ -82,6 +87,7 @@ mod journal;
 mod log_level;
 mod lookalike;
 mod members;
+mod migration;
 mod notify;
 mod offices;
 mod output;
@@ -91,6 +97,7 @@ mod proof;
 mod queue;
 mod ratings;
 mod recover;
+mod region;
 mod register_import;
 mod registers;
 mod reports;
@@ -103,6 +110,7 @@ mod standby;
 mod support;
 mod survey;
 mod top;
+mod work;
 
 pub use connection::Connection;
 pub use output::{Format, exit, line};
@@ -177,6 +185,9 @@ pub enum Command {
     /// Review electronic applications that are waiting for an officer
     #[command(subcommand)]
     Inbox(handover::InboxCommand),
+    /// Find cases in all offices, and set the office that issues a result
+    #[command(subcommand)]
+    Region(region::RegionCommand),
     /// Manage the files of a case's documents: pages, signatures, certification
     #[command(subcommand)]
     Scan(scans::ScanCommand),
@@ -210,6 +221,12 @@ pub enum Command {
     /// Record out-of-court complaints, and track their deadlines and outcomes
     #[command(subcommand)]
     Complaint(complaints::ComplaintCommand),
+    /// Group the cases of one visit into a complex request with one receipt
+    #[command(subcommand)]
+    Complex(complex::ComplexCommand),
+    /// List cases by filters, assign them to officers, and comment on them
+    #[command(subcommand)]
+    Work(work::WorkCommand),
     /// Manage public and internal registers and their entries
     #[command(subcommand)]
     Register(registers::RegisterCommand),
@@ -239,6 +256,15 @@ pub enum Command {
     /// Manage offices, service windows and staff
     #[command(subcommand)]
     Directory(directory::DirectoryCommand),
+    /// Import offices, staff, open cases or bookings from a spreadsheet; repeating it changes nothing
+    Import(migration::ImportTableArgs),
+    /// Write offices, staff, open cases or bookings as the spreadsheet that `import` reads
+    Export(migration::ExportTableArgs),
+    /// Receive, return and decide document sets, as an authority's employee
+    #[command(subcommand)]
+    Authority(authority::AuthorityCommand),
+    /// Find the status of a case in any office, as a call-centre operator
+    Enquiry(call_centre::EnquiryArgs),
     /// Manage the accounts of people and devices that use the web pages
     #[command(subcommand)]
     Account(account::AccountCommand),
@@ -283,17 +309,18 @@ impl Command {
             Self::Queue(command) if command.is_for_admin() => None,
             Self::File(files::FileCommand::Status) => None,
             Self::Signs(_) | Self::Blank(_) => None,
-            Self::File(_) => Some("operator"),
-            Self::Ask(_) | Self::Request(_) | Self::Complaint(_) => Some("operator"),
+            Self::Work(_) | Self::File(_) => Some("operator"),
+            Self::Ask(_) | Self::Request(_) | Self::Complaint(_) | Self::Complex(_) => Some("operator"),
             Self::Register(_) | Self::Guide(_) | Self::Grant(_) | Self::Privacy(_) => None,
-            Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
+            Self::Region(_) | Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
             Self::Report(_) | Self::Audit(audit::AuditCommand::Check { .. }) => None,
             Self::Audit(_) => Some("auditor"),
             Self::Office(offices::OfficeCommand::Tasks { .. } | offices::OfficeCommand::CloseTask { .. }) => {
                 Some("operator")
             }
-            Self::Office(_) => None,
+            Self::Office(_) | Self::Import(_) | Self::Export(_) => None,
             Self::Scan(_) => Some("operator"),
+            Self::Authority(_) | Self::Enquiry(_) => Some("operator"),
             Self::Signature(signatures::SignatureCommand::Owner { .. }) => None,
             Self::Signature(_) => Some("operator"),
             Self::Notify(notify::NotifyCommand::Choose { .. } | notify::NotifyCommand::List { .. }) => {
@@ -515,6 +542,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     let command = match cli.command {
         // These commands contact no node, since none may be left.
         Command::Deploy(args) => return deploy::run(&args, cli.output),
+        Command::Import(args) if args.template => return migration::template(&args, cli.output),
         Command::Restore(args) => return restore::run(args, cli.output),
         Command::Standby(command) => return standby::run(command, cli.output, cli.yes),
         Command::Proof(proof::ProofCommand::Verify(args)) => {
@@ -558,7 +586,9 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Request(command) => correspondence::request(session, command).await,
         Command::Audit(command) => audit::run(session, command).await,
         Command::Privacy(command) => privacy::run(session, command).await,
+        Command::Work(command) => work::run(session, command).await,
         Command::Complaint(command) => complaints::complaint(session, command).await,
+        Command::Complex(command) => complex::run(session, command).await,
         Command::Register(command) => registers::register(session, command).await,
         Command::Report(command) => reports::run(session, command).await,
         Command::Signs(args) => early_warnings::run(session, args).await,
@@ -566,12 +596,17 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Guide(command) => registers::guide(session, command).await,
         Command::Transfer(command) => handover::transfer(session, command).await,
         Command::Inbox(command) => handover::inbox(session, command).await,
+        Command::Region(command) => region::run(session, command).await,
         Command::Catalogue(command) => catalogue::run(session, command).await,
         Command::Channel(command) => channel::run(session, command).await,
         Command::Mark(command) => ratings::run(session, command).await,
         Command::Notify(command) => notify::run(session, command).await,
         Command::Directory(command) => directory::run(session, command).await,
+        Command::Authority(command) => authority::run(session, command).await,
+        Command::Enquiry(args) => call_centre::run(session, args).await,
         Command::Account(command) => account::run(session, command).await,
+        Command::Import(args) => migration::import(session, args).await,
+        Command::Export(args) => migration::export(session, args).await,
         Command::Office(command) => offices::run(session, command).await,
         Command::Call(args) => call::run(session, args).await,
         Command::Entity(command) => cluster::entity(session, command).await,

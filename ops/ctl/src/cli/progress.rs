@@ -11,6 +11,8 @@ use std::{
 
 /// The name of the phase whose progress is counted in files.
 pub const FILES: &str = "files";
+/// The name of the phase whose progress is counted in the rows of a table.
+pub const ROWS: &str = "rows";
 
 pub struct Bar {
     bar: ProgressBar,
@@ -36,7 +38,7 @@ impl Bar {
             let entries = phase == Phase::Chain.name() || phase == Phase::Replay.name();
             let template = match (total, entries) {
                 (0, _) => "{msg:8} {spinner} {elapsed}",
-                _ if phase == FILES => "{msg:8} {wide_bar} {human_pos}/{human_len}  {eta}",
+                _ if phase == FILES || phase == ROWS => "{msg:8} {wide_bar} {human_pos}/{human_len}  {eta}",
                 (_, true) => "{msg:8} {wide_bar} {human_pos}/{human_len} entries  {eta}",
                 (_, false) => "{msg:8} {wide_bar} {bytes}/{total_bytes}  {bytes_per_sec}  {eta}",
             };

@@ -1,20 +1,30 @@
-//! Reads the one sheet of a spreadsheet file that a command needs.
+//! Reads the sheets of a spreadsheet file that a command needs.
 
 use super::Failure;
-use okno_tables::{BYTES_MAX, Sheet, values::fold};
+use okno_tables::{BYTES_MAX, LARGE, Sheet, values::fold};
 use std::{fs::File, io::Read as _, path::Path};
 
 pub(super) fn file_error(path: &Path, cause: impl std::fmt::Display) -> Failure {
     Failure::Usage(format!("{}: {cause}", path.display()))
 }
 
-/// Returns the sheet called `name`. Without a name, returns the only sheet, or the only one that `fits`.
-pub(super) fn read(path: &Path, name: Option<&str>, fits: impl Fn(&Sheet) -> bool) -> Result<Sheet, Failure> {
+/// Reads at most one byte more than `limit`, which is enough to refuse the file.
+fn content(path: &Path, limit: usize) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     File::open(path)
-        .and_then(|file| file.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
+        .and_then(|file| file.take(limit as u64 + 1).read_to_end(&mut bytes))
         .map_err(|error| file_error(path, error))?;
-    let sheets = okno_tables::read(&bytes).map_err(|error| file_error(path, error))?;
+    Ok(bytes)
+}
+
+/// Returns all sheets of a file that may hold a whole region's cases.
+pub(super) fn read_large(path: &Path) -> Result<Vec<Sheet>, Failure> {
+    okno_tables::read_large(&content(path, BYTES_MAX * LARGE)?).map_err(|error| file_error(path, error))
+}
+
+/// Returns the sheet called `name`. Without a name, returns the only sheet, or the only one that `fits`.
+pub(super) fn read(path: &Path, name: Option<&str>, fits: impl Fn(&Sheet) -> bool) -> Result<Sheet, Failure> {
+    let sheets = okno_tables::read(&content(path, BYTES_MAX)?).map_err(|error| file_error(path, error))?;
     choose(sheets, name, fits).map_err(|cause| file_error(path, cause))
 }
 

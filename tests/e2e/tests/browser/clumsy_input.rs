@@ -79,7 +79,7 @@ async fn clumsy_input_loses_and_duplicates_nothing() {
     clerk.press("Открыть дело").await;
     clerk.see("#applicants h3", &name).await;
     clerk.press("Дела").await;
-    clerk.see("#mine td", &name).await;
+    clerk.see("#list td", &name).await;
     let pictures = clerk.client.execute("return document.images.length", Vec::new()).await;
     assert_eq!(pictures.expect("a number"), Value::from(0));
 }

@@ -107,7 +107,7 @@ async fn from_the_kiosk_to_handing_out() {
     clerk.fill("find", &case).await;
     clerk.keys(key::ENTER).await;
     clerk.see("h1 .state", "Принято").await;
-    clerk.press("Передать в ведомство").await;
+    clerk.step("Передать в ведомство").await;
     clerk.see("h1 .state", "В ведомстве").await;
     clerk.is_accessible().await;
     hall.go(&format!("{hall_home}/status")).await;
@@ -116,9 +116,11 @@ async fn from_the_kiosk_to_handing_out() {
     hall.keys(key::ENTER).await;
     hall.see(".state h1", "Ваше дело рассматривают").await;
     hall.is_accessible().await;
-    clerk.press("Получен результат").await;
+    clerk.step("Внести результат").await;
     clerk.see("h1 .state", "Результат получен").await;
-    clerk.press("Готово к выдаче").await;
+    clerk.begin_step("Подготовить к выдаче").await;
+    clerk.fill("note", "Шкаф 2, полка 3").await;
+    clerk.confirm().await;
     clerk.see("h1 .state", "Готово к выдаче").await;
 
     // Whoever comes for it is found by the name.

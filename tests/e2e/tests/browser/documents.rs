@@ -66,6 +66,7 @@ async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
     clerk.see("h1 .state", "Выдано").await;
     clerk.see("#scan-1", "соответствует бумаге").await;
     clerk.count_prints().await;
+    clerk.tab("Бланки").await;
     clerk.click("#prints tbody tr:first-child td.actions a").await;
     clerk.has_printed(1).await;
     assert_eq!(clerk.printed_text().await, receipt);
@@ -97,5 +98,6 @@ async fn a_visitor_turned_away_gets_a_written_refusal() {
     assert!(notice.contains("Личность заявителя не установлена"), "{notice}");
     clerk.press("Открыть дело").await;
     clerk.see("h1 .state", "Отказано в приёме").await;
+    clerk.tab("Бланки").await;
     clerk.see("#prints table", "Уведомление об отказе").await;
 }

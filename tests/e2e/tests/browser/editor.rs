@@ -56,7 +56,7 @@ async fn an_administrator_builds_a_service_and_a_clerk_uses_it() {
     admin.click("header a[href='/services']").await;
     admin.see("#found table", "").await;
     admin.is_accessible().await;
-    admin.press("Новая услуга").await;
+    admin.press("Создать услугу").await;
     admin.fill("name", NAME).await;
     admin.press("Создать черновик").await;
     // This page is left without saving.
@@ -111,7 +111,7 @@ async fn an_administrator_builds_a_service_and_a_clerk_uses_it() {
     admin.is_accessible().await;
     admin.press("Заполнить примером").await;
     admin.see_not(".problems").await;
-    admin.press("Печатный вид").await;
+    admin.press("Показать печатный вид").await;
     admin.see("iframe[data-sheet*='голубей']", "").await;
     open(&admin, "/publish").await;
     admin.see("#difference", "птичник").await;
@@ -152,14 +152,15 @@ async fn an_administrator_builds_a_service_and_a_clerk_uses_it() {
     editor.see("#editions", "Редакция 2").await;
 
     clerk.press("Открыть дело").await;
+    clerk.tab("Заявление").await;
     clerk.see("#answers tr", "Число <b>голубей</b>").await;
     clerk.see("#answers td", "12").await;
     assert_eq!(clerk.text("#edition").await, "1");
 
     // The centre decides, once its head has answered an internal request.
-    clerk.press("Внутренний запрос").await;
+    clerk.begin_step("Направить внутренний запрос").await;
     clerk.fill("question", "Согласуйте место").await;
-    clerk.press("Направить запрос").await;
+    clerk.confirm().await;
     clerk.see("#requests", "Руководитель офиса").await;
     clerk.is_accessible().await;
     clerk.click("header a[href='/requests']").await;
@@ -167,10 +168,10 @@ async fn an_administrator_builds_a_service_and_a_clerk_uses_it() {
     clerk.see("#waiting", "Согласуйте место").await;
     clerk.is_accessible().await;
     clerk.click("#waiting tbody a").await;
-    clerk.click("#interagency-answered-note").await;
-    clerk.keys("Согласовано").await;
-    clerk.press("Внести ответ на запрос").await;
-    clerk.press("Оказать услугу").await;
+    clerk.begin_step("Внести ответ на запрос").await;
+    clerk.fill("note", "Согласовано").await;
+    clerk.confirm().await;
+    clerk.step("Оказать услугу").await;
     clerk.see("#history", "Услуга оказана").await;
     clerk.see("#history", "Направлен внутренний запрос").await;
 }

@@ -90,7 +90,7 @@ async fn a_region_changes_a_form_and_officers_print() {
     screenshot(&clerk, "receipt").await;
     let first = printed(&clerk, clerk.keys(key::F9)).await;
     assert!(first.contains("Расписка о приёме документов") && !first.contains("Ещё услуга"), "{first}");
-    assert!(printed(&clerk, clerk.press("Заявление")).await.contains("Прошу предоставить услугу"));
+    assert!(printed(&clerk, clerk.press("Напечатать заявление")).await.contains("Прошу предоставить услугу"));
     clerk.click("#back").await;
     clerk.see("#case-number", "").await;
 
@@ -119,8 +119,12 @@ async fn a_region_changes_a_form_and_officers_print() {
     admin_browser.fill("note", "Свой заголовок").await;
     admin_browser.press("Сохранить новую версию").await;
     admin_browser.see("#forms td", "версия 1").await;
+    admin_browser.fill("q", &format!("регистрация прав{}", key::ENTER)).await;
+    admin_browser.press("регистрация прав").await;
+    admin_browser.see("h1", "регистрация прав").await;
 
     clerk.go(&page).await;
+    clerk.tab("Бланки").await;
     clerk.press("Напечатать новый бланк").await;
     eval(&clerk, "document.querySelector('#new-print select').value = 'receipt'").await;
     assert!(printed(&clerk, clerk.click("#new-print button")).await.contains("Своя расписка"));
@@ -144,6 +148,7 @@ async fn a_region_changes_a_form_and_officers_print() {
     eval(&clerk, "scrollTo(0, 0)").await;
 
     // The result comes as a file, and is handed out on paper.
+    clerk.tab("Документы").await;
     add_result(&clerk).await;
     for step in [
         Step::SendToAuthority(Default::default()),

@@ -16,7 +16,7 @@ async fn an_administrator_narrows_and_revokes_a_portals_rights() {
 
     let browser = Browser::open().await;
     browser.sign_in(&home(&cluster, 1), ADMIN).await;
-    browser.press("Права систем").await;
+    browser.menu("/admin/grants").await;
     browser.see("#mode", "Строгий режим").await;
     browser.is_accessible().await;
     browser.fill("id", " portal/region ").await;

@@ -10,7 +10,7 @@ use okno_e2e::{
 };
 
 /// Types a number and Enter into the page's own field, as a scanner does.
-async fn scan(browser: &Browser, number: &str) {
+pub async fn scan(browser: &Browser, number: &str) {
     let script = "return document.activeElement.name === 'case' && document.activeElement.value === ''";
     browser.until("the empty field for a number, with the focus", script, Vec::new()).await;
     browser.keys(format!("{number}{}", key::ENTER)).await;
@@ -189,7 +189,8 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.go(&format!("{}/inbox", home(&cluster, 1))).await;
     clerk.see("#due", "документы пришли").await;
     clerk.click(&link("#due", &fixed)).await;
-    clerk.press("Принять документы").await;
+    clerk.step("Принять документы").await;
+    clerk.tab("Передача").await;
     clerk.see("#set .lacking", "Заявление").await;
     clerk.press("Отправить в электронном виде").await;
     clerk.fill("excuse", "Заполнено на портале").await;

@@ -78,6 +78,7 @@ async fn notice_preferences_are_taken_at_reception_and_the_case_shows_delivery_s
     clerk.see("#case-number", "").await;
     let number = clerk.text("#case-number").await;
     clerk.press("Открыть дело").await;
+    clerk.tab("Уведомления").await;
     clerk.see("#told .chosen", "+79000000001").await;
     shows(&clerk, "[data-way=mail]", "отправлено").await;
     shows(&clerk, "[data-state=failed]", "проверьте номер").await;

@@ -266,6 +266,7 @@ impl Scene {
         let clerk = &self.clerk;
         clerk.press("Открыть дело").await;
         clerk.see(".glance", "1 страница").await;
+        clerk.tab("Запросы").await;
         clerk.press("Другой запрос").await;
         clerk.click("#other-asks a[href*='/gmp.charges-by-uin/']").await;
         clerk.fill("f.uin", "1881 0000 0000 0000 0095").await;
@@ -277,10 +278,10 @@ impl Scene {
         clerk.click("#found tbody a").await;
         for (step, state) in [
             ("Передать в ведомство", "В ведомстве"),
-            ("Получен результат", "Результат получен"),
-            ("Готово к выдаче", "Готово"),
+            ("Внести результат", "Результат получен"),
+            ("Подготовить к выдаче", "Готово"),
         ] {
-            clerk.press(step).await;
+            clerk.step(step).await;
             clerk.see("h1 .state", state).await;
         }
         clerk.count_prints().await;
@@ -311,7 +312,7 @@ impl Scene {
                     // She goes on with her pages meanwhile.
                     let browsing = async {
                         self.clerk.press("Дела").await;
-                        self.clerk.see("#mine td", "Образцова").await;
+                        self.clerk.see("#list td", "Образцова").await;
                         self.clerk.press("Приём").await;
                         self.clerk.see("#line [data-line=alone]", "").await;
                     };
@@ -418,7 +419,7 @@ impl Scene {
         self.kiosk.see("main", "подойдите к сотруднику").await;
 
         centre.sign_in(&pages, ADMIN).await;
-        centre.press("Серверы офисов").await;
+        centre.menu("/admin/machines").await;
         centre.press("Тихая улица").await;
         centre.press("Принять его дела и записи").await;
         centre.is_accessible().await;

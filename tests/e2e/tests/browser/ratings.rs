@@ -132,6 +132,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     admin.call(proto::LoadNoticeRulesRequest { text, ..Default::default() }).await.expect("good rules");
     let page = format!("{home}/cases/{}", third.case_id);
     phone.go(&page).await;
+    phone.tab("Уведомления").await;
     phone.press("Изменить или отправить ещё раз").await;
     phone.click("[name=calls]").await;
     phone.fill("call", "8 (384) 200-00-00").await;

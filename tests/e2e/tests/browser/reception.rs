@@ -23,10 +23,6 @@ pub async fn fill_application(clerk: &Browser) {
     clerk.see("#documents", "Заявление").await;
 }
 
-async fn choose(clerk: &Browser, name: &str, value: &str) {
-    clerk.click(&format!("[name='{name}'] option[value='{value}']")).await;
-}
-
 async fn fill_all(clerk: &Browser, fields: &[(&str, &str)]) {
     for (name, text) in fields {
         clerk.fill(name, text).await;
@@ -143,7 +139,7 @@ async fn a_flat_is_sold_and_the_parties_come_back_after_paying() {
     )
     .await;
     clerk.see_not("[name='a.lender']").await;
-    choose(&clerk, "a.mortgage", "true").await;
+    clerk.choose("a.mortgage", "true").await;
     clerk.fill("a.lender", "<b>Примерный банк</b>").await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see(".problems", "Цена по договору").await;
@@ -158,7 +154,7 @@ async fn a_flat_is_sold_and_the_parties_come_back_after_paying() {
     clerk.see("#left-out", "54,3").await;
     assert_eq!(clerk.value("a.price").await, "5 400 000");
     clerk.keys(key::CTRL_ENTER).await;
-    choose(&clerk, "doc.title.form", "both").await;
+    clerk.choose("doc.title.form", "both").await;
     clerk.press("Дальше: проверка").await;
     clerk.see("#answers td", "<b>Примерный банк</b>").await;
     clerk.see("#payment .note", "Оплата не подтверждена").await;
@@ -220,8 +216,8 @@ async fn a_mother_applies_for_her_child_and_gets_a_portal_account_on_the_spot() 
     let (clerk, begin) = (officer(&cluster, 1, 1).await, format!("{}/reception", home(&cluster, 1)));
     clerk.go(&begin).await;
     find_service(&clerk, "зелёная карточка", "sfr.snils").await;
-    choose(&clerk, "document_kind", "birth_certificate").await;
-    choose(&clerk, "sex", "female").await;
+    clerk.choose("document_kind", "birth_certificate").await;
+    clerk.choose("sex", "female").await;
     let child = [
         ("document", "IV-АИ 123456"),
         ("last_name", "Образцова"),
@@ -242,7 +238,7 @@ async fn a_mother_applies_for_her_child_and_gets_a_portal_account_on_the_spot() 
         assert_eq!(clerk.value(&format!("address_{part}")).await, text);
     }
     clerk.keys(key::CTRL_ENTER).await;
-    choose(&clerk, "a.purpose", "first").await;
+    clerk.choose("a.purpose", "first").await;
     assert_eq!(clerk.value("a.birth_place").await, "г. Примерск");
     assert_eq!(clerk.value("a.address.locality").await, "г Примерск");
     clerk.press("Дальше: документы").await;
@@ -252,7 +248,7 @@ async fn a_mother_applies_for_her_child_and_gets_a_portal_account_on_the_spot() 
     // The mother needs no power of attorney.
     clerk.click(".steps a[href*=applicant]").await;
     clerk.press("За заявителя пришёл представитель").await;
-    choose(&clerk, "rep_basis", "parent").await;
+    clerk.choose("rep_basis", "parent").await;
     let mother = [
         ("rep_document", "0000 000001"),
         ("rep_last_name", "Образцова"),
@@ -282,7 +278,7 @@ async fn a_mother_applies_for_her_child_and_gets_a_portal_account_on_the_spot() 
     clerk.fill("document", "0000 000001").await;
     clerk.see("#known", "Заполнено по прошлому делу").await;
     clerk.keys(key::CTRL_ENTER).await;
-    choose(&clerk, "a.action", "restore").await;
+    clerk.choose("a.action", "restore").await;
     clerk.press("Дальше: документы").await;
     clerk.press("Дальше: проверка").await;
     clerk.click("#accept button").await;

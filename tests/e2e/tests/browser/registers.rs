@@ -74,8 +74,8 @@ async fn registers_complaints_requests_and_guides_on_their_pages() {
 }
 
 async fn define(browser: &Browser) {
-    browser.click("nav [href='/admin/registers']").await;
-    browser.press("Новый реестр").await;
+    browser.menu("/admin/registers").await;
+    browser.press("Создать реестр").await;
     browser.fill("name", "Выданные разрешения").await;
     browser.fill("code", "permits").await;
     browser.press("Открыт всем").await;
@@ -100,7 +100,7 @@ async fn define(browser: &Browser) {
     browser.see("#registers", "Выданные разрешения").await;
     check_page(browser, "defined").await;
 
-    browser.click("nav [href='/admin/guides']").await;
+    browser.menu("/admin/guides").await;
     browser.see("#guides", "Общие вопросы").await;
     check_page(browser, "guides").await;
     browser.click(&format!("#guides [href$='{}']", people::SERVICE)).await;
@@ -117,8 +117,9 @@ async fn define(browser: &Browser) {
 async fn request_by_letter(browser: &Browser) {
     const ASK: &str = "form[action$=request-interagency]";
     const ANSWER: &str = "form[action$=interagency-answered]";
+    browser.tab("Подсказки").await;
     browser.see("#guide", "При приёме").await;
-    browser.press("Межведомственный запрос").await;
+    browser.begin_step("Записать запрос в ведомство").await;
     browser.fill("authority", "ЗАГС Вымышленска").await;
     browser.fill("subject", "Сведения о браке").await;
     choose(browser, ASK, proto::RequestMeans::Letter).await;
@@ -128,10 +129,11 @@ async fn request_by_letter(browser: &Browser) {
     check_page(browser, "ask").await;
     browser.click(&format!("{ASK} button")).await;
     browser.see("#requests", "письмом").await;
-    browser.click("nav [href='/requests']").await;
+    browser.menu("/requests").await;
     browser.see("#waiting", "12-34").await;
     check_page(browser, "waiting").await;
     browser.click("#waiting a").await;
+    browser.begin_step("Внести ответ на запрос").await;
     fill(browser, &format!("{ANSWER} [name=note]"), "Состоит").await;
     choose(browser, &format!("{ANSWER} .way"), proto::RequestMeans::Telephone).await;
     fill(browser, &format!("{ANSWER} [name='way.person']"), "Иванова").await;
@@ -142,11 +144,13 @@ async fn request_by_letter(browser: &Browser) {
 }
 
 async fn complain(browser: &Browser) {
-    browser.press("Жалоба по этому делу").await;
+    browser.press("Другие действия").await;
+    browser.press("Принять жалобу по этому делу").await;
     browser.fill("complainant", "Посетителев Пример").await;
     browser.fill("text", &format!("Ждал два часа.\n{MARKUP}")).await;
     browser.fill("registered_on", "вчера").await;
     choose(browser, "#ground", proto::ComplaintGround::ServiceLate).await;
+    choose(browser, "#respondent", proto::ComplaintRespondent::Employee).await;
     browser.press("Зарегистрировать").await;
     browser.see(".wrong", "ожидается дата").await;
     check_page(browser, "complain").await;
@@ -160,7 +164,7 @@ async fn complain(browser: &Browser) {
 }
 
 async fn enter(browser: &Browser) {
-    browser.click("nav [href='/registers']").await;
+    browser.menu("/registers").await;
     browser.see("#registers", "").await;
     browser.press("Выданные разрешения").await;
     browser.press("Новая запись").await;
@@ -200,7 +204,7 @@ async fn consult(browser: &Browser, home: &str) {
     fill_application(browser).await;
     browser.see("#guide label", "Нет подчисток").await;
     check_page(browser, "reception").await;
-    browser.click("nav [href='/guides']").await;
+    browser.menu("/guides").await;
     browser.see(".looking", "").await;
     browser.fill("q", "пошлина").await;
     browser.keys(key::ENTER).await;
@@ -209,7 +213,7 @@ async fn consult(browser: &Browser, home: &str) {
 }
 
 async fn decide(browser: &Browser) {
-    browser.click("nav [href='/complaints']").await;
+    browser.menu("/complaints").await;
     browser.see("#complaints", "просрочена").await;
     check_page(browser, "complaints").await;
     browser.click("#complaints a").await;
@@ -219,7 +223,7 @@ async fn decide(browser: &Browser) {
     check_page(browser, "decide").await;
     browser.press("Записать решение").await;
     browser.see("#decision h2", "Направлена в другой орган").await;
-    browser.click("nav [href='/complaints']").await;
+    browser.menu("/complaints").await;
     browser.see(".nothing", "Нерассмотренных жалоб нет").await;
     browser.press("итоги за период").await;
     browser.fill("from", "1.1.2025").await;

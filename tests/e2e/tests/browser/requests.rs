@@ -50,6 +50,7 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     // Two requests are needed, and one click sends both. The page follows them by itself.
     let clerk = officer(&cluster, 1, 1).await;
     clerk.go(&format!("{home}/cases/{case}")).await;
+    clerk.press("Нужно запросить сведения").await;
     clerk.see("#needed li", "Заявитель — организация").await;
     clerk.see("#needed li", "ИНН 9900000017/990001001").await;
     clerk.press("Другой запрос").await;
@@ -97,7 +98,7 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     let get_answer = v1::GetAnswerRequest { case_id: case.clone(), number: 4, ..Default::default() };
     let uin = desk.call(get_answer).await.expect("an answer").answer.expect("charges").charges.remove(0).uin;
     clerk.count_prints().await;
-    clerk.press("Платёжный документ").await;
+    clerk.press("Напечатать платёжный документ").await;
     clerk.has_printed(1).await;
     assert!(clerk.printed_text().await.contains(&uin));
     screenshot(&cluster, &clerk, "payment").await;
@@ -122,6 +123,7 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
         expected
     );
     clerk.go(&format!("{home}/cases/{case}")).await;
+    clerk.tab("Бланки").await;
     clerk.see("#prints td", "Платёжный документ").await;
 
     // ЕСИА rejects a document for a person's account, and the officer corrects it. Then the channel is

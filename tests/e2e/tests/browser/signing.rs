@@ -166,6 +166,7 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     };
     desk.step(&case, Step::RequestInteragency(request)).await.expect("asked");
     browser.press("Готово: к делу").await;
+    browser.tab("Бланки").await;
     browser.click("main [href$='/signatures']").await;
     browser.click("#signable [href$='/decision/1']").await;
     browser.see("#statement", "Решение № 1: Документы приняты").await;

@@ -42,6 +42,7 @@ async fn person(world: &World, id: &str, role: &str) -> Desk {
         name: "Примеров Пример".into(),
         role: role.into(),
         offices: if role == "head" { vec![people::BUSY_OFFICE.into()] } else { Vec::new() },
+        position: None,
     };
     let put = proto::PutPersonRequest { meta: None, person: Some(person) };
     world.cluster.admin().call(put).await.expect("the directory takes them");

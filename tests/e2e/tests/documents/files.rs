@@ -32,7 +32,7 @@ fn text_file(number: u32, size: usize) -> Vec<u8> {
     bytes
 }
 
-fn png() -> Vec<u8> {
+pub fn png() -> Vec<u8> {
     let mut bytes = Cursor::new(Vec::new());
     image::GrayImage::from_fn(200, 280, |x, y| image::Luma([(x ^ y) as u8]))
         .write_to(&mut bytes, image::ImageFormat::Png)

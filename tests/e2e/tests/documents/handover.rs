@@ -49,7 +49,7 @@ async fn accept(officer: &Desk, case: &str) -> proto::Case {
 
 fn open(authority: &str, purpose: TransferPurpose) -> proto::OpenTransferRequest {
     let (office, authority) = (QUIET_OFFICE.into(), authority.into());
-    proto::OpenTransferRequest { meta: None, office, authority, purpose: purpose.into() }
+    proto::OpenTransferRequest { office, authority, purpose: purpose.into(), ..Default::default() }
 }
 
 fn add(transfer: &str, case: &str, reason: &str) -> proto::AddToTransferRequest {
@@ -220,8 +220,13 @@ async fn cases_go_out_on_one_register_come_back_and_unclaimed_results_return() {
 
     let list = async |unfinished, page_token| {
         let office = QUIET_OFFICE.into();
-        let request =
-            proto::ListTransfersRequest { read: None, office, unfinished, page_size: 3, page_token };
+        let request = proto::ListTransfersRequest {
+            office,
+            unfinished,
+            page_size: 3,
+            page_token,
+            ..Default::default()
+        };
         let page = officer.call(request).await.unwrap();
         (page.transfers.into_iter().map(|one| one.number).collect::<Vec<_>>(), page.next_page_token)
     };

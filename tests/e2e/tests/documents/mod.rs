@@ -3,6 +3,7 @@
 mod bucket;
 mod case_scans;
 mod complete_scans;
+mod complex;
 mod files;
 mod forms;
 mod handover;

@@ -27,7 +27,7 @@ async fn cluster() -> Cluster {
 
 /// Runs `oknoctl` with the space-separated `args` and then `more`. Returns its output, or its error output
 /// on failure.
-fn oknoctl(cluster: &Cluster, args: &str, more: &[&str]) -> Result<String, String> {
+pub fn oknoctl(cluster: &Cluster, args: &str, more: &[&str]) -> Result<String, String> {
     let mut command = bare(&sibling("oknoctl"));
     let output =
         command.arg("--config").arg(&cluster.file.context).args(args.split(' ')).args(more).output().unwrap();
@@ -43,11 +43,11 @@ fn saved(cluster: &Cluster, text: &str) -> String {
     path.to_str().unwrap().to_owned()
 }
 
-fn why<T: Debug>(result: Result<T, CallError>) -> String {
+pub fn why<T: Debug>(result: Result<T, CallError>) -> String {
     result.unwrap_err().reason().to_owned()
 }
 
-async fn accepted(officer: &Desk, visitor: u32) -> String {
+pub async fn accepted(officer: &Desk, visitor: u32) -> String {
     let case = officer.open(visitor).await.unwrap();
     officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap();
     case

@@ -2,6 +2,7 @@
 
 mod applications;
 mod clock;
+mod deliveries;
 mod documents;
 mod encryption;
 mod erasure;

@@ -1,6 +1,7 @@
 //! Tests reports (R-P1 to R-P3, R-P5, R-S1): their agreement with an independent script, the queue's
 //! statistics and the journal; behaviour under failures; access control; and export to files and e-mail.
 
+mod corrections;
 mod day;
 
 use crate::support::region;
@@ -57,8 +58,8 @@ fn python(arguments: &[&str]) -> Vec<u8> {
 }
 
 /// Asserts that every measure of every shipped report, in several groupings, equals what a script computes
-/// from the exported journal.
-async fn assert_as_the_script_counts(cluster: &Cluster) {
+/// from the exported journal. More than `cells_min` cells must be compared.
+async fn assert_as_the_script_counts(cluster: &Cluster, cells_min: usize) {
     let exported = oknoctl(cluster, &["report", "export"]).await;
     assert_eq!(exported.code, 0, "{}", exported.error);
     let text: String = exported.answers.iter().map(|line| format!("{line}\n")).collect();
@@ -86,7 +87,7 @@ async fn assert_as_the_script_counts(cluster: &Cluster) {
             }
         }
     }
-    assert!(compared > 500, "{compared}");
+    assert!(compared > cells_min, "{compared}");
 }
 
 async fn assert_as_the_queue_counts(desk: &Desk) {
@@ -238,7 +239,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
         admin.call(open(query("marks", ""), "marks", "queue")).await.unwrap_err().reason(),
         "FIELD_INVALID"
     );
-    assert_as_the_script_counts(&cluster).await;
+    assert_as_the_script_counts(&cluster, 500).await;
 
     // Every node agrees with its journal. A node with a damaged file reports it and repairs itself.
     let good = verify(&cluster).await;

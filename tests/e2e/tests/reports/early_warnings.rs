@@ -66,7 +66,13 @@ async fn early_warnings_are_raised_and_cleared_with_their_cause() {
     assert_eq!(refused(&officer, office).await, "ACCESS_DENIED");
     assert_eq!(refused(&head, "nowhere").await, "OFFICE_UNKNOWN");
     let (person_id, name, role) = (people::HEAD.into(), "Соснин Пётр Примерович".into(), "head".into());
-    let moved = proto::OfficePerson { person_id, name, role, offices: vec![people::BUSY_OFFICE.into()] };
+    let moved = proto::OfficePerson {
+        person_id,
+        name,
+        role,
+        offices: vec![people::BUSY_OFFICE.into()],
+        position: None,
+    };
     cluster.admin().call(proto::PutPersonRequest { meta: None, person: Some(moved) }).await.unwrap();
     assert_eq!(refused(&head, office).await, "OFFICE_FOREIGN");
     assert_eq!(warnings(&head, "").await, []);

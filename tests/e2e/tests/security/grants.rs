@@ -215,6 +215,7 @@ async fn an_admin_who_runs_the_cluster_gets_no_personal_data() {
         name: "Вымыслов".into(),
         role: "auditor".into(),
         offices: Vec::new(),
+        position: None,
     };
     let password = proto::PutAccountRequest {
         meta: None,

@@ -7,6 +7,7 @@ mod privacy;
 mod proof;
 mod proxies;
 mod rights;
+mod roles;
 mod siem;
 mod strangers;
 mod table;

@@ -20,7 +20,13 @@ fn reason<T: Debug>(result: Result<T, CallError>) -> String {
 
 fn put_person(id: &str, name: &str, role: &str, offices: &[&str]) -> proto::PutPersonRequest {
     let offices = offices.iter().map(|office| (*office).to_owned()).collect();
-    let person = proto::OfficePerson { person_id: id.into(), name: name.into(), role: role.into(), offices };
+    let person = proto::OfficePerson {
+        person_id: id.into(),
+        name: name.into(),
+        role: role.into(),
+        offices,
+        position: None,
+    };
     proto::PutPersonRequest { meta: None, person: Some(person) }
 }
 

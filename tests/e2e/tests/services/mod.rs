@@ -4,6 +4,8 @@ mod applications;
 mod calendars;
 mod first_office;
 mod main_job;
+mod migration;
 mod queue;
 mod search;
+mod work;
 mod workstations;

@@ -159,6 +159,7 @@ async fn a_killed_workstation_leaves_its_window_to_others_and_takes_it_up_again(
         name: "Примеров Номер 1".into(),
         role: "officer".into(),
         offices: vec![people::QUIET_OFFICE.into()],
+        position: None,
     };
     let put = proto::PutPersonRequest { meta: None, person: Some(person) };
     cluster.admin().call(put).await.expect("the person moves to the office");

@@ -12,6 +12,7 @@
 //! - A notice's order (the request for the connector) is stored once as a body. It is deleted a year after
 //!   the case ends, together with the responses (R-I2).
 
+mod correction;
 mod news;
 mod round;
 
@@ -300,9 +301,11 @@ impl Case {
             }
             _ => return None,
         };
-        // Run another round if the notice must be resent, or if the case has ended and the retention of its
+        // Run another round if the notice must be resent or may need a correction, or if the case has ended and the retention of its
         // bodies must be scheduled.
-        let again = matches!(notice.fate, NoticeStatus::Waiting { .. }) || self.ended_ms().is_some();
+        let again = matches!(notice.fate, NoticeStatus::Waiting { .. })
+            || !self.revoked.is_empty()
+            || self.ended_ms().is_some();
         let noticed = Noticed { notices: vec![Arc::new(notice)], orders: Vec::new() };
         let mut decision = done(vec![Event::Noticed(Box::new(noticed))], Reply::None);
         decision.timers.extend(again.then(|| wake(now_ms)));

@@ -6,6 +6,7 @@ use crate::{
         Addressee, Case, Event, Lifecycle, State, Step, StepKind, StepRecord, deadlines::TermContext,
         handover::HandoverEvent, inbox::ReviewResult,
     },
+    directory::Office,
     notice::{Method, Occasion, Rules},
     time::{local_hour_ms, plus_days},
 };
@@ -34,7 +35,9 @@ impl Case {
     pub(super) fn is_news(&self, event: &Event) -> bool {
         match event {
             Event::Stepped(_) | Event::NumberGiven(_) => true,
-            Event::Handover(event) => matches!(**event, HandoverEvent::Reviewed(_)),
+            Event::Handover(event) => {
+                matches!(**event, HandoverEvent::Reviewed(_)) || self.state() == State::ReadyForIssue
+            }
             Event::DocumentAdded(_) | Event::Scanned { .. } => self.documents_wanted().is_some(),
             _ => false,
         }
@@ -77,17 +80,24 @@ impl Case {
             | Lifecycle::Interagency
             | Lifecycle::AtAuthority { .. }
             | Lifecycle::ResultReceived { .. } => {
-                vec![
-                    wanted,
-                    of(Occasion::Resumed, StepKind::Resume),
-                    of(Occasion::Accepted, StepKind::Accept),
-                ]
+                let mut moves =
+                    [of(Occasion::Resumed, StepKind::Resume), of(Occasion::Extended, StepKind::Extend)];
+                moves.sort_by_key(|news| news.map(|news| news.about));
+                vec![wanted, moves[1], moves[0], of(Occasion::Accepted, StepKind::Accept)]
             }
             Lifecycle::Suspended(_) => vec![of(Occasion::Suspended, StepKind::Suspend)],
             Lifecycle::Refused { .. } => vec![refused()],
             Lifecycle::ReadyForIssue { keep_until, .. } => {
                 let ready = of(Occasion::Ready, StepKind::MakeReady)
                     .or_else(|| of(Occasion::Ready, StepKind::RegisterResult));
+                // The applicant is invited only to the office that has the paper, and again after each move.
+                let ready = ready.filter(|_| self.paper_lies_in(self.issuing_office())).map(|ready| {
+                    self.location().map_or(ready, |location| News {
+                        about: ready.about + (i64::from(location.arrivals) << 32),
+                        since_ms: ready.since_ms.max(location.changed_ms),
+                        ..ready
+                    })
+                });
                 let ending = ready.zip(*keep_until).and_then(|(ready, last)| {
                     let day = plus_days(last, -i32::from(rules.remind_days));
                     let since_ms = local_hour_ms(day, REMIND_HOUR, place.office.utc_offset_minutes);
@@ -129,7 +139,12 @@ impl Case {
     }
 
     /// Returns all values that templates for this notice method may use.
-    pub(super) fn facts(&self, method: Method, place: &TermContext<'_>) -> BTreeMap<&'static str, String> {
+    pub(super) fn facts(
+        &self,
+        method: Method,
+        place: &TermContext<'_>,
+        office: &Office,
+    ) -> BTreeMap<&'static str, String> {
         let day = |day: Option<Date>| day.map(|day| day.strftime("%d.%m.%Y").to_string()).unwrap_or_default();
         let why = |kind| match &self.last_step(kind)?.step {
             Step::ReceiveRefusal { reason, .. }
@@ -152,8 +167,8 @@ impl Case {
         };
         let all = [
             ("number", self.root.public_number().map(|number| number.to_string()).unwrap_or_default()),
-            ("office", place.office.name.clone()),
-            ("address", place.office.address.clone()),
+            ("office", office.name.clone()),
+            ("address", office.address.clone()),
             ("deadline", day(self.root.deadline().map(|deadline| deadline.date))),
             ("until", day(until)),
             ("name", self.applicants().next().map(|first| first.display_name()).unwrap_or_default()),

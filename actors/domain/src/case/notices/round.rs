@@ -6,6 +6,7 @@ use super::{DropReason, NOTICES_MAX, Notice, NoticeStatus, Noticed, news::News, 
 use crate::{
     case::{Case, Event, Reply, deadlines::TermContext, decide::done},
     channel::by_holder,
+    directory::Office,
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
     exchange::{BodyRef, ChannelRequest, Outcome},
     message::Message,
@@ -26,6 +27,8 @@ const SWEEP_PAUSE_MS: i64 = 1_000;
 struct Round<'a> {
     case: &'a Case,
     place: TermContext<'a>,
+    /// The office that the notices name, unless it has left the directory.
+    office: Option<&'a Office>,
     this: &'a EntityRef,
     now_ms: i64,
     noticed: Noticed,
@@ -38,6 +41,7 @@ impl Case {
         let mut round = Round {
             case: self,
             place: self.term_context(context.catalogue, context.directory)?,
+            office: context.directory.office(self.applicant_office()),
             this: context.this,
             now_ms: context.now_ms,
             noticed: Noticed::default(),
@@ -79,6 +83,7 @@ impl Round<'_> {
         let to = choice.to.of(method).filter(|_| !silenced);
         let over = case.news_end_ms(&self.place).is_some_and(|end_ms| end_ms <= now_ms);
         let mut all = case.news(rules, &self.place);
+        case.insert_correction(method, &mut all);
         all.retain(|news| !over && to.is_some() && rules.of(news.occasion, method).is_some());
         all.iter().filter(|news| news.since_ms > now_ms).for_each(|ahead| self.wake_at(ahead.since_ms));
         let latest = all.into_iter().find(|news| news.since_ms <= now_ms);
@@ -186,7 +191,7 @@ impl Round<'_> {
                 occasion: notice.occasion.name(),
                 subject: &template.subject,
                 text: &template.text,
-                facts: self.case.facts(notice.way, &self.place),
+                facts: self.case.facts(notice.way, &self.place, self.office.unwrap_or(self.place.office)),
             };
             let (number, content) = (FIRST_ORDER + u64::from(notice.number), order.content());
             let body = BodyRef::of(self.this, number, &content);

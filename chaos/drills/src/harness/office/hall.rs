@@ -59,6 +59,7 @@ impl Hall {
                 name: format!("Примеров Номер {number}"),
                 role: "officer".to_owned(),
                 offices: vec![code.to_owned()],
+                position: None,
             };
             admin.call(proto::PutPersonRequest { meta: None, person: Some(person) }).await.expect("a person");
             hall.officers.push(account(cluster, AccountKind::Operator, &id).await);

@@ -88,6 +88,11 @@ pub(crate) async fn verify_receipt(
     Ok((case, number))
 }
 
+/// Returns the offices in which the applicant may have booked a visit.
+fn visited_offices(case: &Case) -> impl Iterator<Item = &str> {
+    std::collections::BTreeSet::from_iter(case.working_offices().chain([case.issuing_office()])).into_iter()
+}
+
 /// Attributes a request to the principal `portal/receipt`, because the applicants' pages are part of the
 /// region's own portal.
 fn as_portal(request: WriteRequest) -> WriteRequest {
@@ -104,7 +109,14 @@ impl Backend {
         Ok(found.cases.into_iter().next().map(|read| read.value))
     }
 
-    fn visits(&self, office: &str, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
+    /// Returns the visits booked for a case. Its applicant may have been directed to another office since.
+    fn visits(&self, case: &Case, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
+        let found: Result<Vec<_>, _> =
+            visited_offices(case).map(|office| self.visits_in(office, number)).collect();
+        Ok(found?.concat())
+    }
+
+    fn visits_in(&self, office: &str, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
         let queue = self.blocking_read(|| self.query.queue(office, Subset::Slots))?;
         let reference = number.to_string();
         Ok(queue.map_or_else(Vec::new, |queue| {
@@ -142,12 +154,15 @@ async fn get_progress(
     backend.record_read(&context, case.id())?;
     let world = backend.query.world();
     let displayed = cases::convert::case(&case, &world.catalogue, context.language);
-    let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
+    let office = world.directory.office(case.applicant_office()).cloned().unwrap_or_default();
+    let issuer = world.directory.office(case.issuing_office());
+    let issuer = issuer.filter(|issuer| case.is_open() && issuer.code != office.code);
     Ok(v1::GetProgressResponse {
         meta,
         number: number.to_string(),
         service_name: displayed.service_name,
-        state: displayed.state,
+        state: cases::convert::state(case.applicant_state()).into(),
+        collect_in: issuer.map(|issuer| format!("{}, {}", issuer.name, issuer.address)).unwrap_or_default(),
         deadline: displayed.deadline,
         suspended_until: displayed.suspension.map(|suspension| suspension.until).unwrap_or_default(),
         outcome: displayed.outcome,
@@ -157,10 +172,11 @@ async fn get_progress(
         acceptance_refused: displayed.acceptance_refused,
         accepted_at: case.head().due.as_ref().and_then(|due| timestamp(due.accepted_ms)),
         changed_at: displayed.changed_at,
-        visits: backend.visits(&case.head().office, number)?,
+        visits: backend.visits(&case, number)?,
         office: office.code,
         office_name: office.name,
         office_address: office.address,
+        office_phone: office.details.phone,
         utc_offset_minutes: office.utc_offset_minutes,
     })
 }
@@ -174,7 +190,7 @@ async fn list_visit_slots(
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
     let (case, _) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
-    let office = &case.head().office;
+    let office = case.applicant_office();
     let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
     let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
     let slots = backend.free_slots(&queue, &case.head().service, day);
@@ -190,9 +206,9 @@ async fn book_visit(
     let request = as_portal(WriteRequest::of(&context, meta, &message)?);
     backend.read_barrier(&context, None).await?;
     let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
-    let office = &case.head().office;
+    let office = case.applicant_office();
     // A retry skips this check, because it would find the booking made by its first attempt.
-    if request.attempt == 1 && !backend.visits(office, number)?.is_empty() {
+    if request.attempt == 1 && !backend.visits(&case, number)?.is_empty() {
         return Err(Failure::refused(
             RefusalClass::FailedPrecondition,
             "VISIT_BOOKED",
@@ -200,7 +216,7 @@ async fn book_visit(
             "a visit is booked for this case: cancel it first",
         ));
     }
-    let purpose = match case.state() {
+    let purpose = match case.applicant_state() {
         State::ReadyForIssue => Purpose::CollectResult,
         _ => Purpose::Other,
     };
@@ -224,13 +240,14 @@ async fn cancel_visit(
     let request = as_portal(WriteRequest::of(&context, meta, &message)?);
     backend.read_barrier(&context, None).await?;
     let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
-    let office = &case.head().office;
     let booking = queue::convert::booking_from(message.booking)?;
-    let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
-    let own = queue.as_ref().and_then(|queue| queue.value.booking(&booking));
-    if own.is_none_or(|own| own.reference != number.to_string()) {
-        return Err(case_unknown());
+    let mut booked_in = None;
+    for office in visited_offices(&case) {
+        let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
+        let own = queue.as_ref().and_then(|queue| queue.value.booking(&booking));
+        booked_in = booked_in.or(own.filter(|own| own.reference == number.to_string()).map(|_| office));
     }
+    let office = booked_in.ok_or_else(case_unknown)?;
     let command = Command::CancelBooking { booking };
     let (booking, meta) = backend.booking_command(&context, request, office, command).await?;
     Ok(v1::CancelVisitResponse { meta, booking })

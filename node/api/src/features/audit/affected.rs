@@ -15,6 +15,7 @@ const CASES_MAX: usize = 1_000_000;
 const LISTS: &[&str] = &[
     "ListCases",
     "ListInternalRequests",
+    "ListWork",
     "ListReadyCases",
     "ListInbox",
     "ListWaitingRequests",

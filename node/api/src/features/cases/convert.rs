@@ -34,8 +34,8 @@ pub fn open_from(request: v1::OpenCaseRequest) -> Converted<Opening> {
     Ok(Opening { applicants, ticket, details, ..Opening::new(&office, &service, []) })
 }
 
-pub fn add_document_from(request: v1::AddDocumentRequest) -> Converted<Command> {
-    let form = match v1::DocumentForm::try_from(request.form) {
+pub fn form_from(form: i32, handling: i32) -> Converted<(DocumentForm, DocumentHandling)> {
+    let form = match v1::DocumentForm::try_from(form) {
         Ok(v1::DocumentForm::Original) => DocumentForm::Original,
         Ok(v1::DocumentForm::Copy) => DocumentForm::Copy,
         Ok(v1::DocumentForm::Unspecified) | Err(_) => {
@@ -46,13 +46,18 @@ pub fn add_document_from(request: v1::AddDocumentRequest) -> Converted<Command> 
             ));
         }
     };
+    Ok((form, from_wire("handling", &HANDLINGS, handling)?))
+}
+
+pub fn add_document_from(request: v1::AddDocumentRequest) -> Converted<Command> {
+    let (form, handling) = form_from(request.form, request.handling)?;
     Ok(Command::AddDocument {
         kind: typed::line(&request.kind),
         form,
         sheets: request.sheets,
         reference: request.reference,
         note: request.note,
-        handling: from_wire("handling", &HANDLINGS, request.handling)?,
+        handling,
     })
 }
 
@@ -178,6 +183,8 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
     let root = case.head();
     let service = case.service(catalogue);
     let facts = derived(case);
+    let (revocable_step, revocable_title, revoke_obstacle) =
+        crate::features::corrections::history::revocable(case, language);
     v1::Case {
         case_id: case.id().to_owned(),
         office: root.office.clone(),
@@ -188,24 +195,18 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         catalogue_version: root.due.as_ref().map_or(0, |due| due.catalogue_version),
         state: state(case.state()).into(),
         applicants: case.applicants().map(people::applicant).collect(),
+        location: crate::features::region::convert::location(case),
         documents: case.documents().map(document).collect(),
         interagency_requests: case
             .requests()
             .map(crate::features::correspondence::convert::request)
             .collect(),
-        steps: case
-            .steps()
-            .map(|step| v1::StepRecord {
-                number: step.number,
-                step: step.step.name().to_owned(),
-                from: state(step.from).into(),
-                to: state(step.to).into(),
-                time: timestamp(step.stamp.at_ms),
-                actor: stamp_actor(&step.stamp),
-                note: step_note(&step.step),
-                warnings: step.warnings.clone(),
-            })
-            .collect(),
+        steps: case.steps().map(step_record).collect(),
+        revoked_steps: case.revoked_steps().map(step_record).collect(),
+        revocable_step,
+        revocable_title,
+        revoke_obstacle,
+        result_note: facts.result_note,
         deadline: case_deadline(case),
         ticket: root.ticket.as_ref().map(|link| ticket(&link.ticket)),
         ticket_link: match root.ticket.as_ref().map(|link| &link.answer) {
@@ -217,6 +218,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         opened_at: root.opened.as_ref().and_then(|stamp| timestamp(stamp.at_ms)),
         opened_by: root.opened.as_ref().and_then(stamp_actor),
         changed_at: timestamp(root.changed_ms),
+        waiting: case.is_waiting(),
         term_unverified: root.due.as_ref().is_some_and(|due| !due.verified),
         authority_deadline: root.due.as_ref().map(|due| deadline(&due.deadlines.execution)),
         suspension: facts.suspension,
@@ -250,7 +252,9 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
             .returned()
             .map(|(reason, at_ms)| v1::CaseReturn { reason: reason.to_owned(), time: timestamp(at_ms) }),
         transfer_due: date_text(case.transfer_due()),
+        officer: case.officer_id().to_owned(),
         blocked: case.restrictions().is_blocked(),
+        old_number: case.old_number().to_owned(),
         consent_withdrawn: case.restrictions().consent_withdrawn_ms.is_some(),
         next_steps: case.next_steps().into_iter().map(|step| step.name().to_owned()).collect(),
     }
@@ -271,19 +275,36 @@ pub fn case_deadline(case: &Case) -> Option<v1::Deadline> {
 pub fn summary(case: &Case) -> v1::CaseSummary {
     let root = case.head();
     v1::CaseSummary {
+        location: crate::features::region::convert::location(case),
         case_id: case.id().to_owned(),
         office: root.office.clone(),
         service: root.service.clone(),
         state: state(case.state()).into(),
         applicant: case.applicants().next().map(|applicant| applicant.display_name()).unwrap_or_default(),
         documents: u32::try_from(case.documents().len()).unwrap_or(u32::MAX),
+        old_number: case.old_number().to_owned(),
+        officer: case.officer_id().to_owned(),
+        transfer_due: date_text(case.running_transfer_due()),
         deadline: case_deadline(case),
         opened_at: root.opened.as_ref().and_then(|stamp| timestamp(stamp.at_ms)),
         number: number(case),
     }
 }
 
-fn number(case: &Case) -> String {
+fn step_record(step: &okno_domain::case::StepRecord) -> v1::StepRecord {
+    v1::StepRecord {
+        number: step.number,
+        step: step.step.name().to_owned(),
+        from: state(step.from).into(),
+        to: state(step.to).into(),
+        time: timestamp(step.stamp.at_ms),
+        actor: stamp_actor(&step.stamp),
+        note: step_note(&step.step),
+        warnings: step.warnings.clone(),
+    }
+}
+
+pub fn number(case: &Case) -> String {
     case.head().public_number().map(|number| number.to_string()).unwrap_or_default()
 }
 
@@ -312,6 +333,7 @@ struct DerivedFields {
     reference: String,
     outcome: v1::CaseOutcome,
     keep_until: String,
+    result_note: String,
     received_by: String,
 }
 
@@ -320,15 +342,17 @@ struct DerivedFields {
 fn derived(case: &Case) -> DerivedFields {
     let mut derived = DerivedFields {
         suspension: None,
-        reason: String::new(),
+        reason: case.imported().map(|imported| imported.refusal_reason().to_owned()).unwrap_or_default(),
         reference: String::new(),
-        outcome: v1::CaseOutcome::Unspecified,
+        outcome: crate::features::migration::convert::imported_outcome(case),
         keep_until: String::new(),
+        result_note: String::new(),
         received_by: String::new(),
     };
     for record in case.steps() {
         match &record.step {
-            Step::ReceiveResult { reference, .. } | Step::RegisterResult { reference, .. } => {
+            Step::ReceiveResult { reference, note } | Step::RegisterResult { reference, note } => {
+                derived.result_note.clone_from(note);
                 derived.reference.clone_from(reference);
                 derived.outcome = v1::CaseOutcome::Result;
             }
@@ -344,6 +368,8 @@ fn derived(case: &Case) -> DerivedFields {
             Step::Accept
             | Step::AcceptFor(_)
             | Step::Recount { .. }
+            | Step::Revoke { .. }
+            | Step::Extend(_)
             | Step::RequestInteragency { .. }
             | Step::InteragencyAnswered { .. }
             | Step::SendToAuthority { .. }
@@ -400,6 +426,7 @@ pub fn step_note(step: &Step) -> String {
         Step::InteragencyAnswered { request, answer } => join(&format!("№ {request}"), answer),
         Step::SendToAuthority { register_number } => register_number.clone(),
         Step::Suspend { reason, .. }
+        | Step::Revoke { reason, .. }
         | Step::Withdraw { reason }
         | Step::RefuseApplication { reason }
         | Step::ReturnForCorrection { reason }
@@ -413,6 +440,7 @@ pub fn step_note(step: &Step) -> String {
         }
         Step::CompleteOnTheSpot { reference, received_by } => join(reference, received_by),
         Step::RequestInternal { subject, .. } => subject.clone(),
+        Step::Extend(extension) => extension.ground.clone(),
         Step::Issue { received_by, .. } => received_by.clone(),
     }
 }

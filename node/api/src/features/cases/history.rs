@@ -244,13 +244,17 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             format!("document {number} removed"),
             [("number", number.to_string())],
         ),
+        Event::Amended(amended) => crate::features::corrections::history::describe(amended, language),
         Event::Stepped(stepped) => {
+            if let Some(text) = crate::features::corrections::history::describe_step(stepped, language) {
+                return text;
+            }
             let record = &stepped.record;
             let grounds = record.grounds.clone().unwrap_or_default();
             let (russian, english) = if matches!(record.step, Step::Recount { .. }) {
                 (
-                    "Срок пересчитан по новому производственному календарю".to_owned(),
-                    "recount: another production calendar counts".to_owned(),
+                    "Срок пересчитан: изменился производственный календарь или день начала срока".to_owned(),
+                    "recount: the production calendar or the start of the term changed".to_owned(),
                 )
             } else if matches!(record.step, Step::RefuseApplication { .. }) {
                 ("Отказано в приёме заявления".to_owned(), "the application was refused".to_owned())
@@ -385,12 +389,12 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             "a case number is reserved".into(),
             [],
         ),
-        Event::Listed { .. } => event_text(
+        Event::Listed { officer, .. } => event_text(
             "listed",
             language,
             "Дело внесено в поиск по фамилии, телефону и сотруднику".into(),
             "the case is found by names, telephones and officer".into(),
-            [],
+            [("officer", officer.as_ref().map(|one| one.officer.clone()).unwrap_or_default())],
         ),
         Event::Handover(event) => crate::features::handover::convert::describe(event, language),
         Event::ApplicantsCorrected(corrected) => corrections::describe(corrected, language),
@@ -404,6 +408,8 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             [("edition", stored.edition.number.to_string()), ("sha256", hex(&stored.body.sha256))],
         ),
         Event::FeeRecorded(record) => fee::describe(record, language),
+        Event::Imported(imported) => crate::features::migration::convert::describe(imported, language),
+        Event::Complex(event) => crate::features::complex::describe(event, language),
         Event::Restricted(change) => crate::features::privacy::describe_restriction(change, language),
         Event::Erased { .. } | Event::Released { .. } => event_text(
             "erased",
@@ -412,6 +418,7 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             "the case's personal data was erased".into(),
             [],
         ),
+        Event::Work(event) => crate::features::work::convert::describe(event, language),
         Event::KeysListed(_) => event_text(
             "keys_listed",
             language,

@@ -84,6 +84,7 @@ impl Backend {
         let only_own =
             matches!(scope, Scope::Offices(offices) if offices.iter().all(|office| office == own.code()));
         let in_replica = match filter {
+            CaseFilter::Held { .. } => false,
             CaseFilter::State { state, .. } if okno_runtime::office::CLOSED.contains(state) => false,
             CaseFilter::State { office: None, .. } | CaseFilter::Deadline { office: None, .. } => only_own,
             other => office_of(other).is_none_or(|office| office == own.code()),
@@ -284,6 +285,9 @@ async fn list_cases(
     context: CallContext,
     message: v1::ListCasesRequest,
 ) -> Result<v1::ListCasesResponse, Failure> {
+    if let Some(found) = super::migration::cases::find_by_old_number(&backend, &context, &message).await? {
+        return Ok(found);
+    }
     let (filter, canonical) = filter_from(message.filter.as_ref())?;
     let filter = backend.resolve_filter(filter);
     let canonical = canonical.as_bytes();
@@ -320,7 +324,7 @@ async fn list_cases(
             return Err(case_not_in_replica());
         }
     }
-    let readable = found.cases.iter().filter(|case| scope.covers(&case.value.head().office));
+    let readable = found.cases.iter().filter(|case| scope.covers_case(&case.value));
     let erased = match &filter {
         CaseFilter::Number(number) if found.cases.is_empty() => {
             backend.blocking_read(|| backend.query.snapshot()?.erased_by_number("", &number.to_string()))?
@@ -468,7 +472,7 @@ impl Backend {
     /// Resolves a filter by an applicant's identifying number. The typed text may be read as several
     /// different numbers, and the first one that has cases is used. If none has, or for another kind of
     /// filter, `filter` is returned unchanged.
-    fn resolve_applicant_filter(
+    pub(crate) fn resolve_applicant_filter(
         &self,
         filter: CaseFilter,
         given: Option<&v1::CaseFilter>,
@@ -487,7 +491,7 @@ impl Backend {
 }
 
 /// Converts a protobuf filter. Also returns its canonical form, to which page tokens are bound.
-fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), Failure> {
+pub(crate) fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), Failure> {
     use v1::case_filter::By;
     let by = filter.and_then(|filter| filter.by.as_ref()).ok_or_else(|| {
         Failure::field(
@@ -567,6 +571,11 @@ fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), 
             let canonical = format!("phone {} {phone}", by.office);
             Ok((CaseFilter::Phone { office: typed::code(&by.office), phone }, canonical))
         }
+        By::Held(by) => {
+            let office = typed::code(required("filter.held.office", &by.office)?);
+            let state = convert::state_from("filter.held.state", by.state)?;
+            Ok((CaseFilter::Held { office, state }, format!("held {} {}", by.state, by.office)))
+        }
         By::Officer(by) => {
             required("filter.officer.officer", &by.officer)?;
             Ok((CaseFilter::Officer(typed::code(&by.officer)), format!("officer {}", by.officer)))
@@ -582,6 +591,9 @@ fn level_of(filter: &CaseFilter) -> u32 {
         | CaseFilter::Office(_)
         | CaseFilter::State { .. }
         | CaseFilter::Deadline { .. }
+        // Below their level, these lists are rightly empty.
+        | CaseFilter::Held { .. }
+        | CaseFilter::ToForward(_)
         | CaseFilter::Number(_) => level::BASE,
     }
 }
@@ -592,6 +604,7 @@ fn office_of(filter: &CaseFilter) -> Option<&str> {
         CaseFilter::Office(office) | CaseFilter::Name { office, .. } | CaseFilter::Phone { office, .. } => {
             Some(office)
         }
+        CaseFilter::Held { office, .. } | CaseFilter::ToForward(office) => Some(office),
         CaseFilter::State { office, .. } | CaseFilter::Deadline { office, .. } => office.as_deref(),
     }
 }
@@ -612,6 +625,9 @@ fn subject_of(filter: &CaseFilter) -> String {
         CaseFilter::Name { office, .. } => format!("list name=* office={office}"),
         CaseFilter::Phone { office, .. } => format!("list phone=* office={office}"),
         CaseFilter::Officer(officer) => format!("list officer={officer}"),
+        CaseFilter::Held { office, .. } | CaseFilter::ToForward(office) => {
+            format!("list held office={office}")
+        }
     }
 }
 

@@ -233,6 +233,7 @@ impl Watch {
 fn state_after(event: &AnyEvent) -> Option<State> {
     match event {
         AnyEvent::Case(Event::Opened(_)) => Some(State::Draft),
+        AnyEvent::Case(Event::Imported(imported)) => Some(imported.life.state()),
         AnyEvent::Case(Event::Stepped(stepped)) => Some(stepped.life.state()),
         AnyEvent::Case(Event::Asked(dealt) | Event::Exchanged(dealt)) => {
             dealt.life.as_ref().map(okno_domain::case::Lifecycle::state)

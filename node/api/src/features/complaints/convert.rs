@@ -2,13 +2,18 @@
 
 use crate::{
     failure::Failure,
-    wire::{Converted, actor, deadline, from_wire, invalid_enum, timestamp, to_wire},
+    features::scans::convert::file_ref,
+    wire::{Converted, actor, date_text, deadline, from_wire, invalid_enum, timestamp, to_wire},
 };
 use okno_domain::{
-    complaint::{Complaint, DeadlineStatus, Ground, Outcome},
+    complaint::{
+        Complaint, Correction, DeadlineStatus, Ended, Ground, Outcome, Recipient, Recorded, Respondent,
+        Superseded,
+    },
     typed,
 };
 use okno_proto::v1;
+use okno_runtime::world::World;
 
 const GROUNDS: [(v1::ComplaintGround, Ground); 11] = [
     (v1::ComplaintGround::RegistrationLate, Ground::RegistrationLate),
@@ -23,6 +28,18 @@ const GROUNDS: [(v1::ComplaintGround, Ground); 11] = [
     (v1::ComplaintGround::NewDemands, Ground::NewDemands),
     (v1::ComplaintGround::Other, Ground::Other),
 ];
+
+const RESPONDENTS: [(v1::ComplaintRespondent, Option<Respondent>); 5] = [
+    (v1::ComplaintRespondent::Unspecified, None),
+    (v1::ComplaintRespondent::Employee, Some(Respondent::Employee)),
+    (v1::ComplaintRespondent::Head, Some(Respondent::Head)),
+    (v1::ComplaintRespondent::Centre, Some(Respondent::Centre)),
+    (v1::ComplaintRespondent::Authority, Some(Respondent::Authority)),
+];
+
+pub fn respondent_from(number: i32) -> Converted<Option<Respondent>> {
+    from_wire("respondent", &RESPONDENTS, number)
+}
 
 pub fn ground_from(number: i32) -> Converted<Ground> {
     from_wire("ground", &GROUNDS, number)
@@ -48,13 +65,10 @@ pub fn outcome_from(request: &v1::EndComplaintRequest) -> Converted<Outcome> {
     })
 }
 
-pub fn complaint(id: &str, complaint: &Complaint, status: DeadlineStatus) -> v1::Complaint {
-    let Some(recorded) = &complaint.head().recorded else { return v1::Complaint::default() };
+fn record(recorded: &Recorded) -> v1::Complaint {
     let lodged = &recorded.lodged;
     let case = lodged.case.as_ref();
-    let mut message = v1::Complaint {
-        complaint_id: id.to_owned(),
-        number: complaint.number(),
+    v1::Complaint {
         office: lodged.office.clone(),
         complainant: lodged.complainant.clone(),
         contact: lodged.contact.clone(),
@@ -65,27 +79,76 @@ pub fn complaint(id: &str, complaint: &Complaint, status: DeadlineStatus) -> v1:
         case_number: case.and_then(|case| case.number).map(|number| number.to_string()).unwrap_or_default(),
         registered_on: recorded.on.to_string(),
         registered_by: actor(&recorded.by, "", ""),
-        deadline: status.deadline.map(|last| deadline(last, status.overdue)),
-        overdue: status.overdue,
+        respondent: to_wire(&RESPONDENTS, &lodged.respondent),
         ..Default::default()
+    }
+}
+
+fn add_decision(message: &mut v1::Complaint, ended: &Ended) {
+    let outcome = match &ended.outcome {
+        Outcome::Upheld => v1::ComplaintOutcome::Upheld,
+        Outcome::PartlyUpheld => v1::ComplaintOutcome::PartlyUpheld,
+        Outcome::Rejected => v1::ComplaintOutcome::Rejected,
+        Outcome::Unanswered => v1::ComplaintOutcome::Unanswered,
+        Outcome::Forwarded { to } => {
+            message.forwarded_to.clone_from(to);
+            v1::ComplaintOutcome::Forwarded
+        }
     };
-    if let Some(ended) = &complaint.head().ended {
-        let outcome = match &ended.outcome {
-            Outcome::Upheld => v1::ComplaintOutcome::Upheld,
-            Outcome::PartlyUpheld => v1::ComplaintOutcome::PartlyUpheld,
-            Outcome::Rejected => v1::ComplaintOutcome::Rejected,
-            Outcome::Unanswered => v1::ComplaintOutcome::Unanswered,
-            Outcome::Forwarded { to } => {
-                message.forwarded_to.clone_from(to);
-                v1::ComplaintOutcome::Forwarded
-            }
-        };
-        message.outcome = outcome.into();
-        message.answer.clone_from(&ended.answer);
-        message.reference.clone_from(&ended.reference);
-        message.ended_on = ended.on.to_string();
-        message.end_recorded_at = timestamp(ended.at_ms);
-        message.ended_by = actor(&ended.by, "", "");
+    message.outcome = outcome.into();
+    message.answer.clone_from(&ended.answer);
+    message.reference.clone_from(&ended.reference);
+    message.ended_on = ended.on.to_string();
+    message.end_recorded_at = timestamp(ended.at_ms);
+    message.ended_by = actor(&ended.by, "", "");
+    message.remedy_by = date_text(ended.remedy_by);
+}
+
+pub fn complaint(id: &str, complaint: &Complaint, world: &World, now_ms: i64) -> v1::Complaint {
+    let (root, catalogue, directory) = (complaint.head(), &world.catalogue, &world.directory);
+    let due = |status: DeadlineStatus| status.deadline.map(|last| deadline(last, status.overdue));
+    let status = complaint.deadline_status(catalogue, directory, now_ms);
+    let mut message = v1::Complaint {
+        complaint_id: id.to_owned(),
+        number: complaint.number(),
+        overdue: status.overdue,
+        deadline: due(status),
+        against_head: complaint.is_against_head(directory),
+        recipient: i32::from(match complaint.recipient(directory) {
+            None => v1::ComplaintRecipient::Unspecified,
+            Some(Recipient::Founder) => v1::ComplaintRecipient::Founder,
+            Some(Recipient::Authority) => v1::ComplaintRecipient::Authority,
+        }),
+        forwarding_deadline: due(complaint.forwarding_status(catalogue, directory, now_ms)),
+        answer_deadline: due(complaint.answer_status(directory, now_ms)),
+        attachments: root.attachments.iter().map(file_ref).collect(),
+        ..root.recorded.as_ref().map(record).unwrap_or_default()
+    };
+    if let Some(ended) = &root.ended {
+        add_decision(&mut message, ended);
+    }
+    if let Some(sent) = &root.sent {
+        message.sent_on = sent.on.to_string();
+        message.sent_means.clone_from(&sent.means);
+        message.sent_by = actor(&sent.by, "", "");
     }
     message
+}
+
+pub fn correction(correction: &Correction, with_contact: bool) -> v1::ComplaintCorrection {
+    let mut before = v1::Complaint::default();
+    match &correction.before {
+        Superseded::Record(recorded) => before = record(recorded),
+        Superseded::Decision(ended) => add_decision(&mut before, ended),
+        Superseded::Attachment(file) => before.attachments.push(file_ref(file)),
+    }
+    if !with_contact {
+        before.contact.clear();
+    }
+    v1::ComplaintCorrection {
+        reason: correction.reason.clone(),
+        by: actor(&correction.by, "", ""),
+        at: timestamp(correction.at_ms),
+        before: Some(before),
+    }
 }

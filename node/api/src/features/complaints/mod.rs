@@ -1,6 +1,8 @@
 //! Handlers of `okno.v1.ComplaintService`, which records, closes, lists and counts complaints.
 
+mod changes;
 pub(crate) mod convert;
+mod sheet;
 
 use crate::{
     backend::{Backend, WriteRequest},
@@ -19,12 +21,12 @@ use okno_domain::{
     entity::{EntityRef, Kind},
     ids,
     number::{CaseNumber, InvalidNumber},
-    refusal::{COMPLAINT_AGAINST_CALLER, COMPLAINT_UNKNOWN, refuse},
+    refusal::{COMPLAINT_AGAINST_CALLER, COMPLAINT_UNKNOWN, OFFICE_FOREIGN, refuse},
     typed,
 };
 use okno_infra::identity;
 use okno_proto::v1::{self};
-use okno_runtime::{CaseFilter, registers};
+use okno_runtime::{CaseFilter, query::Read, registers};
 use std::{collections::BTreeMap, sync::Arc};
 
 const PAGE: (u32, u32) = (50, 200);
@@ -53,23 +55,62 @@ impl Backend {
         complaint.deadline_status(&world.catalogue, &world.directory, self.wall_ms())
     }
 
-    /// Converts a complaint for the caller. Returns `None` if it is against the caller.
-    fn complaint_for(&self, context: &CallContext, id: &str, complaint: &Complaint) -> Option<v1::Complaint> {
+    fn is_against_caller(&self, context: &CallContext, complaint: &Complaint) -> bool {
+        let caller = context.caller();
+        caller.kind == identity::Kind::Operator
+            && complaint.is_against(&caller.id, &self.query.world().directory)
+    }
+
+    /// Returns false if the caller has no need of the complainant's contacts. An officer needs them only to forward a
+    /// complaint, and knows those that they entered.
+    fn sees_contact(&self, context: &CallContext, complaint: &Complaint) -> bool {
         let (caller, world) = (context.caller(), self.query.world());
         let person = world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator);
-        if person.is_some_and(|person| complaint.is_against(&person.id, &world.directory)) {
-            return None;
-        }
-        let mut shown = convert::complaint(id, complaint, self.deadline_status(complaint));
-        shown.against_head = complaint.is_against_head(&world.directory);
-        // An officer needs the contacts only to forward a complaint, and knows those that they entered.
         let recorder = complaint.head().recorded.as_ref().map(|recorded| &recorded.by.id);
         let is_bystander =
             person.is_some_and(|person| person.role == Role::Officer && recorder != Some(&person.id));
-        if is_bystander && !shown.against_head && world.directory.is_strict() {
+        !is_bystander || complaint.recipient(&world.directory).is_some() || !world.directory.is_strict()
+    }
+
+    fn complaint_for(&self, context: &CallContext, id: &str, complaint: &Complaint) -> v1::Complaint {
+        let mut shown = convert::complaint(id, complaint, &self.query.world(), self.wall_ms());
+        if !self.sees_contact(context, complaint) {
             shown.contact.clear();
         }
-        Some(shown)
+        shown
+    }
+
+    /// Loads a complaint that the caller may read. A handler that returns its content must record the read.
+    fn readable_complaint(
+        &self,
+        context: &CallContext,
+        target: &EntityRef,
+    ) -> Result<Read<Complaint>, Failure> {
+        let found = self.blocking_read(|| self.query.snapshot()?.entity::<Complaint>(&target.id))?;
+        let found = found.ok_or_else(|| Failure::Refused(refuse(COMPLAINT_UNKNOWN)))?;
+        self.own_office(context, &found.value.recorded().map_err(Failure::Refused)?.lodged.office)?;
+        if self.is_against_caller(context, &found.value) {
+            self.record_denial(context, COMPLAINT_AGAINST_CALLER.code);
+            return Err(Failure::Refused(refuse(COMPLAINT_AGAINST_CALLER)));
+        }
+        Ok(found)
+    }
+
+    /// Checks that the caller may list the complaints of an office, or of all. Returns the office, or `None` for all.
+    fn complaint_office(
+        &self,
+        context: &CallContext,
+        office: &str,
+        all: bool,
+    ) -> Result<Option<String>, Failure> {
+        if !all {
+            return self.own_office(context, office).map(Some);
+        }
+        if !self.scope(context)?.is_all() {
+            return Err(Failure::Refused(refuse(OFFICE_FOREIGN)));
+        }
+        context.audit.access_granted();
+        Ok(None)
     }
 
     /// Resolves the case that a complaint refers to, by id or number. People complain where they live, so the
@@ -127,6 +168,12 @@ pub fn routes(routes: &mut Routes) {
         .online()
         .write(record_complaint)
         .write(end_complaint)
+        .write(changes::correct)
+        .write(changes::revoke)
+        .write(changes::attach)
+        .write(changes::remove_file)
+        .write(changes::record_sent)
+        .unary(sheet::render)
         .unary(get_complaint)
         .unary(list_complaints)
         .unary(get_complaint_counts);
@@ -145,6 +192,7 @@ async fn record_complaint(
         ground: convert::ground_from(message.ground)?,
         against: typed::line(&message.against),
         text: message.text.trim().to_owned(),
+        respondent: convert::respondent_from(message.respondent)?,
         case: backend.resolve_case(&context, &message.case).await?,
     };
     let on = date_opt("registered_on", &message.registered_on)?;
@@ -171,6 +219,7 @@ async fn end_complaint(
         answer: message.answer.trim().to_owned(),
         reference: message.reference.trim().to_owned(),
         on: date_opt("ended_on", &message.ended_on)?,
+        remedy_by: date_opt("remedy_by", &message.remedy_by)?,
     };
     let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
     Ok(v1::EndComplaintResponse { meta })
@@ -183,18 +232,13 @@ async fn get_complaint(
 ) -> Result<v1::GetComplaintResponse, Failure> {
     let target = complaint_ref(&message.complaint_id)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
-    let found = backend.blocking_read(|| backend.query.snapshot()?.entity::<Complaint>(&target.id))?;
-    let found = found.ok_or_else(|| Failure::Refused(refuse(COMPLAINT_UNKNOWN)))?;
-    let office = found.value.head().recorded.as_ref().map_or("", |recorded| &recorded.lodged.office);
-    backend.own_office(&context, office)?;
-    let Some(complaint) = backend.complaint_for(&context, &target.id, &found.value) else {
-        backend.record_denial(&context, COMPLAINT_AGAINST_CALLER.code);
-        return Err(Failure::Refused(refuse(COMPLAINT_AGAINST_CALLER)));
-    };
+    let found = backend.readable_complaint(&context, &target)?;
     backend.record_read(&context, &target.to_string())?;
+    let with_contact = backend.sees_contact(&context, &found.value);
     Ok(v1::GetComplaintResponse {
         meta: backend.read_meta_at(found.applied_index),
-        complaint: Some(complaint),
+        complaint: Some(backend.complaint_for(&context, &target.id, &found.value)),
+        corrections: found.value.corrections().map(|one| convert::correction(one, with_contact)).collect(),
     })
 }
 
@@ -205,23 +249,30 @@ async fn list_complaints(
 ) -> Result<v1::ListComplaintsResponse, Failure> {
     let (from, to) = period(&message.from, &message.to)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.own_office(&context, &message.office)?;
-    let filter = format!("complaints office={office} days={from}..{to} open={}", message.open_only);
+    let office = backend.complaint_office(&context, &message.office, message.all_offices)?;
+    let (open_only, pending_only) = (message.open_only, message.pending_only);
+    let pending = if pending_only { " pending" } else { "" };
+    let filter = format!(
+        "complaints office={} days={from}..{to} open={open_only}{pending}",
+        office.as_deref().unwrap_or("*")
+    );
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
     backend.record_read(&context, &filter)?;
     let meta = backend.read_meta();
-    let which = registers::ComplaintFilter { office: &office, from, to, open_only: message.open_only };
+    let which = registers::ComplaintFilter { office: office.as_deref(), from, to, open_only, pending_only };
     let found =
         backend.blocking_read(|| backend.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
-    if found.items.is_empty() {
-        backend.expect_office(&context, &office).await?;
+    if found.items.is_empty()
+        && let Some(office) = &office
+    {
+        backend.expect_office(&context, office).await?;
     }
-    let to_proto = |(id, one): &(String, Complaint)| backend.complaint_for(&context, id, one);
+    let shown = found.items.iter().filter(|(_, one)| !backend.is_against_caller(&context, one));
     let next = found.next.map(|next| backend.next_page(&context, filter.as_bytes(), &cursor_bytes(&next)));
     Ok(v1::ListComplaintsResponse {
         meta,
-        complaints: found.items.iter().filter_map(to_proto).collect(),
+        complaints: shown.map(|(id, one)| backend.complaint_for(&context, id, one)).collect(),
         next_page_token: next.unwrap_or_default(),
     })
 }
@@ -233,12 +284,18 @@ async fn get_complaint_counts(
 ) -> Result<v1::GetComplaintCountsResponse, Failure> {
     let (from, to) = period(&message.from, &message.to)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.own_office(&context, &message.office)?;
+    let office = backend.complaint_office(&context, &message.office, message.all_offices)?;
     let meta = backend.read_meta();
     let (mut all, mut grounds) = (v1::ComplaintCount::default(), BTreeMap::new());
     backend.blocking_read(|| {
         let (snapshot, mut after) = (backend.query.snapshot()?, None);
-        let which = registers::ComplaintFilter { office: &office, from, to, open_only: false };
+        let which = registers::ComplaintFilter {
+            office: office.as_deref(),
+            from,
+            to,
+            open_only: false,
+            pending_only: false,
+        };
         loop {
             let found = snapshot.complaints(which, after.as_ref(), COUNT_BATCH)?;
             for (_, complaint) in &found.items {
@@ -263,8 +320,10 @@ async fn get_complaint_counts(
             "expected a shorter period",
         ));
     }
-    if all.registered == 0 {
-        backend.expect_office(&context, &office).await?;
+    if all.registered == 0
+        && let Some(office) = &office
+    {
+        backend.expect_office(&context, office).await?;
     }
     Ok(v1::GetComplaintCountsResponse { meta, all: Some(all), grounds: grounds.into_values().collect() })
 }

@@ -5,7 +5,7 @@ use crate::{
     wire::{Converted, plain_name},
 };
 use okno_domain::{
-    directory::{Office, Person, Role, Scanner, Window},
+    directory::{Office, OfficeDetails, Person, Position, Role, Scanner, Window},
     typed,
 };
 use okno_infra::identity::Kind;
@@ -27,6 +27,7 @@ pub fn office_from(office: Option<v1::Office>) -> Converted<Office> {
         kiosks: office.kiosks,
         priority_categories: office.priority_categories.into_iter().map(plain_name).collect(),
         boards: office.boards.unwrap_or_default().ids,
+        details: Box::new(office.details.map(details_from).unwrap_or_default()),
     })
 }
 
@@ -41,7 +42,21 @@ pub fn office(office: &Office) -> v1::Office {
         kiosks: office.kiosks.clone(),
         priority_categories: office.priority_categories.clone(),
         boards: (!office.boards.is_empty()).then(|| v1::OfficeBoards { ids: office.boards.clone() }),
+        details: (*office.details != OfficeDetails::default()).then(|| details(&office.details)),
     }
+}
+
+fn details_from(details: v1::OfficeDetails) -> OfficeDetails {
+    let v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } =
+        details;
+    OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }
+        .normalised()
+}
+
+fn details(details: &OfficeDetails) -> v1::OfficeDetails {
+    let OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } =
+        details.clone();
+    v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }
 }
 
 pub fn window_from(window: Option<v1::Window>) -> Converted<Window> {
@@ -78,21 +93,40 @@ pub fn scanner(scanner: &Scanner) -> v1::WindowScanner {
 pub fn person_from(person: Option<v1::OfficePerson>) -> Converted<Person> {
     let person = person.ok_or_else(|| missing("person"))?;
     let role = Role::parse(&person.role).ok_or_else(|| {
+        let roles = Role::ALL.map(Role::name).join(", ");
         Failure::field(
             "person.role",
-            "ожидается officer, head, administrator, editor, auditor или security",
-            "expected officer, head, administrator, editor, auditor or security",
+            &format!("ожидается одна из ролей: {roles}"),
+            &format!("expected one of {roles}"),
         )
     })?;
-    Ok(Person { id: person.person_id, name: plain_name(person.name), role, offices: person.offices })
+    let v1::StaffPosition { post, authority, department } = person.position.unwrap_or_default();
+    let position = Position {
+        post: typed::line(&post),
+        authority: typed::code(&authority),
+        department: plain_name(department),
+    };
+    Ok(Person {
+        id: person.person_id,
+        name: plain_name(person.name),
+        role,
+        offices: person.offices,
+        position,
+    })
 }
 
 pub fn person(person: &Person) -> v1::OfficePerson {
+    let Position { post, authority, department } = person.position.clone();
     v1::OfficePerson {
         person_id: person.id.clone(),
         name: person.name.clone(),
         role: person.role.name().to_owned(),
         offices: person.offices.clone(),
+        position: (person.position != Position::default()).then_some(v1::StaffPosition {
+            post,
+            authority,
+            department,
+        }),
     }
 }
 

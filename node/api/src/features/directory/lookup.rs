@@ -63,6 +63,7 @@ impl Backend {
             CaseFilter::Office(office)
             | CaseFilter::State { office: Some(office), .. }
             | CaseFilter::Deadline { office: Some(office), .. }
+            | CaseFilter::Held { office, .. }
             | CaseFilter::Name { office, .. }
             | CaseFilter::Phone { office, .. } => office,
             _ => return filter,

@@ -1,5 +1,6 @@
 //! Handlers of `okno.v1.DirectoryService`, which manages offices, windows, staff and queue settings.
 
+mod absences;
 pub(crate) mod convert;
 pub(crate) mod lookup;
 
@@ -16,7 +17,7 @@ use crate::{
 use jiff::Timestamp;
 use okno_domain::{
     account::{self, Holder, account_id},
-    directory::{Command, Directory, ENTITY_ID, Reply, Seen},
+    directory::{Command, Directory, ENTITY_ID, OfficeDetails, Position, Reply, Role, Seen},
     entity::{Entity, EntityRef, Kind, PartName, Refusal, RefusalClass},
     level,
     refusal::{DIRECTORY_ENTRY_UNKNOWN, ENTRY_CHANGED, refuse},
@@ -43,6 +44,10 @@ impl Backend {
     ) -> Result<(Option<v1::WriteMeta>, u64), Failure> {
         let target = EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() };
         self.wait_for_founding_level(context).await;
+        // A conditional command hides the level of the one that it wraps.
+        if request.seen_version != 0 {
+            self.require_level(context, command.row().level).await?;
+        }
         let command = self.normalize_command(context, command).await?;
         let (parts, version) = (command.parts(), request.seen_version);
         let command =
@@ -175,6 +180,7 @@ pub fn routes(routes: &mut Routes) {
         .unary(list_offices)
         .unary(list_windows)
         .unary(get_person)
+        .unary(absences::list)
         .unary(list_people);
     routes
         .online()
@@ -184,6 +190,8 @@ pub fn routes(routes: &mut Routes) {
         .write(remove_window)
         .write(put_person)
         .write(remove_person)
+        .write(absences::put)
+        .write(absences::remove)
         .write(put_queue_settings);
 }
 
@@ -196,14 +204,24 @@ async fn put_office(
     // A change of region or time zone changes the holidays or opening hours, which may affect bookings.
     let office = message.office.clone().unwrap_or_default().code;
     let keeps_boards = message.office.as_ref().is_some_and(|office| office.boards.is_none());
+    let keeps_details = message.office.as_ref().is_some_and(|office| office.details.is_none());
     let mut put = convert::office_from(message.office)?;
-    if keeps_boards {
-        // Released clients do not know the list of boards, and must not erase it.
-        backend.read_barrier(&context, None).await?;
-        let world = backend.query.world();
-        put.boards = world.directory.office(&office).map(|old| old.boards.clone()).unwrap_or_default();
-    } else if !put.boards.is_empty() {
+    if !put.boards.is_empty() {
         backend.require_level(&context, level::ACCESS).await?;
+    }
+    if *put.details != OfficeDetails::default() {
+        backend.require_level(&context, level::SERVICES).await?;
+    }
+    if keeps_boards || keeps_details {
+        // Released clients know neither the boards nor the details, and must not erase them.
+        backend.read_barrier(&context, None).await?;
+        let old = backend.query.world().directory.office(&office).cloned().unwrap_or_default();
+        if keeps_boards {
+            put.boards = old.boards;
+        }
+        if keeps_details {
+            put.details = old.details;
+        }
     }
     let command = Command::PutOffice(put);
     let (meta, version) = backend.directory_command(&context, request, command).await?;
@@ -270,7 +288,26 @@ async fn put_person(
     request: WriteRequest,
     message: v1::PutPersonRequest,
 ) -> Result<v1::PutPersonResponse, Failure> {
-    let person = convert::person_from(message.person)?;
+    let keeps_position = message.person.as_ref().is_some_and(|person| person.position.is_none());
+    let mut person = convert::person_from(message.person)?;
+    if keeps_position {
+        // Released clients do not know the position, and must not erase it.
+        backend.read_barrier(&context, None).await?;
+        let old = backend
+            .query
+            .world()
+            .directory
+            .person(&person.id)
+            .map(|old| old.position.clone())
+            .unwrap_or_default();
+        person.position = if person.role == Role::Authority {
+            old
+        } else {
+            Position { post: old.post, ..Position::default() }
+        };
+    } else if person.position != Position::default() {
+        backend.require_level(&context, level::SERVICES).await?;
+    }
     // A leader that runs an older release could not decode a newer role.
     backend.require_level(&context, person.role.level()).await?;
     let command = Command::PutPerson(person);

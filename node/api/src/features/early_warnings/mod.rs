@@ -65,6 +65,7 @@ fn scope(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
         Some(person) if person.role == Role::Head => {
             Ok(Scope::Offices(person.offices.clone()).through(context.through_office()))
         }
+        Some(person) if person.role == Role::Director => Ok(Scope::All.through(context.through_office())),
         Some(person) if matches!(person.role, Role::Administrator | Role::Auditor) => Ok(Scope::All),
         _ => {
             backend.record_denial(context, "ACCESS_DENIED");

@@ -211,7 +211,8 @@ pub(crate) async fn print(
     expect_len("note", &message.note, TEXT_MAX).map_err(Failure::Refused)?;
     backend.read_barrier(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
-    let (office, world) = (&case.head().office, backend.query.world());
+    let (scope, world) = (backend.scope(&context)?, backend.query.world());
+    let office = case.other_holder().filter(|holder| scope.covers(holder)).unwrap_or(&case.head().office);
     backend.expect_officer(&context, &case)?;
     if form == Form::Fee {
         case.expect_payable(&world.catalogue).map_err(Failure::Refused)?;
@@ -233,10 +234,17 @@ pub(crate) async fn print(
     // A visitor is waiting for these forms, so they are returned even if file storage fails.
     let awaited = matches!(form, Form::Receipt | Form::Issue);
     let mut filled = sheets::case(&case, &world.catalogue, &world.directory);
+    if matches!(form, Form::Issue | Form::PaperCopy) {
+        filled.office = sheets::office(&world.directory, case.holding_office());
+    }
     let application = backend.application_of(&case)?;
     application.add_to(&mut filled);
-    let applicants =
+    let mut applicants =
         fingerprint(form, &filled, wants_blank.then(|| blank.as_ref().map_or(0, |blank| blank.number)));
+    // The sheet of a revoked hand-out names another day, and perhaps another recipient.
+    if let Some(revocation) = case.revoked_steps().next_back().filter(|_| form == Form::Issue) {
+        applicants = sha256(&[&applicants[..], &revocation.number.to_be_bytes()[..]].concat());
+    }
     let current = |print: &&Print| print.sheet.form == form.code() && print.sheet.applicants == applicants;
     let (mut read_failure, mut once) = (None, message.once);
     if let Some(known) = case.prints().rfind(current).filter(|_| message.once) {

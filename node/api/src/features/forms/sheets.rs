@@ -32,8 +32,15 @@ pub fn moment(directory: &Directory, office: &str, at_ms: i64) -> String {
 /// Returns an office's name and address. An office that is no longer in the directory is shown by its code.
 pub fn office(directory: &Directory, code: &str) -> data::Office {
     match directory.office(code) {
-        Some(office) => data::Office { name: office.name.clone(), address: office.address.clone() },
-        None => data::Office { name: code.to_owned(), address: String::new() },
+        Some(office) => data::Office {
+            name: office.name.clone(),
+            address: office.address.clone(),
+            phone: office.details.phone.clone(),
+            legal_name: office.details.legal_name.clone(),
+            inn: office.details.inn.clone(),
+            ogrn: office.details.ogrn.clone(),
+        },
+        None => data::Office { name: code.to_owned(), ..data::Office::default() },
     }
 }
 
@@ -41,8 +48,11 @@ pub fn office(directory: &Directory, code: &str) -> data::Office {
 /// directory, is shown by id.
 pub fn act(directory: &Directory, office: &str, stamp: &Stamp) -> data::Act {
     let person = directory.person(&stamp.by.id).filter(|_| stamp.by.kind == "operator");
-    let post = person.map_or("", |person| {
-        if person.role == Role::Head { "руководитель" } else { "специалист" }
+    let post = person.map_or("", |person| match (person.position.post.as_str(), person.role) {
+        ("", Role::Head) => "руководитель",
+        ("", Role::Director) => "директор",
+        ("", _) => "специалист",
+        (post, _) => post,
     });
     data::Act {
         at: moment(directory, office, stamp.at_ms),
@@ -195,6 +205,10 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
             .unwrap_or_default(),
         issued_by_authority: case.route() == Route::IssuedByAuthority,
         on_the_spot: case.route() == Route::OnTheSpot,
+        collect_in: match office(directory, case.issuing_office()) {
+            issuer if case.issuing_office() != head.office => joined([issuer.name, issuer.address]),
+            _ => String::new(),
+        },
         ready_by: day(head.deadline().map(|deadline| deadline.date)),
         ..Default::default()
     };
@@ -202,6 +216,16 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         sheet.service.term_estimated = !due.verified;
     }
     let grounds = || case.grounds(catalogue).into_iter().map(|ground| ground.name.ru.clone()).collect();
+    if let (Some(imported), Some(opened)) = (case.imported(), &head.opened) {
+        sheet.accepted = data::Act { officer: String::new(), ..act(directory, &head.office, opened) };
+        match imported.outcome() {
+            Some(okno_domain::case::Outcome::Result) => sheet.outcome.name = "Результат услуги".to_owned(),
+            Some(okno_domain::case::Outcome::Refusal) => {
+                sheet.outcome = refusal("", imported.refusal_reason(), grounds())
+            }
+            None => {}
+        }
+    }
     for record in case.steps() {
         match &record.step {
             step if step.kind() == StepKind::Accept => {

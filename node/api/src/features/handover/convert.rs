@@ -31,6 +31,7 @@ pub fn purpose_from(value: i32) -> Converted<Purpose> {
     match v1::TransferPurpose::try_from(value) {
         Ok(v1::TransferPurpose::Unspecified | v1::TransferPurpose::Sets) => Ok(Purpose::Sets),
         Ok(v1::TransferPurpose::Unclaimed) => Ok(Purpose::Unclaimed),
+        Ok(v1::TransferPurpose::Office) => Ok(Purpose::Office),
         Err(_) => Err(Failure::field("purpose", "неизвестное назначение", "expected a TransferPurpose")),
     }
 }
@@ -39,6 +40,7 @@ pub const fn purpose(purpose: Purpose) -> v1::TransferPurpose {
     match purpose {
         Purpose::Sets => v1::TransferPurpose::Sets,
         Purpose::Unclaimed => v1::TransferPurpose::Unclaimed,
+        Purpose::Office => v1::TransferPurpose::Office,
     }
 }
 
@@ -52,6 +54,7 @@ pub const fn line_state(line_state: LineStatus) -> v1::TransferLineState {
         LineStatus::PapersBack => v1::TransferLineState::PapersBack,
         LineStatus::Returned => v1::TransferLineState::Returned,
         LineStatus::Astray => v1::TransferLineState::Astray,
+        LineStatus::Delivered => v1::TransferLineState::Delivered,
     }
 }
 
@@ -65,7 +68,8 @@ pub fn transfer(transfer: &Transfer) -> v1::Transfer {
         transfer_id: transfer.id().to_owned(),
         office: transfer.office().to_owned(),
         number: root.number.clone(),
-        authority: root.authority.clone(),
+        authority: transfer.destination().map_or_else(|| root.authority.clone(), |_| String::new()),
+        to_office: transfer.destination().unwrap_or_default().to_owned(),
         purpose: purpose(root.purpose).into(),
         state: match transfer.state() {
             State::Open => v1::TransferState::Open,
@@ -257,6 +261,10 @@ pub fn describe(event: &HandoverEvent, language: Language) -> EventText {
             let (russian, english) = match placement.stands {
                 LineStatus::Off | LineStatus::Astray => ("дело исключено", "the case was taken off"),
                 LineStatus::Listed => ("дело внесено", "the case was put on it"),
+                LineStatus::Out if placement.purpose == Purpose::Office => {
+                    ("документы переданы курьеру", "a courier has the paper")
+                }
+                LineStatus::Delivered => ("документы доставлены", "the paper was delivered"),
                 LineStatus::Out => ("комплект у ведомства", "the authority has the set"),
                 LineStatus::ResultBack => ("вернулся результат", "a result has come back"),
                 LineStatus::RefusalBack => ("вернулся отказ", "a refusal has come back"),
@@ -278,6 +286,14 @@ pub fn describe(event: &HandoverEvent, language: Language) -> EventText {
                 ],
             )
         }
+        HandoverEvent::Located(located) => crate::features::region::convert::describe(located, language),
+        HandoverEvent::Received(receipt) => event_text(
+            "set_received",
+            language,
+            "Ведомство подтвердило получение комплекта".to_owned(),
+            "the authority confirmed the receipt of the set".to_owned(),
+            [("sent_by_step", receipt.sent_by_step.to_string())],
+        ),
         HandoverEvent::SetSent(sending) => event_text(
             "set_sent",
             language,

@@ -3,9 +3,13 @@
 
 use super::{convert, sheet};
 use crate::{
+    access::scope::Scope,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::cases::{case_ref, case_unknown},
+    features::{
+        cases::{case_ref, case_unknown},
+        migration::cases::id_by_old_number,
+    },
     middleware::CallContext,
     node_backend::NodeBackend,
     wire::required,
@@ -13,13 +17,18 @@ use crate::{
 use okno_cluster::api::Proposer;
 use okno_domain::{
     case::Case,
+    directory::Role,
     entity::{EntityRef, Kind},
     level,
     number::{CaseNumber, InvalidNumber},
-    refusal::{CASE_NOT_ON_TRANSFER, TRANSFER_EXISTS, TRANSFER_UNKNOWN, refuse},
-    transfer::{AuthorityResponse, Command, LineStatus, Reply, Transfer, parse_id, transfer_id},
+    office_sync::HallOwner,
+    refusal::{CASE_NOT_ON_TRANSFER, SENDER_OFFLINE, TRANSFER_EXISTS, TRANSFER_UNKNOWN, refuse},
+    transfer::{
+        AuthorityResponse, Command, LineStatus, Purpose, Reply, State, Transfer, parse_id, transfer_id,
+    },
     typed,
 };
+use okno_infra::identity;
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
 use std::{
@@ -30,6 +39,8 @@ use std::{
 type ApiResult<T> = Result<T, Failure>;
 
 const PAGE: (u32, u32) = (25, 100);
+/// The maximum number of incoming registers in a list. A back office gets about one a day from each office.
+const INCOMING_MAX: usize = 300;
 /// The number of consecutive register numbers that a call tries when concurrent calls take them first.
 const OPEN_TRIES: u32 = 8;
 /// The part of a call's deadline that is reserved for responding if the cases reply late.
@@ -52,9 +63,14 @@ impl Backend {
     /// Resolves an office code, and checks that the caller may read the office's cases. Call it after the
     /// read barrier.
     pub(crate) async fn readable_office(&self, context: &CallContext, typed: &str) -> ApiResult<String> {
+        let office = self.known_office(context, typed).await?;
+        self.covers(context, &office)?;
+        Ok(office)
+    }
+
+    async fn known_office(&self, context: &CallContext, typed: &str) -> ApiResult<String> {
         let office = self.resolve_office(&typed::code(required("office", typed)?));
         self.expect_office(context, &office).await?;
-        self.covers(context, &office)?;
         Ok(office)
     }
 
@@ -69,8 +85,40 @@ impl Backend {
 
     /// Returns a register if the caller may read it. Call it after the read barrier.
     fn readable_transfer(&self, context: &CallContext, id: &str) -> ApiResult<Transfer> {
-        self.covers(context, parse_id(id).ok_or_else(unknown)?.0)?;
-        self.transfer(id)
+        let scope = self.transfer_scope(context)?;
+        let found = self.transfer(id);
+        let handed = found.as_ref().ok().filter(|transfer| transfer.head().handed.is_some());
+        let receiver = handed.and_then(Transfer::destination).filter(|office| scope.covers(office));
+        self.check_scope(context, &scope, receiver.unwrap_or(parse_id(id).ok_or_else(unknown)?.0))?;
+        found
+    }
+
+    /// Returns the offices that the caller serves, if it is a courier.
+    fn courier_scope(&self, context: &CallContext) -> Option<Scope> {
+        let (caller, world) = (context.caller(), self.query.world());
+        let person =
+            world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator)?;
+        (person.role == Role::Courier)
+            .then(|| Scope::Offices(person.offices.clone()).through(context.through_office()))
+    }
+
+    /// Returns the offices whose registers the caller may read.
+    fn transfer_scope(&self, context: &CallContext) -> ApiResult<Scope> {
+        self.courier_scope(context).map_or_else(|| self.scope(context), Ok)
+    }
+
+    /// Refuses to move paper on while the sender's server works offline with a replica from before the handover.
+    /// That server may still issue the paper. Call it after the read barrier.
+    fn expect_sender_informed(&self, transfer: &Transfer) -> ApiResult<()> {
+        if transfer.destination().is_none() {
+            return Ok(());
+        }
+        let sync = self.blocking_read(|| self.query.snapshot()?.office_sync(transfer.office()))?;
+        let handed_ms = transfer.head().handed.as_ref().map_or(i64::MAX, |handed| handed.stamp.at_ms);
+        if sync.head().keeping != HallOwner::Cluster && sync.head().alone_ms <= handed_ms {
+            return Err(Failure::Refused(refuse(SENDER_OFFLINE).with("office", transfer.office())));
+        }
+        Ok(())
     }
 
     pub(crate) fn stored_case(&self, id: &str) -> ApiResult<Case> {
@@ -80,6 +128,8 @@ impl Backend {
     /// Finds a case in the caller's offices by its id, or by its typed or scanned number.
     async fn case_typed(&self, context: &CallContext, text: &str) -> ApiResult<Case> {
         required("case", text)?;
+        let imported = id_by_old_number(self, context, text).await?;
+        let text = imported.as_deref().unwrap_or(text);
         let by = match (case_ref(text), text.trim().parse::<CaseNumber>()) {
             (Ok(target), _) => Ok(target.id),
             (_, Ok(number)) => Err(CaseFilter::Number(number)),
@@ -107,7 +157,7 @@ impl Backend {
                 found.cases.into_iter().next().ok_or_else(case_unknown)?.value
             }
         };
-        self.covers(context, &case.head().office)?;
+        self.check_case(context, &case)?;
         Ok(case)
     }
 }
@@ -118,8 +168,15 @@ pub async fn open(
     mut message: v1::OpenTransferRequest,
 ) -> ApiResult<v1::OpenTransferResponse> {
     let meta = message.meta.take();
-    let authority = typed::code(required("authority", &message.authority)?);
-    let command = Command::Open { authority, purpose: convert::purpose_from(message.purpose)? };
+    let purpose = convert::purpose_from(message.purpose)?;
+    let authority = if purpose == Purpose::Office {
+        // The leader may run the previous release, which could not decode the purpose.
+        backend.require_level(&context, level::SERVICES).await?;
+        backend.resolve_office(&typed::code(required("to_office", &message.to_office)?))
+    } else {
+        typed::code(required("authority", &message.authority)?)
+    };
+    let command = Command::Open { authority, purpose };
     backend.read_barrier(&context, None).await?;
     let office = backend.readable_office(&context, &message.office).await?;
     let newest =
@@ -193,6 +250,12 @@ pub async fn hand_over(
 ) -> ApiResult<v1::HandOverTransferResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let id = id_from(&backend, &message.transfer_id)?;
+    backend.read_barrier(&context, None).await?;
+    // The register itself answers every other call, also the retry of one that has succeeded.
+    if backend.transfer(&id).is_ok_and(|found| found.destination().is_some() && found.state() == State::Open)
+    {
+        backend.expect_sender_informed(&backend.readable_transfer(&context, &id)?)?;
+    }
     let command = Command::HandOver {
         given_by: typed::line(&message.given_by),
         taken_by: typed::line(&message.taken_by),
@@ -242,6 +305,9 @@ pub async fn check_off(
         ("", None) => return Err(Failure::Refused(refuse(CASE_NOT_ON_TRANSFER))),
         (named, _) => id_from(&backend, named)?,
     };
+    if case.office_placement().is_some_and(|placement| placement.transfer == id) {
+        backend.expect_sender_informed(&backend.transfer(&id)?)?;
+    }
     let command = Command::CheckOff { case: case.id().to_owned(), back };
     let (transfer, line, meta) = backend.line_command(&context, request, (&id, case.id()), command).await?;
     Ok(v1::CheckOffCaseResponse { meta, transfer: Some(transfer), line })
@@ -271,12 +337,24 @@ pub async fn get(
     backend.record_read(&context, &format!("transfer {id}"))?;
     let lines = sheet::cases(&backend, &transfer)?;
     let world = backend.query.world();
-    let lines =
-        lines.iter().map(|(line, case)| convert::line(&transfer, line, case, &world.catalogue)).collect();
+    let lines = lines.iter().map(|(line, case)| convert::line(&transfer, line, case, &world.catalogue));
+    let lines = match backend.courier_scope(&context) {
+        Some(_) => lines.map(for_courier).collect(),
+        None => lines.collect(),
+    };
     Ok(v1::GetTransferResponse {
         meta,
         transfer: Some(v1::Transfer { lines, ..convert::transfer(&transfer) }),
     })
+}
+
+/// Keeps only what a courier needs to count the files in a bag.
+fn for_courier(line: v1::TransferLine) -> v1::TransferLine {
+    use v1::TransferLineState::{PapersBack, RefusalBack, ResultBack};
+    // How an authority decided is not the courier's business.
+    let state = if matches!(line.state(), ResultBack | RefusalBack) { PapersBack } else { line.state() };
+    let case = line.case.map(|case| v1::CaseSummary { number: case.number, ..Default::default() });
+    v1::TransferLine { case, state: state.into(), since: line.since, ..Default::default() }
 }
 
 pub async fn list(
@@ -286,7 +364,15 @@ pub async fn list(
 ) -> ApiResult<v1::ListTransfersResponse> {
     backend.require_level(&context, level::DOCUMENTS).await?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.readable_office(&context, &message.office).await?;
+    let office = backend.known_office(&context, &message.office).await?;
+    backend.check_scope(&context, &backend.transfer_scope(&context)?, &office)?;
+    if message.incoming {
+        let meta = backend.read_meta();
+        let found =
+            backend.blocking_read(|| backend.query.snapshot()?.incoming_transfers(&office, INCOMING_MAX))?;
+        let transfers = found.iter().map(convert::transfer).collect();
+        return Ok(v1::ListTransfersResponse { meta, transfers, next_page_token: String::new() });
+    }
     let filter = format!("{office} {}", message.unfinished);
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
     let from = match page.after {

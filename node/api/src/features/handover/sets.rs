@@ -41,8 +41,8 @@ fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> ApiResult<&'a Servic
 }
 
 impl Backend {
-    /// Returns one page of an office's cases in the given states, ordered by state, with the next page's
-    /// token. Records the read in the audit log.
+    /// Returns one page of the cases in the given states whose paper an office holds, with the next page's token.
+    /// Without states, it returns the results that must go to another office. Records the read in the audit log.
     async fn cases_in(
         &self,
         context: &CallContext,
@@ -58,7 +58,13 @@ impl Backend {
         let subject = format!("list state={} office={office}", names.join(","));
         let page = self.page(context, size, PAGE, subject.as_bytes(), token)?;
         self.record_read(context, &subject)?;
-        // A page position is an index into `states`, followed by an optional cursor within that state.
+        let own =
+            states.iter().map(|state| CaseFilter::State { state: *state, office: Some(office.clone()) });
+        // A draft never leaves its office.
+        let held = states.iter().filter(|state| **state != State::Draft);
+        let held = held.map(|state| CaseFilter::Held { office: office.clone(), state: Some(*state) });
+        let filters = own.chain(held).chain(states.is_empty().then(|| CaseFilter::ToForward(office.clone())));
+        // A page position is an index into `filters`, followed by an optional cursor within that filter.
         let (first, mut after) = match page.after.as_deref() {
             None | Some([]) => (0, None),
             Some([first]) => (*first, None),
@@ -66,14 +72,14 @@ impl Backend {
         };
         let meta = self.read_meta();
         let mut cases = Vec::new();
-        for (place, state) in (0_u8..).zip(states).skip(usize::from(first)) {
-            let filter = CaseFilter::State { state: *state, office: Some(office.clone()) };
+        for (place, filter) in (0_u8..).zip(filters).skip(usize::from(first)) {
             let position = match page.size - cases.len() {
                 0 => Some(Vec::new()),
                 room => {
                     let found =
                         self.blocking_read(|| self.query.list_cases(&filter, after.take().as_ref(), room))?;
-                    cases.extend(found.cases.into_iter().map(|read| read.value));
+                    let all = found.cases.into_iter().map(|read| read.value);
+                    cases.extend(all.filter(|case| case.holding_office() == office));
                     found.next.as_ref().map(cursor_bytes)
                 }
             };
@@ -95,6 +101,7 @@ pub async fn ready(
     let purpose = convert::purpose_from(message.purpose)?;
     let states: &[State] = match purpose {
         Purpose::Sets => &[State::Accepted],
+        Purpose::Office => &[],
         Purpose::Unclaimed => &[State::Unclaimed, State::ReadyForIssue],
     };
     let (of, page) = ((message.read.as_ref(), &*message.office), (message.page_size, &*message.page_token));
@@ -120,7 +127,7 @@ pub async fn ready(
                 Purpose::Sets => {
                     convert::gaps(&case.set(service, Medium::Paper).gaps, service, context.language)
                 }
-                Purpose::Unclaimed => Vec::new(),
+                Purpose::Unclaimed | Purpose::Office => Vec::new(),
             },
         })
     });
@@ -138,7 +145,9 @@ pub async fn get(
     let (case, world, language) = (&read.value, backend.query.world(), context.language);
     let service = service_of(&world.catalogue, case)?;
     let set = case.set(service, Medium::Paper);
-    let placement = case.placement().filter(|placement| placement.stands != LineStatus::Off);
+    let placement = case
+        .placement()
+        .filter(|placement| placement.stands != LineStatus::Off && placement.purpose != Purpose::Office);
     let sending = case.sending();
     let sent = sending.map(|(sending, _)| sending.reason.as_str());
     let reason = placement.map(|_| case.incomplete_reason(&world.catalogue)).or(sent);
@@ -171,7 +180,7 @@ pub async fn send(
     let target = case_ref(&message.case_id)?;
     backend.read_barrier(&context, None).await?;
     let case = backend.stored_case(&target.id)?;
-    backend.covers(&context, &case.head().office)?;
+    backend.check_case(&context, &case)?;
     let world = backend.query.world();
     let service = service_of(&world.catalogue, &case)?;
     let (code, reason) = (typed::code(&message.ask), typed::line(&message.reason));

@@ -4,6 +4,7 @@ use super::convert::{document_name, incomplete_reason};
 use crate::{
     backend::Backend,
     failure::{Failure, Language},
+    features::forms::sheets,
     middleware::CallContext,
 };
 use okno_domain::{
@@ -44,6 +45,8 @@ pub async fn print(
             case.applicants().next().map(|applicant| applicant.contact().clone()).unwrap_or_default();
         let contacts: Vec<_> =
             [contact.phone, contact.email].into_iter().filter(|one| !one.is_empty()).collect();
+        let set = || service.map(|service| describe_set(&case, service)).unwrap_or_default();
+        let has_result = case.has_result();
         data::RegisterRow {
             number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
             applicant: case.applicants().map(|one| one.display_name()).collect::<Vec<_>>().join("; "),
@@ -51,8 +54,9 @@ pub async fn print(
             contacts: contacts.join(", "),
             service: service.map_or(&case.head().service, |service| &service.name.ru).clone(),
             documents: match root.purpose {
-                Purpose::Sets => service.map(|service| describe_set(&case, service)).unwrap_or_default(),
-                Purpose::Unclaimed => describe_result(&case).to_owned(),
+                Purpose::Sets => set(),
+                Purpose::Office if !has_result => set(),
+                Purpose::Unclaimed | Purpose::Office => describe_result(&case).to_owned(),
             },
             note: match incomplete_reason(transfer, line, &case, &world.catalogue) {
                 "" => String::new(),
@@ -67,22 +71,20 @@ pub async fn print(
     let sheet = data::Register {
         number: root.number.clone(),
         date: today.strftime("%d.%m.%Y").to_string(),
-        office: data::Office {
-            name: office.map(|office| office.name.clone()).unwrap_or_default(),
-            address: office.map(|office| office.address.clone()).unwrap_or_default(),
+        office: sheets::office(&world.directory, transfer.office()),
+        authority: match transfer.destination().map(|code| sheets::office(&world.directory, code)) {
+            Some(receiver) => sheets::joined([receiver.name, receiver.address]),
+            None => {
+                world.catalogue.authority(&root.authority).map_or(&root.authority, |one| &one.name.ru).clone()
+            }
         },
-        authority: world
-            .catalogue
-            .authority(&root.authority)
-            .map_or(&root.authority, |one| &one.name.ru)
-            .clone(),
         service: only.map(|row| row.service.clone()).unwrap_or_default(),
         officer: world.directory.person(&officer).map_or(&officer, |person| &person.name).clone(),
         note: String::new(),
         rows,
     };
     let form = match root.purpose {
-        Purpose::Sets => Form::TransferRegister,
+        Purpose::Sets | Purpose::Office => Form::TransferRegister,
         Purpose::Unclaimed => Form::UnclaimedRegister,
     };
     Ok(backend.print_form(context, transfer.office(), form, None, sheet).await?.file)
@@ -107,7 +109,8 @@ fn describe_set(case: &Case, service: &Service) -> String {
 
 fn describe_result(case: &Case) -> &'static str {
     match case.head().life {
-        Lifecycle::ReadyForIssue { outcome: Outcome::Refusal, .. }
+        Lifecycle::Refused { .. }
+        | Lifecycle::ReadyForIssue { outcome: Outcome::Refusal, .. }
         | Lifecycle::Unclaimed { outcome: Outcome::Refusal, .. } => "Уведомление об отказе",
         _ => "Результат услуги",
     }

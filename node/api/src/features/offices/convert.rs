@@ -430,6 +430,10 @@ impl TaskFormatter<'_> {
             ("new_code", _) => {
                 (("Новый код записи из офиса", "new code of the office's booking"), value.to_owned())
             }
+            ("paper", _) => {
+                let name = self.world.directory.office(value).map_or(value, |office| &office.name);
+                (("Документы отправлены в офис", "the paper was sent to"), name.to_owned())
+            }
             ("slot_ms", _) => (("На время", "for"), moment()),
             ("reference", _) => (("Пометка", "reference"), value.to_owned()),
             ("at_ms", ConflictKind::ClockWrong) => {

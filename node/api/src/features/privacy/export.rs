@@ -106,6 +106,9 @@ impl Writer<'_> {
             &head.opened.as_ref().map(|one| self.day(one.at_ms)).unwrap_or_default(),
         );
         self.fact("state", "Состояние", case.state().text_ru());
+        if let Some(imported) = case.imported() {
+            self.fact("old_number", "Номер в прежней системе", &imported.old_number);
+        }
         self.fact("part", "Ваше участие", if party.representative { "представитель" } else { "заявитель" });
         self.fact("authority", "Ведомство, которое получает данные", &service.authority);
         self.retention(RecordClass::Case, &head.service, "после завершения дела");
@@ -149,6 +152,23 @@ impl Writer<'_> {
         for step in case.steps().filter(|step| step.from != step.to) {
             self.fact(&format!("steps.{}", step.number), &self.day(step.stamp.at_ms), step.to.text_ru());
         }
+        if let Some(reason) = &case.links().waived {
+            self.text("waiver", "Почему дело не ждало результата другой услуги", reason, alone);
+        }
+        // Comments often name staff, so they are withheld and counted.
+        for comment in case.comments() {
+            self.text(&format!("comments.{}", comment.number), "Комментарий", &comment.text, false);
+        }
+        for record in case.all_steps() {
+            let (label, text) = match &record.step {
+                okno_domain::case::Step::Revoke { reason, .. } => ("Причина отмены ошибочного шага", reason),
+                okno_domain::case::Step::Extend(extension) => {
+                    ("Основание продления срока", &extension.ground)
+                }
+                _ => continue,
+            };
+            self.text(&format!("steps.{}.reason", record.number), label, text, alone);
+        }
         self.section("notices", "Адреса для уведомлений");
         let only_person = Party::all(case.applicants()).len() == 1;
         for to in
@@ -172,6 +192,18 @@ impl Writer<'_> {
         if let Some(ended) = &complaint.head().ended {
             self.fact("ended_on", "Дата решения", &sheets::day(Some(ended.on)));
             self.text("answer", "Ответ", &ended.answer, true);
+        }
+        if let Some(sent) = &complaint.head().sent {
+            self.fact("sent_on", "Дата отправки ответа", &sheets::day(Some(sent.on)));
+            self.text("sent_means", "Способ отправки", &sent.means, true);
+        }
+        for file in &complaint.head().attachments {
+            self.text("attachment", "Приложение", &file.name, true);
+        }
+        for correction in complaint.corrections() {
+            self.text("correction", "Причина исправления", &correction.reason, true);
+            // What a correction replaced may have been another person's data.
+            self.record.withheld += 1;
         }
         self.retention(RecordClass::Complaint, "", "после решения");
     }

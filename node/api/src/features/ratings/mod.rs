@@ -73,7 +73,7 @@ impl Backend {
         let (case, number) = self.case_to_rate(receipt.map_or("", |receipt| &receipt.number))?;
         let world = self.query.world();
         let own = |office: &Office| office.kiosks.iter().any(|kiosk| **kiosk == *caller.id);
-        if !world.directory.office(&case.head().office).is_some_and(own) {
+        if !case.working_offices().any(|office| world.directory.office(office).is_some_and(own)) {
             self.record_denial(context, MARK_OFFICE_FOREIGN.code);
             return Err(refused(MARK_OFFICE_FOREIGN));
         }
@@ -127,7 +127,7 @@ fn offices_of<'a>(
     let caller = context.caller();
     let own = match directory.person(&caller.id) {
         _ if caller.kind != identity::Kind::Operator => None,
-        Some(person) if person.role == Role::Auditor => None,
+        Some(person) if matches!(person.role, Role::Auditor | Role::Director) => None,
         Some(person) if person.role == Role::Head => Some(&person.offices),
         _ => return Err(refused(ACCESS_DENIED)),
     };

@@ -205,6 +205,9 @@ fn change(commit: &HistoryEntry, event: &AnyEvent) -> Option<v1::RegisterEntryCh
             ("corrected", reason.as_str(), values.as_slice())
         }
         AnyEvent::Entry(Event::Struck { reason }) => ("struck", reason.as_str(), &[][..]),
+        AnyEvent::Entry(Event::Restored(values)) => {
+            ("corrected", okno_domain::entry::RESULT_RESTORED, values.as_slice())
+        }
         _ => return None,
     };
     Some(v1::RegisterEntryChange {

@@ -80,8 +80,10 @@ pub fn expect_ratings_visible(
         return Ok(());
     }
     let offset = directory.offices().map(|office| office.utc_offset_minutes).min().unwrap_or(0);
+    let role = directory.person(id).map(|person| person.role);
+    let supervises = matches!(role, Some(Role::Head | Role::Director | Role::Administrator | Role::Auditor));
     let (russian, english) = match kind {
-        Kind::Operator if directory.person(id).is_none_or(|person| person.role == Role::Officer) => {
+        Kind::Operator if !supervises => {
             ("Оценки качества сотрудникам не показываются", "officers are not shown quality marks")
         }
         Kind::Partner if period.is_some_and(|period| period.to >= local_date(now_ms(), offset)) => {

@@ -84,8 +84,10 @@ pub fn exchange(case: &Case, exchange: &Exchange, catalogue: &Catalogue, english
         open => (open.name(), exchange.progress.as_str()),
     };
     // Each request of a case has one step, and the steps are in the order of the request numbers.
-    let mut steps = case.steps().filter(|record| matches!(record.step, Step::RequestInteragency { .. }));
-    let stamp = steps.nth((exchange.number as usize).saturating_sub(1)).map(|record| &record.stamp);
+    let mut steps = case.all_steps().filter(|record| matches!(record.step, Step::RequestInteragency { .. }));
+    let stamp = steps
+        .nth((exchange.number as usize).saturating_sub(1 + case.imported_requests()))
+        .map(|record| &record.stamp);
     v1::KindExchange {
         number: exchange.number,
         letter: false,

@@ -42,7 +42,7 @@ impl ScanTarget {
 }
 
 /// Refuses an overlong list before any of its items is looked up.
-fn at_most(field: &str, count: usize, limit: usize) -> Result<(), Failure> {
+pub(crate) fn at_most(field: &str, count: usize, limit: usize) -> Result<(), Failure> {
     if count > limit {
         return Err(Failure::Refused(
             refuse(CASE_LIMIT).with(field, format!("at most {limit} in a document")),
@@ -52,7 +52,7 @@ fn at_most(field: &str, count: usize, limit: usize) -> Result<(), Failure> {
 }
 
 impl Backend {
-    async fn resolve_files(
+    pub(crate) async fn resolve_files(
         self: &Arc<Self>,
         context: &CallContext,
         files: &[v1::NamedFile],

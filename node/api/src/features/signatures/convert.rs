@@ -123,11 +123,13 @@ fn decision_label(step: &Step) -> (&'static str, &'static str) {
         Step::Withdraw { .. } => ("Отозвано заявителем", "Withdrawn by the applicant"),
         Step::MarkUnclaimed => ("Не востребовано", "Unclaimed"),
         Step::Archive => ("Сдано в архив", "Archived"),
+        Step::Extend(_) => ("Срок продлён", "Term extended"),
         Step::ReturnForCorrection { .. } => ("Возвращено на доработку", "Returned for correction"),
         Step::RegisterResult { .. } => ("Зарегистрирован результат", "Result registered"),
         Step::RequestInteragency { .. }
         | Step::InteragencyAnswered { .. }
         | Step::Recount { .. }
+        | Step::Revoke { .. }
         | Step::CompleteOnTheSpot { .. }
         | Step::RefuseAcceptance { .. }
         | Step::RefuseOnGrounds { .. }

@@ -90,7 +90,7 @@ impl AttemptLimits {
     }
 }
 
-fn disclose_case(
+pub(crate) fn disclose_case(
     backend: &Backend,
     context: &CallContext,
     case: &Case,
@@ -98,16 +98,16 @@ fn disclose_case(
     backend.record_read(context, case.id())?;
     let world = backend.query.world();
     let view = cases::convert::case(case, &world.catalogue, context.language);
-    let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
+    let office = world.directory.office(case.applicant_office()).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
         number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
-        state: view.state,
+        state: cases::convert::state(case.applicant_state()).into(),
         outcome: view.outcome,
         deadline: view.deadline,
         suspended_until: view.suspension.map(|suspension| suspension.until).unwrap_or_default(),
         keep_until: view.keep_until,
         service: view.service,
-        office: view.office,
+        office: case.applicant_office().to_owned(),
         service_name: view.service_name,
         office_name: office.name,
         office_address: office.address,
@@ -131,7 +131,9 @@ fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
         }
         Ok(())
     })?;
-    cases.retain(|case| case.head().public_number().is_some());
+    // The owner and the holder both index a case.
+    let mut numbers = std::collections::BTreeSet::new();
+    cases.retain(|case| case.head().public_number().is_some_and(|number| numbers.insert(number.to_bytes())));
     cases.sort_by_key(|case| Reverse(case.head().due.as_ref().map(|due| due.accepted_ms)));
     Ok(cases)
 }

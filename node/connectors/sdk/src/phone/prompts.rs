@@ -8,7 +8,9 @@ use okno_client::v1::{CaseOutcome, CaseState, TelephoneCase};
 /// Number of final digits of a case number that are read out.
 const ENDING: usize = 4;
 /// The occasions of notices.
-const OCCASIONS: [&str; 11] = [
+const OCCASIONS: [&str; 13] = [
+    "extended",
+    "corrected",
     "papers-wanted",
     "declined",
     "accepted",
@@ -104,6 +106,8 @@ impl Speech {
         let occasion = OCCASIONS.into_iter().find(|known| *known == occasion)?;
         let mut speech = Self::default().case(number);
         speech.0.push(format!("okno/news-{occasion}"));
+        // A correction is a whole sentence, which no date continues.
+        let until = if occasion == "corrected" { "" } else { until };
         Some(speech.until(
             if matches!(occasion, "ready" | "storage-ending") { "kept-until" } else { "until" },
             until,

@@ -168,7 +168,7 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
                         td { (places.get(&(device.kind(), device.id.clone())).map_or("", String::as_str)) }
                         td { (last_used(l, Some(device), offset)) }
                         td.actions {
-                            (code_button(l, device.kind(), &device.id, ["", ""], l.t("Новый код", "New code")))
+                            (code_button(l, device.kind(), &device.id, ["", ""], l.t("Выдать новый код", "Issue a new code")))
                             details { summary { (l.t("Отключить", "Disconnect")) }
                                 (action_form("/admin/devices/remove", l.t("Отключить сейчас", "Disconnect now"), "", "danger", html! {
                                     input type="hidden" name="kind" value=(device.kind().as_str_name()); input type="hidden" name="id" value=(device.id);

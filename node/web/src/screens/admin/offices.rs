@@ -8,7 +8,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::lists::every,
+    screens::{absences, lists::every, url_with},
     server::App,
     ui::{
         Language,
@@ -71,16 +71,69 @@ pub fn address(code: &str) -> String {
     format!("/admin/offices/one?code={code}")
 }
 
+/// Returns the form's name, the label, the hint and the value of each of an office's details.
+fn detail_fields(
+    l: Language,
+    details: &mut v1::OfficeDetails,
+) -> [(&'static str, &'static str, &'static str, &mut String); 9] {
+    [
+        (
+            "office.details.phone",
+            l.t("Телефон для заявителей", "Telephone for applicants"),
+            l.t("Один номер с кодом города", "One number with its area code"),
+            &mut details.phone,
+        ),
+        (
+            "office.details.email",
+            l.t("Электронная почта", "E-mail"),
+            l.t("Один адрес: mfc@example.org", "One address: mfc@example.org"),
+            &mut details.email,
+        ),
+        (
+            "office.details.coordinates",
+            l.t("Координаты", "Coordinates"),
+            l.t("Широта и долгота: 55.7963, 49.1088", "Latitude and longitude: 55.7963, 49.1088"),
+            &mut details.coordinates,
+        ),
+        ("office.details.legal_name", l.t("Юридическое лицо", "Legal entity"), "", &mut details.legal_name),
+        (
+            "office.details.legal_address",
+            l.t("Юридический адрес", "Legal address"),
+            "",
+            &mut details.legal_address,
+        ),
+        (
+            "office.details.inn",
+            "ИНН",
+            l.t("10 цифр, последняя — контрольная", "10 digits, the last of which is a check digit"),
+            &mut details.inn,
+        ),
+        ("office.details.kpp", "КПП", l.t("9 знаков", "9 characters"), &mut details.kpp),
+        (
+            "office.details.ogrn",
+            "ОГРН",
+            l.t("13 цифр, последняя — контрольная", "13 digits, the last of which is a check digit"),
+            &mut details.ogrn,
+        ),
+        ("office.details.founder", l.t("Учредитель", "Founder"), "", &mut details.founder),
+    ]
+}
+
 fn form(l: Language, office: &v1::Office, adding: bool) -> Markup {
     let value = |minutes: i32, zone: &str| format!("{minutes} {zone}");
+    let mut details = office.details.clone().unwrap_or_default();
     let now = value(office.utc_offset_minutes, &office.time_zone);
     let mut zones: Vec<(String, String)> = ZONES
         .iter()
         .map(|(minutes, zone, words)| (value(*minutes, zone), format!("UTC+{} · {words}", minutes / 60)))
         .collect();
     if !zones.iter().any(|(zone, _)| *zone == now) {
-        let hours = f64::from(office.utc_offset_minutes) / 60.0;
-        zones.insert(0, (now.clone(), format!("UTC{hours:+} · {}", office.time_zone)));
+        // An unlisted zone takes the place of the listed one with its offset.
+        match ZONES.iter().position(|(minutes, ..)| *minutes == office.utc_offset_minutes) {
+            Some(index) => zones[index].0.clone_from(&now),
+            None => zones
+                .insert(0, (now.clone(), format!("UTC{:+}", f64::from(office.utc_offset_minutes) / 60.0))),
+        }
     }
     let zones = zones.iter().map(|(value, words)| (value.as_str(), words.as_str()));
     html! {
@@ -90,11 +143,18 @@ fn form(l: Language, office: &v1::Office, adding: bool) -> Markup {
         } @else { input type="hidden" name="office.code" value=(office.code); }
         (field(Field { name: "office.address", label: l.t("Адрес", "Address"), value: &office.address, ..Field::default() }))
         div.row {
-            (field(Field { name: "office.region", label: l.t("Код региона", "Code of the region"), value: &office.region, hint: l.t("Его праздники считаются нерабочими днями: 42", "Its holidays count: 42"), digits: true, ..Field::default() }))
+            (field(Field { name: "office.region", label: l.t("Код региона", "Code of the region"), value: &office.region, hint: l.t("Например, 42. Праздники этого региона считаются нерабочими днями", "For example, 42. The holidays of this region are days off"), digits: true, ..Field::default() }))
             (choice("zone", l.t("Часовой пояс", "Time zone"), &now, zones))
         }
         (field(Field { name: "office.boards", label: l.t("Табло этого офиса", "This office's boards"), value: &super::devices::boards_of(office).join(", "), hint: l.t("Имена через запятую. Табло, добавленные кнопкой «Добавить табло», указывать не нужно", "Names with commas. Boards made with “Add a board” need not be listed"), ..Field::default() }))
         (field(Field { name: "office.priority_categories", label: l.t("Льготные категории", "Categories with priority"), value: &office.priority_categories.join(", "), hint: l.t("Через запятую. Их вызывают раньше; насколько — в настройках очереди", "With commas. They are called sooner; how much is set with the queue"), ..Field::default() }))
+        fieldset {
+            legend { (l.t("Контакты и реквизиты", "Contacts and legal details")) }
+            @for (name, label, hint, value) in detail_fields(l, &mut details) {
+                (field(Field { name, label, hint, value: value.as_str(), ..Field::default() }))
+            }
+        }
+        @if !adding { p { a href=(url_with(absences::PATH, &[("office", &office.code)])) { (l.t("Отсутствия сотрудников", "Absences of staff")) } } }
     }
 }
 
@@ -103,7 +163,14 @@ fn from_form(fields: &Fields, office: v1::Office) -> v1::Office {
     let text = |name: &str| fields.get(name).to_owned();
     let (minutes, zone) = fields.get("zone").split_once(' ').unwrap_or_default();
     let boards = split_list(fields.get("office.boards"));
+    let mut details = office.details.clone().unwrap_or_default();
+    for (name, _, _, value) in detail_fields(Language::Russian, &mut details) {
+        if let Some(typed) = fields.all(name).next() {
+            typed.clone_into(value);
+        }
+    }
     v1::Office {
+        details: (office.details.is_some() || details != v1::OfficeDetails::default()).then_some(details),
         code: text("office.code"),
         name: text("office.name"),
         address: text("office.address"),
@@ -142,7 +209,14 @@ async fn add(admin: Admin) -> PageResult<Markup> {
 async fn put(admin: &Admin, fields: &Fields, office: v1::Office, version: u64) -> PageResult {
     let (code, name) = (office.code.clone(), office.name.clone());
     let meta = forms::meta_seen(fields.get("request"), 0, version);
-    admin.put(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
+    admin.put(v1::PutOfficeRequest { meta, office: Some(office) }).await.map_err(|mut error| {
+        for (name, label, hint, _) in detail_fields(admin.l, &mut v1::OfficeDetails::default()) {
+            if let Some(text) = error.fields.get_mut(name).filter(|_| !hint.is_empty()) {
+                *text = format!("{label}: {}. {hint}", admin.l.t("здесь ошибка", "there is a mistake"));
+            }
+        }
+        error
+    })?;
     Ok(redirect_done("/admin/offices/one", &[("code", &code)], "saved", &name))
 }
 

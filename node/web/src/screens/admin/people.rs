@@ -113,7 +113,7 @@ async fn rows(admin: &Admin, find: &str) -> PageResult<Markup> {
                 tbody { @for (person, at) in rows.iter().take(ROWS_MAX) {
                     tr {
                         th scope="row" { a href=(format!("/admin/people/one?id={}", person.person_id)) { (person.name) } }
-                        td { (person.person_id) } td { (labels::role(l, &person.role)) } td { (at) }
+                        td { (person.person_id) } td { (labels::role(l, &person.role)) @if let Some(position) = &person.position { br; small { (position.post) } } } td { (at) }
                         td { (access(l, accounts.get(&person.person_id), offset)) }
                     }
                 } }
@@ -139,15 +139,39 @@ fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Markup {
     }
 }
 
-fn form(l: Language, person: &v1::OfficePerson, offices: &[v1::Office], adding: bool) -> Markup {
-    let roles = ["officer", "head", "administrator", "editor", "auditor", "security"]
-        .map(|role| (role, labels::role(l, role)));
-    html! {
+async fn form(
+    admin: &Admin,
+    person: &v1::OfficePerson,
+    offices: &[v1::Office],
+    adding: bool,
+) -> PageResult<Markup> {
+    let (l, position) = (admin.l, person.position.clone().unwrap_or_default());
+    let authorities = admin.call(v1::ListAuthoritiesRequest::default()).await?.authorities;
+    let authorities = authorities.iter().map(|one| (one.code.as_str(), labels::text(l, one.name.as_ref())));
+    let roles = [
+        "officer",
+        "head",
+        "director",
+        "courier",
+        "call-operator",
+        "authority",
+        "administrator",
+        "editor",
+        "auditor",
+        "security",
+    ]
+    .map(|role| (role, labels::role(l, role)));
+    Ok(html! {
         (field(Field { name: "person.name", label: l.t("Фамилия, имя, отчество", "Name"), value: &person.name, required: true, focus: adding, ..Field::default() }))
         @if adding {
             (field(Field { name: "person.id", label: l.t("Имя для входа", "Name to sign in"), hint: l.t("Пусто — сделаем из фамилии: obraztsova", "Empty: made from the last name, such as obraztsova"), ..Field::default() }))
         } @else { input type="hidden" name="person.id" value=(person.person_id); }
         (choice("person.role", l.t("Роль", "Role"), &person.role, roles))
+        (field(Field { name: "person.position.post", label: l.t("Должность", "Post"), value: &position.post, hint: l.t("Печатается рядом с подписью", "It is printed beside the signature"), ..Field::default() }))
+        div data-when="person.role" data-equals=r#"["authority"]"# {
+            (choice("person.position.authority", l.t("Ведомство", "Authority"), &position.authority, [("", l.t("выберите", "choose"))].into_iter().chain(authorities)))
+            (field(Field { name: "person.position.department", label: l.t("Подразделение ведомства", "Department of the authority"), value: &position.department, hint: l.t("Как в описании услуги. Пусто — все подразделения", "As the service names it. Empty: all departments"), ..Field::default() }))
+        }
         fieldset {
             legend { (l.t("Офисы, где работает", "Offices where the person works")) }
             @if offices.len() > 8 { (filter_box(l, "#offices")) }
@@ -155,19 +179,20 @@ fn form(l: Language, person: &v1::OfficePerson, offices: &[v1::Office], adding: 
                 label { input type="checkbox" name="person.offices" value=(office.code) checked[person.offices.contains(&office.code)]; (office.name) }
             } }
         }
-    }
+    })
 }
 
 async fn add(admin: Admin) -> PageResult<Markup> {
     let l = admin.l;
     let offices = every!(admin.call, ListOfficesRequest {}, offices);
     let person = v1::OfficePerson { role: "officer".to_owned(), ..Default::default() };
+    let inputs = form(&admin, &person, &offices, true).await?;
     let content = html! {
         h1 { (l.t("Новый сотрудник", "A new person")) }
         form.panel method="post" action="/admin/people/add" {
             (request())
             input type="hidden" name="code" value=(okno_client::new_code(PASSWORD_LEN));
-            (form(l, &person, &offices, true))
+            (inputs)
             button { (l.t("Добавить и выдать пароль", "Add and give a password")) }
         }
     };
@@ -183,10 +208,19 @@ fn from_form(l: Language, fields: &Fields) -> PageResult<v1::OfficePerson> {
     };
     let (role, offices) = (fields.get("person.role"), fields.all("person.offices").map(str::to_owned));
     let offices: Vec<String> = offices.collect();
-    if ["officer", "head"].contains(&role) && offices.is_empty() {
+    if ["officer", "head", "courier"].contains(&role) && offices.is_empty() {
         return Err(PageError::new(l, l.t("Отметьте хотя бы один офис", "Tick at least one office")));
     }
-    Ok(v1::OfficePerson { person_id: id, name: name.to_owned(), role: role.to_owned(), offices })
+    let of_authority =
+        |name: &str| if role == "authority" { fields.get(name).to_owned() } else { String::new() };
+    let position = v1::StaffPosition {
+        post: okno_application::typed::line(fields.get("person.position.post")),
+        authority: of_authority("person.position.authority"),
+        department: of_authority("person.position.department"),
+    };
+    // An empty position is unset, as it is in the responses with which the result is compared.
+    let position = Some(position).filter(|position| *position != v1::StaffPosition::default());
+    Ok(v1::OfficePerson { person_id: id, name: name.to_owned(), role: role.to_owned(), offices, position })
 }
 
 async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
@@ -230,7 +264,7 @@ async fn issue_password(
     };
     admin.put(request).await?;
     let secret = Secret {
-        title: l.t("Первый пароль", "First password"),
+        title: l.t("Временный пароль", "Temporary password"),
         facts: vec![
             (l.t("Сотрудник", "Person"), &person.name),
             (l.t("Имя для входа", "Name to sign in"), &person.person_id),
@@ -266,6 +300,7 @@ async fn one(admin: Admin, Query(id): Query<Id>, Query(done): Query<Done>) -> Pa
     let offices = every!(admin.call, ListOfficesRequest {}, offices);
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
     let signatory = super::signatory::panel(&admin, &person).await;
+    let inputs = form(&admin, &person, &offices, false).await?;
     let own = person.person_id == admin.me.id;
     let of = || html! { (request()) input type="hidden" name="id" value=(person.person_id); };
     let content = html! {
@@ -275,7 +310,7 @@ async fn one(admin: Admin, Query(id): Query<Id>, Query(done): Query<Done>) -> Pa
             form.panel method="post" action="/admin/people/one" {
                 (request())
                 input type="hidden" name="seen" value=(record_digest(&person));
-                (form(l, &person, &offices, false))
+                (inputs)
                 button { (l.t("Сохранить", "Save")) }
             }
             div.panel {
@@ -320,7 +355,7 @@ async fn one(admin: Admin, Query(id): Query<Id>, Query(done): Query<Done>) -> Pa
 
 async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     let l = admin.l;
-    let wanted = from_form(l, &fields)?;
+    let mut wanted = from_form(l, &fields)?;
     let (now, version) = person_versioned(&admin, &wanted.person_id).await?;
     check_unchanged(l, &fields, &now, &wanted)?;
     if wanted.person_id == admin.me.id && wanted.role != now.role {
@@ -330,6 +365,8 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
         );
         return Err(PageError::new(l, message).with_field("person.role", message));
     }
+    // An unset position would keep the stored one.
+    wanted.position.get_or_insert_default();
     let (id, name) = (wanted.person_id.clone(), wanted.name.clone());
     let meta = forms::meta_seen(fields.get("request"), 0, version);
     admin.put(v1::PutPersonRequest { meta, person: Some(wanted) }).await?;

@@ -44,7 +44,7 @@ const WAITING: [NumericSetting; 9] = numbers! {
     break_minutes_max: "Перерыв у окна не дольше, мин" "A window's break is at most, min";
     unattended_grace_seconds: "Компьютер окна пропал: вызванный вернётся в очередь через, с" "Computer lost: who was called goes back to the queue after, s";
     close_after_minutes: "После закрытия ещё принимаем, мин" "Visitors are served after closing for, min";
-    kiosk_pause_seconds: "Терминал не повторяет тот же талон, с (0 — повторяет)" "A kiosk does not repeat a ticket within, s (0: it does)";
+    kiosk_pause_seconds: "Пауза между одинаковыми талонами, секунд (0 — без паузы)" "A kiosk does not repeat a ticket within, s (0: it does)";
 };
 
 const BOOKING: [NumericSetting; 6] = numbers! {
@@ -52,7 +52,7 @@ const BOOKING: [NumericSetting; 6] = numbers! {
     booking.horizon_days: "Запись открыта вперёд на, дней" "Days that can be booked ahead";
     booking.early_minutes: "Отметиться можно заранее за, мин" "Check in before the slot, min";
     booking.late_minutes: "Опоздавшего ждём, мин" "The slot is kept for, min";
-    booking.weight: "Насколько записавшийся проходит раньше, % от наибольшего" "Head start of a booking, % of the most";
+    booking.weight: "Преимущество по записи, % (100 — наибольшее)" "Head start of a booking, % of the most";
     booking.cancel_minutes: "Отменить запись можно не позже чем за, мин" "Cancel before the slot, min";
 };
 

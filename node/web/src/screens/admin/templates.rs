@@ -5,7 +5,7 @@ use super::{Admin, Done};
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::{prints, url_with},
+    screens::{names, prints, url_with},
     server::App,
     ui::{
         Language,
@@ -53,9 +53,19 @@ fn current_version_label(l: Language, form: &v1::FormSummary) -> String {
     }
 }
 
-async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+/// How many of the found services the page lists.
+const FOUND_MAX: usize = 20;
+
+#[derive(Debug, Deserialize)]
+struct Search {
+    q: Option<String>,
+}
+
+async fn list(admin: Admin, Query(done): Query<Done>, Query(search): Query<Search>) -> PageResult<Markup> {
     let l = admin.l;
     let all = admin.call(v1::ListFormsRequest::default()).await?.forms;
+    let (services, titles) =
+        tokio::try_join!(names::service_list(&admin.visit), names::service_titles(&admin.visit))?;
     let title = l.t("Бланки", "Forms");
     let content = html! {
         h1 { (title) }
@@ -63,15 +73,19 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
         table #forms {
             thead { tr { th { (l.t("Бланк", "Form")) } th { (l.t("Шаблон", "Template")) } th { (l.t("Что изменено", "What was changed")) } } }
             tbody { @for one in &all { tr {
-                th scope="row" { a href=(url(&one.form, &one.service, ("", ""))) { (one.name) @if !one.service.is_empty() { ": " (one.service) } } }
+                th scope="row" { a href=(url(&one.form, &one.service, ("", ""))) { (one.name) @if !one.service.is_empty() { ": " (names::named(&titles, &one.service)) } } }
                 td { (current_version_label(l, one)) }
                 td { @if let Some(last) = &one.last { (last.note) } }
             } } }
         }
         h2 { (l.t("Своё заявление для одной услуги", "An application of one service's own")) }
-        form.inline method="get" action="/admin/forms/application" {
-            (field(Field { name: "service", label: l.t("Код услуги", "Code of the service"), required: true, ..Field::default() }))
-            button.second { (l.t("Открыть", "Open")) }
+        form.inline method="get" action="/admin/forms" {
+            (field(Field { name: "q", label: l.t("Название услуги", "Name of the service"), value: search.q.as_deref().unwrap_or_default(), required: true, focus: search.q.is_some(), ..Field::default() }))
+            button.second { (l.t("Найти", "Find")) }
+        }
+        @if let Some(found) = search.q.as_deref().map(|words| services.ranked(words)) {
+            @if found.is_empty() { p.nothing { (l.t("Такой услуги в каталоге нет", "The catalogue has no such service")) } }
+            @for one in found.iter().take(FOUND_MAX) { p { a href=(url("application", &one.code, ("", ""))) { (names::named(&titles, &one.code)) } } }
         }
     };
     Ok(admin.page(title, content))
@@ -101,21 +115,23 @@ async fn show(
     // A template that no longer validates must still open, so that it can be fixed.
     let sheet = preview(&admin, &form, found.template.clone().into()).await.map(|preview| preview.sheet);
     let seen = found.versions.last().map_or(0, |last| last.number);
-    Ok(editor(&admin, &found, seen, "", sheet))
+    editor(&admin, &found, seen, "", sheet).await
 }
 
-fn editor(
+async fn editor(
     admin: &Admin,
     found: &v1::GetFormResponse,
     seen: u32,
     note: &str,
     sheet: PageResult<String>,
-) -> Markup {
+) -> PageResult<Markup> {
+    let (offset, titles) =
+        tokio::try_join!(names::region_offset(&admin.visit), names::service_titles(&admin.visit))?;
     let l = admin.l;
     let summary = found.form.clone().unwrap_or_default();
     let (form, service) = (&summary.form, &summary.service);
     let content = html! {
-        h1 { (summary.name) @if !service.is_empty() { ": " (service) } }
+        h1 { (summary.name) @if !service.is_empty() { ": " (names::named(&titles, service)) } }
         p.subject { (l.t("Действует шаблон: ", "In force: ")) (current_version_label(l, &summary)) }
         div.template {
             div {
@@ -136,7 +152,7 @@ fn editor(
                     button.second name="act" value="preview" { (l.t("Показать на примере", "Show on an example")) } " "
                     button name="act" value="save" { (l.t("Сохранить новую версию", "Save as a new version")) }
                 }
-                (versions(l, &summary, &found.versions))
+                (versions(l, &summary, &found.versions, offset))
             }
             div { @match &sheet {
                 Ok(sheet) => {
@@ -147,10 +163,10 @@ fn editor(
             } }
         }
     };
-    admin.page(&summary.name, content)
+    Ok(admin.page(&summary.name, content))
 }
 
-fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion]) -> Markup {
+fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion], offset: i32) -> Markup {
     let (form, service) = (&summary.form, &summary.service);
     let back = match service.as_str() {
         "" => l.t("Вернуть шаблон из поставки", "Back to the shipped template"),
@@ -160,13 +176,13 @@ fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion]
         section #versions.panel {
             h2 { (l.t("Версии", "Versions")) }
             table {
-                thead { tr { th { (l.t("Версия", "Version")) } th { (l.t("Когда (UTC), кто", "When (UTC), who")) } th { (l.t("Что изменено", "What was changed")) } } }
+                thead { tr { th { (l.t("Версия", "Version")) } th { (l.t("Когда и кто", "When and who")) } th { (l.t("Что изменено", "What was changed")) } } }
                 tbody {
                     @for one in versions.iter().rev() { tr {
                         th scope="row" { @if one.reset { (one.number) } @else {
                             a href=(url(form, service, ("version", &one.number.to_string()))) { (l.t("Версия ", "Version ")) (one.number) }
                         } }
-                        td { (time::moment(one.at.as_ref(), 0)) @if let Some(by) = &one.by { ", " (by.id) } }
+                        td { (time::moment(one.at.as_ref(), offset)) @if let Some(by) = &one.by { ", " (by.id) } }
                         td { @if one.reset { (l.t("Свой шаблон отменён", "Taken back")) } @else { (one.note) } }
                     } }
                     tr { th scope="row" colspan="3" { a href=(url(form, service, ("version", "0"))) { (l.t("Из поставки", "As shipped")) } } }
@@ -205,7 +221,7 @@ async fn change(admin: Admin, Path(form): Path<String>, mut parts: Multipart) ->
     if text("act") != "save" {
         let preview = preview(&admin, &form, template).await?;
         found.template = preview.template;
-        return Ok(editor(&admin, &found, seen, &note, Ok(preview.sheet)).into_response());
+        return Ok(editor(&admin, &found, seen, &note, Ok(preview.sheet)).await?.into_response());
     }
     let meta = forms::meta(&text("request"), 0);
     admin.put(v1::PutFormRequest { meta, form, service, template, note, seen: Some(seen) }).await?;

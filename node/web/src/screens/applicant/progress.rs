@@ -40,7 +40,9 @@ pub async fn show(visit: &Visit, asked: &ReceiptForm, done: &str) -> PageResult<
                 dt { (l.t("Принято", "Taken in")) }
                 dd { (time::moment(progress.accepted_at.as_ref(), progress.utc_offset_minutes)) }
             }
+            @if !progress.collect_in.is_empty() { dt { (l.t("Где получить результат", "Where to collect")) } dd { (progress.collect_in) } }
             dt { (l.t("Офис", "Office")) } dd { (progress.office_name) br; (progress.office_address) }
+            @if !progress.office_phone.is_empty() { dt { (l.t("Телефон офиса", "Telephone")) } dd { (progress.office_phone) } }
         }
         div.more {
             @if progress.state() == CaseState::Issued {
@@ -290,7 +292,7 @@ impl StatusText {
             ),
             CaseState::Archived => (
                 l.t("Дело закончено", "The case is closed"),
-                l.t("Оно лежит в архиве.", "It is in the archive."),
+                l.t("Дело передано в архив.", "It is in the archive."),
                 "",
             ),
         };

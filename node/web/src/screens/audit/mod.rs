@@ -65,8 +65,7 @@ async fn enter(signed: &SignedIn) -> PageResult<i32> {
     if let Some(office) = signed.me.works_in.first() {
         return Ok(office.utc_offset_minutes);
     }
-    let offices = signed.call(v1::ListOfficesRequest { page_size: 1, ..Default::default() }).await?.offices;
-    Ok(offices.first().map_or(0, |office| office.utc_offset_minutes))
+    super::names::region_offset(&signed.visit).await
 }
 
 /// Renders the page of the tab at `path`.

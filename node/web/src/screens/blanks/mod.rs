@@ -74,6 +74,7 @@ async fn load(editor: &Editor, code: String, version: Option<u32>) -> PageResult
         code,
         name,
         page: 1,
+        offset: super::names::region_offset(&editor.visit).await?,
         ..View::default()
     })
 }

@@ -22,6 +22,8 @@ pub struct View {
     pub code: String,
     pub name: String,
     pub versions: Vec<v1::FormVersion>,
+    /// The UTC offset of the versions' times, in minutes.
+    pub offset: i32,
     pub sources: Vec<v1::BlankSource>,
     /// The blank with its unsaved changes.
     pub blank: Option<v1::Blank>,
@@ -167,14 +169,14 @@ impl View {
                 h2 { (l.t("Версии", "Versions")) }
                 table {
                     thead { tr {
-                        th { (l.t("Версия", "Version")) } th { (l.t("Когда (UTC), кто", "When (UTC), who")) }
+                        th { (l.t("Версия", "Version")) } th { (l.t("Когда и кто", "When and who")) }
                         th { (l.t("Что изменено", "What was changed")) }
                     } }
                     tbody { @for one in self.versions.iter().rev() { tr {
                         th scope="row" { @if one.reset { (one.number) } @else {
                             a href=(url_with(&own, &[("version", &one.number.to_string())])) { (l.t("Версия ", "Version ")) (one.number) }
                         } }
-                        td { (time::moment(one.at.as_ref(), 0)) @if let Some(by) = &one.by { ", " (by.id) } }
+                        td { (time::moment(one.at.as_ref(), self.offset)) @if let Some(by) = &one.by { ", " (by.id) } }
                         td { @if one.reset { (l.t("Бланк отменён", "The blank was removed")) } @else { (one.note) } }
                     } } }
                 }

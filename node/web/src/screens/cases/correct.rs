@@ -6,7 +6,7 @@ use super::{
     applicant::{self, Field as Own, Label},
     case,
     catalogue::Catalogue,
-    steps::suggest_field,
+    step_forms::suggest_field,
 };
 use crate::{
     error::{PageError, PageResult},

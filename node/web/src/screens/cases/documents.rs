@@ -5,7 +5,7 @@ use super::{CASE_ROLES, applicant::Label, catalogue::Catalogue};
 use crate::{
     error::PageResult,
     forms,
-    screens::{scanner, scans},
+    screens::{corrections, scanner, scans},
     server::App,
     ui::{
         Language,
@@ -64,8 +64,15 @@ pub fn name<'a>(l: Language, catalogue: &'a Catalogue, document: &'a v1::Documen
     }
 }
 
+/// Returns true for an original that the applicant left with the case. The application itself never goes back.
+pub fn is_left_original(document: &v1::Document) -> bool {
+    document.form() == DocumentForm::Original
+        && document.handling() != DocumentHandling::Shown
+        && !["application", scans::case::RESULT].contains(&document.kind.as_str())
+}
+
 /// The ways to take a document, by their values in the form. Only the first two exist below feature level 9.
-const WAYS: [(&str, DocumentForm, DocumentHandling, Label); 4] = [
+pub const WAYS: [(&str, DocumentForm, DocumentHandling, Label); 4] = [
     ("1", DocumentForm::Original, DocumentHandling::Unspecified, ("оригинал", "original")),
     ("2", DocumentForm::Copy, DocumentHandling::Unspecified, ("копия", "copy")),
     (
@@ -91,24 +98,26 @@ fn taken_as(l: Language, document: &v1::Document) -> &'static str {
     l.t(ru, en)
 }
 
+/// Renders the documents. Without `scanned`, it is a plain list for a reader who may change nothing.
 pub fn section(
     signed: &SignedIn,
     case: &v1::Case,
-    scanned: &[v1::Scan],
+    scanned: Option<&[v1::Scan]>,
     catalogue: &Catalogue,
     offset: i32,
 ) -> Markup {
-    let (l, draft) = (signed.l, case.state() == CaseState::Draft);
+    let (l, draft) = (signed.l, scanned.is_some() && case.state() == CaseState::Draft);
+    let open = scanned.is_some() && accepts_documents(case.state());
     html! {
         section #documents.panel {
             h2 { (l.t("Документы", "Documents")) }
-            @if accepts_documents(case.state()) { (scanner::options(signed, &case.case_id)) }
+            @if open { (scanner::options(signed, &case.case_id)) }
             @if case.documents.is_empty() { (empty_message(l.t("Документов нет", "No documents"))) } @else {
                 table {
                     thead { tr {
                         th { "№" } th { (l.t("Документ", "Document")) } th { (l.t("Форма", "Form")) }
-                        th.number { (l.t("Листов", "Sheets")) } th { (l.t("Принят", "Taken")) } th { (l.t("Скан", "Scan")) }
-                        @if draft { th { span.unseen { (l.t("Действия", "Actions")) } } }
+                        th.number { (l.t("Листов", "Sheets")) } th { (l.t("Принят", "Taken")) } @if scanned.is_some() { th { (l.t("Скан", "Scan")) } }
+                        @if open { th { span.unseen { (l.t("Действия", "Actions")) } } }
                     } }
                     tbody { @for document in &case.documents {
                         tr {
@@ -118,16 +127,17 @@ pub fn section(
                             td { (taken_as(l, document)) }
                             td.number { (document.sheets) }
                             td { (time::moment(document.added_at.as_ref(), offset)) }
-                            (scans::case::cell(signed, case, scanned, document.number, name))
+                            @if let Some(scanned) = scanned { (scans::case::cell(signed, case, scanned, document.number, name)) }
                             @if draft { td.actions {
                                 (action_form(&format!("/cases/{}/documents/remove", case.case_id), l.t("Убрать", "Remove"), "", "small", html! { input type="hidden" name="number" value=(document.number); }))
-                            } }
+                            } } @else if open { td.actions { @if corrections::is_correctable(signed, case, document) {
+                                a.unprinted href=(format!("/cases/{}/corrections/documents/{}", case.case_id, document.number)) { (l.t("Исправить", "Correct")) span.unseen { ": " (name) } }
+                            } } }
                         }
                     } }
                 }
             }
-            @if accepts_documents(case.state()) { (add_form(signed, case, catalogue)) }
-            (scans::case::result_form(l, case))
+            @if open { (add_form(signed, case, catalogue)) (scans::case::result_form(l, case)) }
         }
     }
 }

@@ -19,10 +19,21 @@ const RESULTS_MAX: u32 = 20;
 /// The maximum number of calls per kind of search, enough to read two million names.
 const PAGES_MAX: usize = 8;
 
+/// Where a search looks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Area {
+    /// The cases that the user's office owns or holds.
+    Office,
+    /// All offices. The user must ask for this, because the audit trail singles it out.
+    Region,
+}
+
 /// A possible interpretation of the search text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum SearchKind {
     Number,
+    /// The number that an imported case had before, which may look like anything.
+    OldNumber,
     /// СНИЛС, ИНН or an identity document.
     Applicant,
     Phone,
@@ -58,7 +69,7 @@ fn strip_label(text: &str) -> String {
 fn filter(kind: SearchKind, office: &str, text: String) -> By {
     let office = office.to_owned();
     match kind {
-        SearchKind::Number => By::Number(text),
+        SearchKind::Number | SearchKind::OldNumber => By::Number(text),
         SearchKind::Applicant => By::Applicant(text),
         SearchKind::Phone => By::Phone(v1::case_filter::TextFilter { office, text }),
         SearchKind::Name => By::Name(v1::case_filter::TextFilter { office, text }),
@@ -80,21 +91,27 @@ pub struct SearchResults {
     offline: bool,
     /// True if the text is the number of an erased case.
     erased: bool,
+    /// The text with which the search can be repeated in all offices. It is empty after such a search.
+    wider: String,
 }
 
 /// Fetches the first cases of a list. A search by name in a large office returns short pages.
-async fn list(signed: &SignedIn, by: By) -> PageResult<v1::ListCasesResponse> {
+async fn list(signed: &SignedIn, area: Area, by: By) -> PageResult<SearchResults> {
     let filter = Some(v1::CaseFilter { by: Some(by) });
-    let mut found = v1::ListCasesResponse::default();
+    if area == Area::Region {
+        let found = signed.call(v1::SearchRegionRequest { read: None, filter }).await?;
+        return Ok(SearchResults { cases: found.cases, more: found.truncated, ..SearchResults::default() });
+    }
+    let (mut found, mut page_token) = (SearchResults::default(), String::new());
     for _ in 0..PAGES_MAX {
         let page_size = RESULTS_MAX.saturating_sub(u32::try_from(found.cases.len()).unwrap_or(RESULTS_MAX));
-        let page_token = std::mem::take(&mut found.next_page_token);
         let request =
             v1::ListCasesRequest { filter: filter.clone(), page_size, page_token, ..Default::default() };
         let page = signed.call(request).await?;
         found.cases.extend(page.cases);
-        found.next_page_token = page.next_page_token;
-        if found.next_page_token.is_empty() || found.cases.len() >= RESULTS_MAX as usize {
+        page_token = page.next_page_token;
+        (found.more, found.erased) = (!page_token.is_empty(), !page.erased_id.is_empty());
+        if !found.more || found.cases.len() >= RESULTS_MAX as usize {
             break;
         }
     }
@@ -102,29 +119,46 @@ async fn list(signed: &SignedIn, by: By) -> PageResult<v1::ListCasesResponse> {
 }
 
 pub async fn find(signed: &SignedIn, text: &str) -> PageResult<SearchResults> {
-    let office = &signed.office()?.code;
-    let text = strip_label(text);
-    let ways = search_kinds(&text);
+    find_in(signed, Area::Office, text).await
+}
+
+pub async fn find_in(signed: &SignedIn, area: Area, typed: &str) -> PageResult<SearchResults> {
+    // The director has no office, and searches by name or telephone need one.
+    let numbers_only = signed.is("director");
+    let office = if numbers_only { "" } else { signed.office()?.code.as_str() };
+    let text = strip_label(typed);
+    let mut ways = search_kinds(&text);
     let mut found = SearchResults {
         too_short: ways.is_empty(),
         offline: signed.visit.is_offline(),
+        wider: if area == Area::Office && !numbers_only { typed.to_owned() } else { String::new() },
         ..SearchResults::default()
     };
-    let answers = join_all(ways.iter().map(|kind| list(signed, filter(*kind, office, text.clone()))));
+    ways.retain(|kind| !(numbers_only && matches!(kind, SearchKind::Name | SearchKind::Phone)));
+    if !ways.contains(&SearchKind::Number) && text.contains(|letter: char| letter.is_ascii_digit()) {
+        ways.push(SearchKind::OldNumber);
+    }
+    let text_of = |kind| if kind == SearchKind::OldNumber { typed.to_owned() } else { text.clone() };
+    let answers = join_all(ways.iter().map(|kind| list(signed, area, filter(*kind, office, text_of(*kind)))));
     let mut known = BTreeSet::new();
     for (kind, answer) in ways.iter().zip(answers.await) {
         match answer {
             Ok(page) => {
-                found.erased |= !page.erased_id.is_empty();
-                found.more |= !page.next_page_token.is_empty();
-                found.exact |= *kind == SearchKind::Number && !page.cases.is_empty();
+                found.erased |= page.erased;
+                found.more |= page.more;
+                found.exact |=
+                    matches!(kind, SearchKind::Number | SearchKind::OldNumber) && !page.cases.is_empty();
                 found.cases.extend(page.cases.into_iter().filter(|case| known.insert(case.case_id.clone())));
             }
             Err(error) if error.is("SESSION_OVER") => return Err(error),
+            Err(error) if error.needs_link() && area == Area::Region => return Err(error),
+            // No case had this number.
+            Err(error) if *kind == SearchKind::OldNumber && error.is("FIELD_INVALID") => {}
             Err(error) if error.needs_link() => found.offline = true,
             Err(error) => found.errors.push((*kind, error)),
         }
     }
+    found.too_short &= found.cases.is_empty();
     found.exact &= found.cases.len() == 1;
     Ok(found)
 }
@@ -155,6 +189,12 @@ impl SearchResults {
             }
             @if self.more { p { (l.t("Показаны не все: введите больше.", "There are more: type on.")) } }
             @for (_, trouble) in self.errors.iter().filter(|one| !wrong_digit(one)) { (list_unavailable(l, trouble)) }
+            @if !(self.wider.is_empty() || self.too_short || self.offline || self.exact || self.erased) {
+                form #wider method="post" action="/region" data-personal {
+                    input type="hidden" name="find" value=(self.wider);
+                    p { button.second { (l.t("Искать во всех офисах", "Search all offices")) } }
+                }
+            }
         }
     }
 }
@@ -164,10 +204,20 @@ impl SearchResults {
 pub fn list_unavailable(l: Language, error: &PageError) -> Markup {
     let upgrading = error.is("FIELD_INVALID") || error.is("FEATURE_LEVEL_LOW");
     empty_message(if upgrading {
-        l.t("Поиск по имени и телефону и список «Мои дела» появятся, когда закончится обновление системы", "Search by name and telephone, and the list of your cases, come when the system has been upgraded")
+        l.t(
+            "Поиск по имени и телефону появится, когда закончится обновление системы",
+            "Search by name and telephone comes when the system has been upgraded",
+        )
     } else {
         &error.text
     })
+}
+
+pub const fn search_label(l: Language) -> &'static str {
+    l.t(
+        "Номер дела, СНИЛС, ИНН, паспорт, телефон или фамилия",
+        "Number of the case, СНИЛС, ИНН, passport, telephone or last name",
+    )
 }
 
 /// Renders the search box. Pressing Enter also sends `open`, which makes a full case number open that case
@@ -177,7 +227,7 @@ pub fn search_box(l: Language, action: &str, typed: &str) -> Markup {
     html! {
         form.find role="search" method="post" action=(action) data-personal {
             input type="hidden" name="open" value="1";
-            label for="find" { (l.t("Номер дела, СНИЛС, ИНН, паспорт, телефон или фамилия", "Number of the case, СНИЛС, ИНН, passport, telephone or last name")) }
+            label for="find" { (search_label(l)) }
             div.row {
                 input #find type="search" name="find" value=(typed) autocomplete="off" spellcheck="false" autofocus
                     data-find=(format!("{action}/find")) data-into="#found";

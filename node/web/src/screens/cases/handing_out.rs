@@ -3,22 +3,24 @@
 
 use super::{
     CASE_ROLES,
-    applicant::{Recipient, recipients, title},
+    applicant::{recipients, title},
     case,
-    catalogue::Titles,
+    catalogue::{Catalogue, Titles},
+    documents,
     find::{SearchResults, find, search_box},
     list::{ListQuery, due, list_page, pages},
+    recipient::{self, RecipientForm},
     steps::explain_conflict,
 };
 use crate::{
-    error::{PageError, PageResult},
+    error::PageResult,
     forms,
     screens::reception::people::written_phone,
-    screens::{prints, url_with},
+    screens::{prints, region, scans, url_with},
     server::App,
     ui::{
         Language, labels, page,
-        parts::{Field, empty_message, field, request},
+        parts::{empty_message, note, request},
         time,
     },
     visit::SignedIn,
@@ -96,8 +98,15 @@ async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Markup>
 async fn ready(signed: &SignedIn, token: &str) -> PageResult<Markup> {
     let l = signed.l;
     let office = signed.office()?.code.clone();
-    let by = By::Office(OfficeFilter { office, state: CaseState::ReadyForIssue.into() });
-    let ready = list_page(signed, by, token, PAGE_SIZE).await?;
+    let filter = OfficeFilter { office, state: CaseState::ReadyForIssue.into() };
+    let mut ready = list_page(signed, By::Office(filter.clone()), token, PAGE_SIZE).await?;
+    // The first page also has other offices' cases that lie here. The search finds any beyond those.
+    if token.is_empty() && signed.has_editions() {
+        match list_page(signed, By::Held(filter), "", PAGE_SIZE).await {
+            Err(error) if error.needs_link() => {}
+            held => ready.cases.extend(held?.cases),
+        }
+    }
     Ok(html! {
         @if ready.cases.is_empty() { (empty_message(l.t("К выдаче ничего нет", "Nothing lies ready"))) }
         (table(signed, &ready.cases).await?)
@@ -130,11 +139,11 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Markup> {
                     td.phone { a href=(format!("/cases/{}", case.case_id)) { (labels::number(&case.number)) } }
                     @if is_ready(case.state()) {
                         td {
-                            (time::date(ready_since(case), offset))
+                            (time::date(made_ready(case).and_then(|step| step.time.as_ref()), offset))
                             @if !case.keep_until.is_empty() { br; small { (l.t("хранить до", "keep until")) " " (time::day(&case.keep_until)) } }
                             @if case.storage_over { " " span.tag.late { (l.t("срок хранения истёк", "kept for its term")) } }
                         }
-                        td.actions { a.button.small href=(format!("/handing-out/{}", case.case_id)) { (l.t("Выдать", "Hand out")) } }
+                        td.actions { @if region::blocks(signed, case, "issue") { (l.t("не в этом офисе", "not in this office")) } @else { a.button.small href=(format!("/handing-out/{}", case.case_id)) { (l.t("Выдать", "Hand out")) } } }
                     } @else {
                         td colspan="2" { (labels::case(l, case.state())) " · " (due(l, case.state(), case.deadline.as_ref(), &today)) }
                     }
@@ -144,14 +153,8 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Markup> {
     })
 }
 
-fn ready_since(case: &v1::Case) -> Option<&prost_types::Timestamp> {
-    case.steps.iter().rev().find(|step| step.step == "make-ready")?.time.as_ref()
-}
-
-/// Returns everyone who may collect the result without a new power of attorney.
-fn all_recipients(l: Language, case: &v1::Case) -> Vec<Recipient> {
-    let all = case.applicants.iter().flat_map(|one| recipients(l, one));
-    all.filter(|comer| !comer.name.is_empty()).collect()
+fn made_ready(case: &v1::Case) -> Option<&v1::StepRecord> {
+    case.steps.iter().rev().find(|step| step.step == "make-ready")
 }
 
 pub fn outcome(l: Language, case: &v1::Case) -> &'static str {
@@ -161,50 +164,68 @@ pub fn outcome(l: Language, case: &v1::Case) -> &'static str {
     }
 }
 
+/// Renders what the applicant gets, and where it lies.
+fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> Markup {
+    let id = &case.case_id;
+    let copy = url_with(&format!("/cases/{id}/copy"), &[("back", &format!("/handing-out/{id}"))]);
+    let shelf = made_ready(case).map_or("", |step| step.note.as_str());
+    let originals: Vec<_> = case.documents.iter().filter(|one| documents::is_left_original(one)).collect();
+    let described = |one: &v1::Document| {
+        html! {
+            (documents::name(l, catalogue, one))
+            @for text in [&one.reference, &one.note] { @if !text.is_empty() { ", " (text) } }
+            ", " (one.sheets) (l.t("\u{a0}л.", "\u{a0}sh."))
+        }
+    };
+    html! {
+        section #package.panel {
+            h2 { (l.t("Что выдать", "What to hand out")) }
+            p { strong { (outcome(l, case)) } @if !case.reference.is_empty() { ": " (case.reference) } }
+            @for one in case.documents.iter().filter(|one| one.kind == scans::case::RESULT) {
+                p { a href=(scans::case::path(id, one.number)) { (described(one)) } }
+            }
+            p { a href=(copy) { (l.t("Напечатать бумажный экземпляр", "Print a paper copy")) } }
+            h2 { (l.t("Где лежит", "Where it lies")) }
+            p #place { (place) br; @if shelf.is_empty() { small { (l.t("Место хранения не записано", "No shelf is recorded")) } } @else { strong { (shelf) } } }
+            h2 { (l.t("Какие оригиналы вернуть", "Originals to give back")) }
+            @if originals.is_empty() { p { (l.t("Заявитель не оставлял оригиналов.", "The applicant left no originals.")) } } @else {
+                ul #originals.brought { @for one in originals { li { (described(one)) } } }
+                p { small { (l.t("Кроме тех, которые ведомство оставило у себя.", "Except those that the authority has retained.")) } }
+            }
+        }
+    }
+}
+
 async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
     signed.require_role(CASE_ROLES)?;
-    let l = signed.l;
-    let (case, titles) = tokio::try_join!(case(&signed, &id), Titles::load(&signed))?;
+    let (l, case) = (signed.l, case(&signed, &id).await?);
     if !is_ready(case.state()) {
         // The case was handed out in the meantime or is not ready yet. Its page shows which.
         return Ok(Redirect::to(&format!("/cases/{id}")).into_response());
     }
-    let recipients = all_recipients(l, &case);
-    let copied = prints::list(&signed, &id).await.iter().flatten().any(|print| print.form == "paper-copy");
-    let copy = url_with(&format!("/cases/{id}/copy"), &[("back", &format!("/handing-out/{id}"))]);
+    let (catalogue, printed, place) = tokio::join!(
+        Catalogue::of(&signed, &case),
+        prints::list(&signed, &id),
+        region::whereabouts(&signed, &case)
+    );
+    let copied = printed.iter().flatten().any(|print| print.form == "paper-copy");
+    let today = time::today(signed.office()?.utc_offset_minutes);
     let title = l.t("Выдать результат", "Hand out the result");
     let content = html! {
         h1 { (title) }
-        div.panel {
-            dl {
-                dt { (l.t("Дело", "Case")) } dd { a href=(format!("/cases/{id}")) { (labels::number(&case.number)) } }
-                dt { (l.t("Услуга", "Service")) } dd { (titles.service(&case.service)) }
-                dt { (l.t("Выдаётся", "To hand out")) } dd { strong { (outcome(l, &case)) } @if !case.reference.is_empty() { ": " (case.reference) }
-                    " · " a href=(copy) { (l.t("Напечатать бумажный экземпляр", "Print a paper copy")) }
+        p.subject { a href=(format!("/cases/{id}")) { (super::page::title(l, &case)) } " · " (case.service_name) }
+        div.columns {
+            @if !region::blocks(&signed, &case, "issue") {
+                form.panel.issue method="post" action=(format!("/handing-out/{id}")) data-steps {
+                    (request())
+                    (recipient::fields(l, &case.applicants, today))
+                    label.one { input type="checkbox" name="paper" value="1" checked[copied]; (l.t("Выдаётся бумажный экземпляр электронного документа", "A paper copy of an electronic document is handed out")) }
+                    button data-next { (l.t("Выдать и напечатать расписку", "Hand out and print the receipt")) " " kbd { "Ctrl+Enter" } }
                 }
+            } @else {
+                (note(l, false, l.t("Документов нет в вашем офисе. Выдать их может только тот офис, где они лежат.", "The papers are not in your office. Only the office that holds them can hand them out.")))
             }
-        }
-        form.panel.issue method="post" action=(format!("/handing-out/{id}")) data-steps {
-            (request())
-            fieldset {
-                legend { (l.t("Кто пришёл", "Who came")) }
-                @for (n, comer) in recipients.iter().enumerate() {
-                    label.one { input type="radio" name="comer" value=(n) required autofocus[n == 0]; (comer.name) " " small { (comer.document) } }
-                }
-                label.one { input #other type="radio" name="comer" value="other" required; (l.t("Другой человек по доверенности", "Somebody else with a power of attorney")) }
-            }
-            div.row data-when="comer" data-equals=r#"["other"]"# {
-                (field(Field { name: "name", label: l.t("Фамилия, имя, отчество", "Full name"), ..Field::default() }))
-                (field(Field { name: "authority", label: l.t("Доверенность: номер и дата", "Power of attorney: number and date"), ..Field::default() }))
-            }
-            (field(Field {
-                name: "document", label: l.t("Предъявленный документ", "Document shown"),
-                hint: l.t("Вид, серия и номер. Пусто — тот, что указан рядом с именем", "Kind, series and number. Empty: the one beside the name"),
-                ..Field::default()
-            }))
-            label.one { input type="checkbox" name="checked" value="1" required; (l.t("Личность проверена по документу", "Identity checked against the document")) }
-            label.one { input type="checkbox" name="paper" value="1" checked[copied]; (l.t("Выдаётся бумажный экземпляр электронного документа", "A paper copy of an electronic document is handed out")) }
-            button data-next { (l.t("Выдать и напечатать расписку", "Hand out and print the receipt")) " " kbd { "Ctrl+Enter" } }
+            (package(l, &case, &catalogue?, &place))
         }
     };
     Ok(page::full(&signed, title, content).into_response())
@@ -214,96 +235,19 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
 #[serde(default)]
 struct HandOutForm {
     request: String,
-    /// The index into the case's known recipients, or `other` for someone else.
-    comer: String,
-    name: String,
-    authority: String,
-    document: String,
-    checked: String,
     paper: String,
-}
-
-impl HandOutForm {
-    /// Validates the form and describes the recipient for the receipt: name, identity document and any power
-    /// of attorney.
-    fn received_by(&self, l: Language, recipients: &[Recipient]) -> PageResult<String> {
-        let invalid = |field, message| Err(PageError::new(l, "").with_field(field, message));
-        let typed = self.document.trim();
-        let known = self.comer.parse::<usize>().ok().and_then(|n| recipients.get(n));
-        let (name, authority) = match known {
-            Some(comer) => (comer.name.as_str(), ""),
-            None => (self.name.trim(), self.authority.trim()),
-        };
-        let document = if typed.is_empty() { known.map_or("", |comer| &comer.document) } else { typed };
-        if self.comer.is_empty() {
-            return Err(PageError::new(l, l.t("Отметьте, кто пришёл", "Say who came")));
-        }
-        if name.is_empty() {
-            return invalid("name", l.t("Кто получает?", "Who receives it?"));
-        }
-        if known.is_none() && authority.is_empty() {
-            return invalid(
-                "authority",
-                l.t("Без доверенности выдать нельзя", "Not without a power of attorney"),
-            );
-        }
-        if document.is_empty() {
-            return invalid("document", l.t("Какой документ предъявлен?", "Which document was shown?"));
-        }
-        if self.checked.is_empty() {
-            return Err(PageError::new(l, l.t("Сначала проверьте личность", "Check the identity first")));
-        }
-        let authority = match authority {
-            "" => String::new(),
-            authority => format!(", {} {authority}", l.t("доверенность", "power of attorney")),
-        };
-        Ok(format!("{name}, {document}{authority}"))
-    }
+    #[serde(flatten)]
+    recipient: RecipientForm,
 }
 
 async fn issue(signed: SignedIn, Path(id): Path<String>, Form(form): Form<HandOutForm>) -> PageResult {
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let received_by = form.received_by(l, &all_recipients(l, &case(&signed, &id).await?))?;
+    let today = time::today(signed.office()?.utc_offset_minutes);
+    let received_by = form.recipient.received_by(l, &case(&signed, &id).await?.applicants, today)?;
     let step = Step::Issue(v1::IssueStep { received_by, paper_copy: !form.paper.is_empty() });
     let request =
         v1::AdvanceCaseRequest { meta: forms::meta(&form.request, 0), case_id: id.clone(), step: Some(step) };
     signed.call(request).await.map_err(|error| explain_conflict(l, error))?;
     Ok(Redirect::to(&format!("/cases/{id}/issued?print=1")).into_response())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn whoever_receives_it_is_named_with_a_document() {
-        let l = Language::Russian;
-        let recipients = [Recipient {
-            name: "Образцова Анна".into(),
-            document: "Паспорт 0000 000001".into(),
-            ..Default::default()
-        }];
-        let form = |comer: &str, name: &str, document: &str, authority: &str| HandOutForm {
-            comer: comer.into(),
-            name: name.into(),
-            document: document.into(),
-            authority: authority.into(),
-            checked: "1".into(),
-            ..HandOutForm::default()
-        };
-        let named = |form: HandOutForm| form.received_by(l, &recipients);
-        assert_eq!(named(form("0", "", "", "")).as_deref(), Ok("Образцова Анна, Паспорт 0000 000001"));
-        assert_eq!(named(form("0", "", "Паспорт 1", "")).as_deref(), Ok("Образцова Анна, Паспорт 1"));
-        let other = form("other", "Примеров Иван", "Паспорт 2", "№ 5");
-        assert_eq!(named(other).as_deref(), Ok("Примеров Иван, Паспорт 2, доверенность № 5"));
-        for (form, field) in [
-            (form("other", "", "Паспорт 2", "№ 5"), "name"),
-            (form("other", "Примеров", "", "№ 5"), "document"),
-            (form("other", "Примеров", "Паспорт 2", " "), "authority"),
-        ] {
-            assert!(named(form).is_err_and(|trouble| trouble.fields.contains_key(field)));
-        }
-        assert!(named(HandOutForm { checked: String::new(), ..form("0", "", "", "") }).is_err());
-    }
 }

@@ -49,14 +49,6 @@ pub fn of_steps(case: &v1::Case) -> Vec<v1::JournalEvent> {
     std::iter::once(opened).chain(steps).collect()
 }
 
-/// Returns the id of the officer responsible for the case, or an empty string if there is none. The officer
-/// who opened the case is responsible until it is reassigned.
-pub fn officer<'a>(case: &'a v1::Case, events: &'a [v1::JournalEvent]) -> &'a str {
-    let given = events.iter().rev().find_map(|event| event.details.get("officer"));
-    let opened = case.opened_by.as_ref().filter(|actor| actor.kind == "operator");
-    given.or(opened.map(|actor| &actor.id)).map_or("", String::as_str)
-}
-
 /// Parses a case state as journal events name it, e.g. `at-authority`.
 pub fn state(name: &str) -> CaseState {
     let name = format!("CASE_STATE_{}", name.replace('-', "_").to_uppercase());
@@ -64,7 +56,7 @@ pub fn state(name: &str) -> CaseState {
 }
 
 /// The history label of each completed step, by step name.
-const STEPS: [(&str, Label); 17] = [
+const STEPS: [(&str, Label); 18] = [
     ("accept", ("Документы приняты", "Documents accepted")),
     ("request-interagency", ("Направлен межведомственный запрос", "Interagency request sent")),
     ("interagency-answered", ("Получен ответ на запрос", "Interagency request answered")),
@@ -87,7 +79,8 @@ const STEPS: [(&str, Label); 17] = [
     ),
     ("mark-unclaimed", ("Не востребовано", "Unclaimed")),
     ("archive", ("Сдано в архив", "Archived")),
-    ("recount", ("Срок пересчитан по новому календарю", "Counted anew by another calendar")),
+    ("extend", ("Срок продлён", "Term extended")),
+    ("recount", ("Срок пересчитан", "Term recalculated")),
 ];
 
 pub fn section(
@@ -109,6 +102,7 @@ pub fn section(
         "timers_set",
         "noticed",
         "keys_listed",
+        "comment_read",
     ];
     let visible = events.iter().filter(|event| !internal.contains(&event.kind.as_str()));
     let visible: Vec<_> = visible.collect();
@@ -231,16 +225,5 @@ mod tests {
         assert_eq!(state("at-authority"), CaseState::AtAuthority);
         assert_eq!(state("ready-for-issue"), CaseState::ReadyForIssue);
         assert_eq!(state("?"), CaseState::Unspecified);
-    }
-
-    #[test]
-    fn a_case_is_with_whoever_got_it_last() {
-        let operator =
-            |id: &str| Some(v1::Actor { kind: "operator".into(), id: id.into(), ..Default::default() });
-        let case = v1::Case { opened_by: operator("lipova"), ..Default::default() };
-        assert_eq!(officer(&case, &[]), "lipova");
-        let details = [("officer".to_owned(), "sosnin".to_owned())].into();
-        let given = v1::JournalEvent { kind: "officer_set".into(), details, ..Default::default() };
-        assert_eq!(officer(&case, &[given]), "sosnin");
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     server::App,
     ui::{
         Language, labels, page,
-        parts::{Field, choice, empty_message, field, note, request},
+        parts::{Field, choice, empty_message, field, note},
         time,
     },
     visit::SignedIn,
@@ -61,7 +61,7 @@ pub fn due(l: Language, one: &v1::InteragencyRequest, offset: i32) -> Markup {
     }
 }
 
-pub fn form(l: Language, case: &v1::Case, people: &BTreeMap<String, String>) -> Markup {
+pub fn fields(l: Language, people: &BTreeMap<String, String>) -> Markup {
     let mut officers: Vec<_> =
         people.iter().map(|(id, name)| (format!("{OFFICER}{id}"), name.as_str())).collect();
     officers.sort_by_key(|(_, name)| *name);
@@ -71,14 +71,10 @@ pub fn form(l: Language, case: &v1::Case, people: &BTreeMap<String, String>) -> 
         ("unit", l.t("В подразделение", "A unit")),
     ];
     html! {
-        form #internal method="post" action=(format!("/cases/{}/internal", case.case_id)) data-steps {
-            (request())
-            (choice("addressee", l.t("Кому", "To"), "", others.into_iter().chain(officers.iter().map(|(id, name)| (id.as_str(), *name)))))
-            (field(Field { name: "unit", label: l.t("Подразделение, если запрос в него", "The unit, if it goes to one"), ..Field::default() }))
-            (field(Field { name: "question", label: l.t("Что нужно", "What is needed"), required: true, ..Field::default() }))
-            (field(Field { name: "term", label: l.t("Рабочих дней на ответ", "Working days for the answer"), value: "3", digits: true, required: true, ..Field::default() }))
-            button { (l.t("Направить запрос", "Send the request")) }
-        }
+        (choice("addressee", l.t("Кому", "To"), "", others.into_iter().chain(officers.iter().map(|(id, name)| (id.as_str(), *name)))))
+        (field(Field { name: "unit", label: l.t("Подразделение, если запрос в него", "The unit, if it goes to one"), ..Field::default() }))
+        (field(Field { name: "question", label: l.t("Что нужно", "What is needed"), required: true, ..Field::default() }))
+        (field(Field { name: "term", label: l.t("Рабочих дней на ответ", "Working days for the answer"), value: "3", digits: true, required: true, ..Field::default() }))
     }
 }
 
@@ -130,7 +126,7 @@ async fn send(signed: SignedIn, Path(id): Path<String>, Form(asked): Form<Asked>
     let step = Some(Step::RequestInteragency(asked.step(signed.l)?));
     let request = v1::AdvanceCaseRequest { meta: forms::meta(&asked.request, 0), case_id: id.clone(), step };
     signed.call(request).await.map_err(|error| explain_conflict(signed.l, error))?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(Redirect::to(&format!("/cases/{id}#requests")).into_response())
 }
 
 async fn list(signed: SignedIn) -> PageResult<Markup> {

@@ -24,13 +24,22 @@ struct PrintQuery {
     print: String,
 }
 
+/// Returns the office where a case's papers lie.
+fn holder<'a>(owner: &'a str, location: Option<&'a v1::CaseLocation>) -> &'a str {
+    location.map_or(owner, |location| &location.holding_office)
+}
+
 /// Returns the same applicant's other cases that are ready at this office. This is only a hint, so errors
 /// yield an empty list.
 async fn others(signed: &SignedIn, case: &v1::Case) -> Vec<v1::CaseSummary> {
     let Some(number) = case.applicants.first().and_then(applicant::number) else { return Vec::new() };
     let found =
         list_page(signed, By::Applicant(number), "", 50).await.map(|page| page.cases).unwrap_or_default();
-    found.into_iter().filter(|one| one.office == case.office && is_ready(one.state())).collect()
+    let here = holder(&case.office, case.location.as_ref());
+    found
+        .into_iter()
+        .filter(|one| holder(&one.office, one.location.as_ref()) == here && is_ready(one.state()))
+        .collect()
 }
 
 async fn show(

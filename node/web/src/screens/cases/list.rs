@@ -1,26 +1,24 @@
-//! The officer's case lists: search results, own cases, cases that are due, and the office's cases by state.
+//! The page of cases: a search, and below it either its results or the filtered list.
 
-use super::{
-    CASE_ROLES,
-    catalogue::Titles,
-    find::{SearchResults, find, list_unavailable, search_box},
-};
+use super::find::{SearchResults, find, search_box};
 use crate::{
     error::PageResult,
+    screens::{
+        names,
+        work::{self, CaseTable, Filter},
+    },
     server::App,
-    ui::{Language, labels, page, parts::empty_message, time},
+    ui::{Language, page, time},
     visit::SignedIn,
 };
 use axum::{
     Form, Router,
+    extract::Query,
     response::{IntoResponse, Redirect},
     routing::get,
 };
 use maud::{Markup, html};
-use okno_client::v1::{
-    self, CaseState,
-    case_filter::{By, DeadlineFilter, OfficeFilter, OfficerFilter},
-};
+use okno_client::v1::{self, CaseState, case_filter::By};
 use serde::Deserialize;
 use std::sync::Arc;
 
@@ -28,20 +26,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases", get(show).post(show)).route("/cases/find", get(found).post(found))
 }
 
-const PAGE_SIZE: u32 = 25;
-
-/// The states by which cases can be browsed, in workflow order.
-const STATES: [CaseState; 9] = [
-    CaseState::Draft,
-    CaseState::Accepted,
-    CaseState::Interagency,
-    CaseState::AtAuthority,
-    CaseState::Suspended,
-    CaseState::ResultReceived,
-    CaseState::Refused,
-    CaseState::ReadyForIssue,
-    CaseState::Unclaimed,
-];
+const ROLES: &[&str] = &["officer", "head", "director"];
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
@@ -49,99 +34,51 @@ pub struct ListQuery {
     pub find: String,
     /// A flag sent when the user presses Enter. It makes a full case number open that case.
     pub open: String,
-    state: i32,
-    /// The page token of the officer's own cases. `due` and `page` are the tokens of the other lists.
-    mine: String,
-    due: String,
+    /// The page token.
     pub page: String,
 }
 
-async fn show(signed: SignedIn, Form(query): Form<ListQuery>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
+async fn show(signed: SignedIn, Query(filter): Query<Filter>, Form(query): Form<ListQuery>) -> PageResult {
+    signed.require_role(ROLES)?;
     let l = signed.l;
-    let titles = Titles::load(&signed).await?;
     let typed = query.find.trim();
     let body = if typed.is_empty() {
-        lists(&signed, &titles, &query).await?
+        work::filtered(&signed, filter, &query.page).await?
     } else {
         let found = find(&signed, typed).await?;
         if let ([case], true, false) = (found.cases.as_slice(), found.exact, query.open.is_empty()) {
             return Ok(Redirect::to(&format!("/cases/{}", case.case_id)).into_response());
         }
-        results(&signed, &titles, &found)?
+        results(&signed, &found).await?
     };
     let title = l.t("Дела", "Cases");
-    let content = html! { h1 { (title) } (search_box(l, "/cases", typed)) #found { (body) } };
+    let content = html! {
+        h1 { (title) }
+        (search_box(l, "/cases", typed))
+        @if signed.is("director") {
+            p.subject { (l.t("По фамилии и телефону дела ищут только сотрудники офисов.", "Only the staff of offices search by name and telephone.")) }
+        }
+        div #found { (body) }
+    };
     Ok(page::full(&signed, title, content).into_response())
 }
 
-/// Renders the search results while the user types, or the default lists if the box is empty.
+/// Renders the search results while the user types, or the default list if the box is empty.
 async fn found(signed: SignedIn, Form(query): Form<ListQuery>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
-    let titles = Titles::load(&signed).await?;
+    signed.require_role(ROLES)?;
     match query.find.trim() {
-        "" => lists(&signed, &titles, &query).await,
-        typed => results(&signed, &titles, &find(&signed, typed).await?),
+        "" => work::filtered(&signed, Filter::default(), "").await,
+        typed => results(&signed, &find(&signed, typed).await?).await,
     }
 }
 
-fn results(signed: &SignedIn, titles: &Titles, found: &SearchResults) -> PageResult<Markup> {
-    Ok(html! { (table(signed, titles, &found.cases)?) (found.remarks(signed.l)) })
-}
-
-async fn lists(signed: &SignedIn, titles: &Titles, query: &ListQuery) -> PageResult<Markup> {
-    let l = signed.l;
-    let office = signed.office()?;
-    let state = CaseState::try_from(query.state).unwrap_or_default();
-    if state != CaseState::Unspecified {
-        let by = By::Office(OfficeFilter { office: office.code.clone(), state: state.into() });
-        let cases = list_page(signed, by, &query.page, PAGE_SIZE).await?;
-        return Ok(html! {
-            h2 { (labels::case(l, state)) " · " (office.name) }
-            (table(signed, titles, &cases.cases)?)
-            (pages(l, &format!("/cases?state={}&page=", query.state), &query.page, &cases.next_page_token))
-            (states(l, state))
-        });
-    }
-    let today = time::today(office.utc_offset_minutes).to_string();
-    let due = By::Deadline(DeadlineFilter { office: office.code.clone(), from: String::new(), to: today });
-    let mine = By::Officer(OfficerFilter { officer: signed.me.id.clone() });
-    let (due, mine) = tokio::join!(
-        list_page(signed, due, &query.due, PAGE_SIZE),
-        list_page(signed, mine, &query.mine, PAGE_SIZE)
-    );
-    let due = due?;
-    Ok(html! {
-        section #due {
-            h2 { (l.t("Срок сегодня или прошёл", "Due today or overdue")) }
-            @if due.cases.is_empty() { (empty_message(l.t("Таких дел нет", "There are no such cases"))) }
-            (table(signed, titles, &due.cases)?)
-            (pages(l, "/cases?due=", &query.due, &due.next_page_token))
-        }
-        section #mine {
-            h2 { (l.t("Мои дела", "My cases")) }
-            @match &mine {
-                Ok(mine) => {
-                    @if mine.cases.is_empty() { (empty_message(l.t("У вас нет незакрытых дел", "You have no open cases"))) }
-                    (table(signed, titles, &mine.cases)?)
-                    (pages(l, "/cases?mine=", &query.mine, &mine.next_page_token))
-                }
-                Err(trouble) => (list_unavailable(l, trouble)),
-            }
-        }
-        (states(l, state))
-    })
-}
-
-fn states(l: Language, now: CaseState) -> Markup {
-    html! {
-        nav.states aria-label=(l.t("Дела офиса", "The office's cases")) {
-            h2 { (l.t("Все дела офиса", "All cases of the office")) }
-            @for state in STATES {
-                a href=(format!("/cases?state={}", i32::from(state))) aria-current=[(state == now).then_some("page")] { (labels::case(l, state)) }
-            }
-        }
-    }
+async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Markup> {
+    let (l, visit) = (signed.l, &signed.visit);
+    let office = signed.office().map_or("", |office| office.code.as_str());
+    let (services, people) = tokio::try_join!(names::service_titles(visit), names::people(visit, office))?;
+    let offices = work::offices(signed).await?;
+    let table = CaseTable { l, services: &services, people: &people, offices: &offices, selectable: false };
+    Ok(html! { (table.render(&found.cases)) (found.remarks(l)) })
 }
 
 /// Fetches one page of a case list. It falls back to the first page if the token is stale, as happens at
@@ -176,34 +113,6 @@ pub fn pages(l: Language, address: &str, token: &str, next: &str) -> Markup {
             }
         }
     }
-}
-
-fn table(signed: &SignedIn, titles: &Titles, cases: &[v1::CaseSummary]) -> PageResult<Markup> {
-    let l = signed.l;
-    let offset = signed.office()?.utc_offset_minutes;
-    let today = time::today(offset).to_string();
-    Ok(html! {
-        @if !cases.is_empty() {
-            table.cases {
-                thead { tr {
-                    th { (l.t("Дело", "Case")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) }
-                    th { (l.t("Состояние", "State")) } th { (l.t("Срок", "Due")) }
-                } }
-                tbody { @for case in cases {
-                    tr {
-                        th scope="row" { a href=(format!("/cases/{}", case.case_id)) {
-                            @if case.number.is_empty() { (l.t("черновик", "draft")) " " (time::moment(case.opened_at.as_ref(), offset)) }
-                            @else { (labels::number(&case.number)) }
-                        } }
-                        td { (case.applicant) }
-                        td { (titles.service(&case.service)) }
-                        td { (labels::case(l, case.state())) }
-                        td { (due(l, case.state(), case.deadline.as_ref(), &today)) }
-                    }
-                } }
-            }
-        }
-    })
 }
 
 /// Renders a case's due date, with an urgency badge if the deadline is currently running.

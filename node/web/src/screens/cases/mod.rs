@@ -7,13 +7,16 @@ pub mod catalogue;
 mod correct;
 pub mod documents;
 mod fee;
-mod find;
+pub mod find;
 mod handing_out;
 mod history;
 mod internal;
 mod issued;
-mod list;
+pub mod list;
 mod page;
+mod parties;
+mod recipient;
+mod step_forms;
 mod steps;
 
 use crate::{error::PageResult, server::App, visit::SignedIn};
@@ -43,11 +46,11 @@ pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     Ok(answer.case.unwrap_or_default())
 }
 
-/// Returns the UTC offset of a case's office, in minutes. It is taken from the user's own offices, because
-/// anyone who may read the case works there.
+/// Returns the UTC offset of a case's office, in minutes. For an office where the user does not work, it is
+/// that of the user's first office.
 pub fn offset(signed: &SignedIn, office: &str) -> i32 {
     let own = signed.me.works_in.iter().find(|own| own.code == office);
-    own.map_or(0, |office| office.utc_offset_minutes)
+    own.or(signed.me.works_in.first()).map_or(0, |office| office.utc_offset_minutes)
 }
 
 /// Fetches the names of an office's people by id. On failure it returns an empty map, and pages show the ids.

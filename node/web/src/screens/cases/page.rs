@@ -1,117 +1,248 @@
-//! The page of a single case: its details, its status and the actions now available.
+//! The page of a single case: the parties, the history and the next step on top, and the rest in tabs.
 
 use super::{
-    CASE_ROLES, answers, applicant, case,
-    catalogue::Catalogue,
-    documents, fee, history, internal,
-    list::{due, list_page},
-    offset, people, steps,
+    CASE_ROLES, answers, case, catalogue::Catalogue, documents, fee, history, internal, list::due, offset,
+    parties, people, steps,
 };
 use crate::{
     error::PageResult,
     screens::{
-        handover, notices, prints,
+        complex, corrections, handover, names, notices, prints, region,
         registers::{guides, requests::describe_delivery},
         requests::{self as asks, Requests},
+        scans, signing, work,
     },
     server::App,
     ui::{
         Language, labels, page,
         parts::{action_form, note, offline_section},
+        tabs::{Tab, tabs},
         time,
     },
     visit::SignedIn,
 };
 use axum::{Router, extract::Path, routing::get};
 use maud::{Markup, html};
-use okno_client::v1::{
-    self, CaseOutcome, CaseState, Route,
-    case_filter::{By, OfficerFilter},
-};
+use okno_client::v1::{self, CaseOutcome, CaseState, FeeStatus, Route};
 use std::{collections::BTreeMap, sync::Arc};
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases/{id}", get(show))
 }
 
+/// Returns the heading that names a case.
+pub fn title(l: Language, case: &v1::Case) -> String {
+    match case.number.as_str() {
+        "" => l.t("Новое дело", "New case").to_owned(),
+        number => format!("{} {}", l.t("Дело", "Case"), labels::number(number)),
+    }
+}
+
+/// Adds the names of those who acted on the case from outside the office. Somebody unknown is shown by id.
+async fn name_outsiders(
+    signed: &SignedIn,
+    events: &[v1::JournalEvent],
+    people: &mut BTreeMap<String, String>,
+) {
+    for event in events {
+        let Some(actor) = &event.actor else { continue };
+        if actor.kind != "operator" || people.contains_key(&actor.id) {
+            continue;
+        }
+        let found = signed.call(v1::GetPersonRequest { read: None, person_id: actor.id.clone() }).await;
+        let person = found.ok().and_then(|found| found.person);
+        people.insert(actor.id.clone(), person.map_or_else(|| actor.id.clone(), |person| person.name));
+    }
+}
+
 async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
+    // The director reads every case and takes no step.
+    let editable = !signed.is("director");
+    if editable {
+        signed.require_role(CASE_ROLES)?;
+    }
     let l = signed.l;
     let (case, events) = tokio::try_join!(case(&signed, &id), history::events(&signed, &id))?;
-    let (catalogue, people, scans, notices) = tokio::join!(
-        Catalogue::of(&signed, &case),
-        people(&signed, &case.office),
-        crate::screens::scans::case::of(&signed, &id),
-        notices::load(&signed, &id)
-    );
+    let (catalogue, mut people) = tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
     let catalogue = catalogue?;
-    let answers = answers::section(&signed, &case, &catalogue.service).await;
-    let notices = match notices {
-        Err(error) if error.needs_link() => None,
-        notices => Some(notices?),
+    name_outsiders(&signed, events.as_deref().unwrap_or_default(), &mut people).await;
+    let offset =
+        if editable { offset(&signed, &case.office) } else { names::region_offset(&signed.visit).await? };
+    let panels = match editable {
+        true => Box::pin(working_panels(&signed, &case, &catalogue, &people, offset)).await?,
+        false => reading_panels(&signed, &case, &catalogue, &people, offset).await,
     };
-    // A node of the previous release does not support scans. Display the case anyway.
-    let scans = scans.unwrap_or_default();
-    let printed = prints::list(&signed, &id).await.unwrap_or_default();
-    let data_requests = asks::load(&signed, &id).await;
-    let offset = offset(&signed, &case.office);
-    let guide = guides::panel(&signed, &case.service, false).await;
-    let handover = handover::case::panel(&signed, &case).await;
     let returned =
         case.returned.as_ref().map(|_| l.t("Возвращено на исправление", "Returned for correction"));
     let state = handover::case::refused(l, &case).or(returned).unwrap_or(labels::case(l, case.state()));
-    let title = match case.number.as_str() {
-        "" => l.t("Новое дело", "New case").to_owned(),
-        number => format!("{} {}", l.t("Дело", "Case"), labels::number(number)),
-    };
+    let title = title(l, &case);
     let partial = events.is_none();
     let events = events.unwrap_or_else(|| history::of_steps(&case));
-    let officer = match partial {
-        false => Some(history::officer(&case, &events)),
-        true => is_mine(&signed, &id).await.then_some(signed.me.id.as_str()),
-    };
     let content = html! {
         h1 { (title) " " span.state data-state=(i32::from(case.state())) { (state) } }
         p.subject { (if case.service_name.is_empty() { &case.service } else { &case.service_name }) }
         (warnings(l, &case, &catalogue, offset))
-        div.columns.case {
-            div {
-                (applicants(l, &case, &catalogue))
-                (answers)
-                (documents::section(&signed, &case, &scans, &catalogue, offset))
-                (asks::section(l, &case, &data_requests, offset))
-                (requests(l, &case, &data_requests, &catalogue, &people, offset))
-                (prints::section(l, &case, &printed, &people, offset))
-                @match &notices {
-                    Some(notices) => (notices::section(l, &case, notices, offset)),
-                    None => (offline_section(l, "told", l.t("Уведомления заявителю", "Notices to the applicant"))),
+        div.case {
+            div.overview {
+                div.next {
+                    (panels.next)
+                    section #facts.panel {
+                        (facts(l, &case, &catalogue, &people, offset))
+                        @if editable { (take_over(&signed, &case)) }
+                    }
                 }
-                (history::section(l, &case, &events, &catalogue, &people, offset, partial))
-            }
-            div {
-                section.panel { (facts(l, &case, &catalogue, &people, officer, offset)) (take_over(&signed, &case, officer)) }
-                (steps::section(&signed, &case, &catalogue, &people))
-                (fee::section(&signed, &case, &catalogue))
-                (handover)
-                (guide)
-                nav.panel.ways.unprinted aria-label=(l.t("Дальше", "Further")) {
-                    @if !case.number.is_empty() { a href=(format!("/cases/{id}/receipt")) { (l.t("Расписка о приёме", "Receipt")) } }
-                    a href=(crate::screens::signing::path(&id)) { (l.t("Подписи", "Signatures")) }
-                    @if !case.received_by.is_empty() && case.route() != Route::IssuedByAuthority { a href=(format!("/cases/{id}/issued")) { (l.t("Расписка о выдаче", "Receipt of the result")) } }
-                    @if !case.number.is_empty() { a href=(format!("/complaints/new?case={}", case.number)) { (l.t("Жалоба по этому делу", "Complaint about this case")) } }
-                    (action_form("/reception/again", l.t("Новый приём с этим заявителем", "New reception of this applicant"), "", "small", html! { input type="hidden" name="case" value=(id); }))
+                (parties::summary(l, &case, &catalogue, time::today(offset), editable))
+                div.events tabindex="0" role="group" aria-label=(l.t("История", "History")) {
+                    (history::section(l, &case, &events, &catalogue, &people, offset, partial))
                 }
             }
+            (tabs(l.t("Разделы дела", "Parts of the case"), &panels.tabs))
         }
     };
     Ok(page::full(&signed, &title, content))
 }
 
-/// Returns true if the case is among the first 200 that the user is responsible for. An offline office uses
-/// this, because it lacks the history that names the responsible officer.
-async fn is_mine(signed: &SignedIn, id: &str) -> bool {
-    let mine = By::Officer(OfficerFilter { officer: signed.me.id.clone() });
-    list_page(signed, mine, "", 200).await.is_ok_and(|mine| mine.cases.iter().any(|case| case.case_id == id))
+/// The parts of the page that depend on whether the user works on the case.
+struct Panels {
+    next: Markup,
+    tabs: Vec<Tab>,
+}
+
+async fn application_tab(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, offset: i32) -> Tab {
+    let (l, answers) = (signed.l, answers::section(signed, case, &catalogue.service).await);
+    let content = html! {
+        (answers)
+        (parties::details(l, case, catalogue))
+        section.panel {
+            h2 { (l.t("Услуга и приём", "Service and reception")) }
+            dl {
+                @if case.route() != Route::Unspecified { dt { (l.t("Маршрут", "Route")) } dd #route { (labels::route(l, case.route())) } }
+                @if case.edition > 0 { dt { (l.t("Редакция услуги", "Edition")) } dd #edition { (case.edition) } }
+                @if !catalogue.service.department.is_empty() { dt { (l.t("Подразделение", "Department")) } dd { (catalogue.service.department) } }
+                dt { (l.t("Открыто", "Opened")) } dd { (time::moment(case.opened_at.as_ref(), offset)) }
+                @if let Some(ticket) = &case.ticket { dt { (l.t("Талон", "Ticket")) } dd { (ticket.number) } }
+            }
+        }
+    };
+    Tab { id: "application", title: l.t("Заявление", "Application"), content }
+}
+
+async fn reading_panels(
+    signed: &SignedIn,
+    case: &v1::Case,
+    catalogue: &Catalogue,
+    people: &BTreeMap<String, String>,
+    offset: i32,
+) -> Panels {
+    let l = signed.l;
+    let tabs = vec![
+        Tab {
+            id: "documents",
+            title: l.t("Документы", "Documents"),
+            content: documents::section(signed, case, None, catalogue, offset),
+        },
+        application_tab(signed, case, catalogue, offset).await,
+        Tab {
+            id: "requests",
+            title: l.t("Запросы", "Requests"),
+            content: requests(l, case, &Requests::default(), catalogue, people, offset),
+        },
+        Tab {
+            id: "comments",
+            title: l.t("Комментарии", "Comments"),
+            content: work::panel(signed, case).await,
+        },
+    ];
+    Panels { next: html! {}, tabs }
+}
+
+async fn working_panels(
+    signed: &SignedIn,
+    case: &v1::Case,
+    catalogue: &Catalogue,
+    people: &BTreeMap<String, String>,
+    offset: i32,
+) -> PageResult<Panels> {
+    let (l, id) = (signed.l, case.case_id.as_str());
+    let (scans, notices, printed, asked, application, guide) = tokio::join!(
+        scans::case::of(signed, id),
+        notices::load(signed, id),
+        prints::list(signed, id),
+        asks::load(signed, id),
+        application_tab(signed, case, catalogue, offset),
+        guides::panel(signed, &case.service, false),
+    );
+    let (handover, region, work, corrections, complex) = tokio::join!(
+        handover::case::panel(signed, case),
+        region::panel(signed, case),
+        work::panel(signed, case),
+        corrections::panel(signed, case),
+        complex::panel(signed, case),
+    );
+    let notices = match notices {
+        Err(error) if error.needs_link() => {
+            offline_section(l, "told", l.t("Уведомления заявителю", "Notices to the applicant"))
+        }
+        notices => notices::section(l, case, &notices?, offset),
+    };
+    // A node of the previous release does not support scans. Display the case anyway.
+    let (scans, printed) = (scans.unwrap_or_default(), printed.unwrap_or_default());
+    let draft = case.state() == CaseState::Draft;
+    let next = html! {
+        (steps::section(signed, case, catalogue, &related_actions(l, case)))
+        @if asked.are_needed() { p.note.unprinted { a href="#asks" { (l.t("Нужно запросить сведения", "Data must be requested")) } } }
+        // The review of an electronic application belongs beside its acceptance.
+        @if draft { (handover) }
+    };
+    let tab = |id, russian, english, content| Tab { id, title: l.t(russian, english), content };
+    let tabs = vec![
+        tab(
+            "documents",
+            "Документы",
+            "Documents",
+            documents::section(signed, case, Some(&scans), catalogue, offset),
+        ),
+        application,
+        tab("fee", "Пошлина", "Fee", fee::section(signed, case, catalogue)),
+        tab(
+            "requests",
+            "Запросы",
+            "Requests",
+            html! { (asks::section(l, case, &asked, offset)) (requests(l, case, &asked, catalogue, people, offset)) },
+        ),
+        tab("transfer", "Передача", "Transfer", html! { @if !draft { (handover) } (region) }),
+        tab(
+            "forms",
+            "Бланки",
+            "Forms",
+            html! { (receipts(l, case)) (prints::section(l, case, &printed, people, offset)) },
+        ),
+        tab("notices", "Уведомления", "Notices", notices),
+        tab("comments", "Комментарии", "Comments", work),
+        tab("corrections", "Исправления", "Corrections", corrections),
+        tab("complex", "Комплексный запрос", "Complex request", complex),
+        tab("guide", "Подсказки", "Guide", guide),
+    ];
+    Ok(Panels { next, tabs })
+}
+
+/// Renders the actions that start from a case without changing it.
+fn related_actions(l: Language, case: &v1::Case) -> Markup {
+    html! {
+        @if !case.number.is_empty() { a href=(format!("/complaints/new?case={}", case.number)) { (l.t("Принять жалобу по этому делу", "Take a complaint about this case")) } }
+        (action_form("/reception/again", l.t("Оформить ещё услугу", "Add another service"), "", "plain", html! { input type="hidden" name="case" value=(case.case_id); }))
+    }
+}
+
+fn receipts(l: Language, case: &v1::Case) -> Markup {
+    let id = &case.case_id;
+    html! {
+        nav.panel.links.unprinted aria-label=(l.t("Расписки и подписи", "Receipts and signatures")) {
+            @if !case.number.is_empty() { a href=(format!("/cases/{id}/receipt")) { (l.t("Расписка о приёме", "Receipt")) } }
+            @if !case.received_by.is_empty() && case.route() != Route::IssuedByAuthority { a href=(format!("/cases/{id}/issued")) { (l.t("Расписка о выдаче", "Receipt of the result")) } }
+            a href=(signing::path(id)) { (l.t("Подписи", "Signatures")) }
+        }
+    }
 }
 
 /// Renders the warnings at the top of the page, such as missing documents or expired periods.
@@ -136,7 +267,6 @@ fn facts(
     case: &v1::Case,
     catalogue: &Catalogue,
     people: &BTreeMap<String, String>,
-    officer: Option<&str>,
     offset: i32,
 ) -> Markup {
     let today = time::today(offset).to_string();
@@ -174,72 +304,23 @@ fn facts(
             @if !case.missing_documents.is_empty() { dt { (l.t("Не хватало", "Was missing")) } dd { @for code in &case.missing_documents { p { (catalogue.document(code)) } } } }
             @if !case.reason.is_empty() { dt { (l.t("Причина", "Reason")) } dd { (case.reason) } }
             @if !case.received_by.is_empty() { dt { (l.t("Кто получил", "Received by")) } dd { (case.received_by) } }
-            dt { (l.t("Ведёт", "Officer")) } dd #officer { @match officer {
-                Some("") => (l.t("никто", "nobody")),
-                Some(officer) => (name(officer)),
-                None => span.waits { (l.t("будет видно, когда появится связь", "seen when the line is back")) },
-            } }
-            @if case.route() != Route::Unspecified { dt { (l.t("Маршрут", "Route")) } dd #route { (labels::route(l, case.route())) } }
-            @if case.edition > 0 { dt { (l.t("Редакция услуги", "Edition")) } dd #edition { (case.edition) } }
-            @if !catalogue.service.department.is_empty() { dt { (l.t("Подразделение", "Department")) } dd { (catalogue.service.department) } }
-            dt { (l.t("Открыто", "Opened")) } dd { (time::moment(case.opened_at.as_ref(), offset)) }
-            @if let Some(ticket) = &case.ticket { dt { (l.t("Талон", "Ticket")) } dd { (ticket.number) } }
+            dt { (l.t("Ведёт", "Officer")) } dd #officer { @if case.officer.is_empty() { (l.t("никто", "nobody")) } @else { (name(&case.officer)) } }
+            @if case.fee.as_ref().is_some_and(|fee| fee.status() == FeeStatus::Due) { dt { (l.t("Пошлина", "Fee")) } dd { span.tag.late { (l.t("не оплачена", "not paid")) } } }
+            @if !case.old_number.is_empty() { dt { (l.t("Прежний номер", "Former number")) } dd #old-number { (case.old_number) } }
             @if !case.note.is_empty() { dt { (l.t("Заметка", "Note")) } dd { (case.note) } }
         }
     }
 }
 
-fn take_over(signed: &SignedIn, case: &v1::Case, officer: Option<&str>) -> Markup {
+fn take_over(signed: &SignedIn, case: &v1::Case) -> Markup {
     let l = signed.l;
     let over = matches!(case.state(), CaseState::Issued | CaseState::Withdrawn | CaseState::Archived);
     html! {
-        @if !over && officer != Some(signed.me.id.as_str()) {
+        @if !over && case.officer != signed.me.id {
             (action_form(&format!("/cases/{}/take-over", case.case_id), l.t("Взять дело себе", "Take the case over"), "", "small", html! {}))
         }
-    }
-}
-
-fn applicants(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
-    let closed = matches!(
-        case.state(),
-        CaseState::Issued | CaseState::Withdrawn | CaseState::Unclaimed | CaseState::Archived
-    );
-    html! {
-        section #applicants.panel {
-            h2 { (if case.applicants.len() > 1 { l.t("Заявители", "Applicants") } else { l.t("Заявитель", "Applicant") }) }
-            @for applicant in &case.applicants { (person(l, applicant, catalogue.role(&applicant.role))) }
-            @if !closed { a.unprinted href=(format!("/cases/{}/applicants", case.case_id)) { (l.t("Исправить сведения", "Correct the details")) } }
-        }
-    }
-}
-
-fn person(l: Language, applicant: &v1::Applicant, role: &str) -> Markup {
-    let number = applicant::number(applicant);
-    let mut applicant = applicant.clone();
-    let title = applicant::title(l, &applicant);
-    let given = applicant::chosen(&mut applicant, "").into_iter().filter(|one| *one.value > 0);
-    let given: Vec<_> = given
-        .filter_map(|one| Some((one.label, *one.options.get(usize::try_from(*one.value).ok()?)?)))
-        .collect();
-    let groups = applicant::groups(&mut applicant, "", (l.t("Заявитель", "Applicant"), "Applicant"));
-    html! {
-        h3 { (title) @if !role.is_empty() { " " span.tag { (role) } } }
-        dl { @for group in &groups { @if group.is_one_line() {
-            @let line = group.line(l);
-            // Skip a name that is already displayed as the heading.
-            @if !line.is_empty() && line != title { dt { (l.t(group.title.0, group.title.1)) } dd { (line) } }
-        } @else { @for field in group.fields.iter().filter(|field| !field.value.is_empty() && **field.value != title && !field.is_address_part()) {
-            dt { (l.t(field.label.0, field.label.1)) }
-            dd {
-                @let shown = applicant::display_value(l, &field.name, field.value);
-                @if field.name.ends_with(".phone") { a href=(format!("tel:{}", field.value)) { (shown) } } @else { (shown) }
-            }
-        } } } @for (label, value) in &given { dt { (l.t(label.0, label.1)) } dd { (l.t(value.0, value.1)) } } }
-        @if let Some(number) = number {
-            form.unprinted method="post" action="/cases" data-personal {
-                input type="hidden" name="find" value=(number);
-                button.plain { (l.t("Другие дела заявителя", "Other cases of the applicant")) }
-            }
+        @if !over && signed.is("head") && signed.has_editions() && !signed.visit.is_offline() {
+            p.unprinted { a href="#assign" { (l.t("Выбрать исполнителя", "Choose the officer")) } }
         }
     }
 }
@@ -269,6 +350,7 @@ fn requests(
                             td { (describe_delivery(l, one.sent_by.as_ref(), false, &time::moment(one.sent_at.as_ref(), offset))) }
                             td {
                                 @if one.answered_at.is_none() { span.tag.soon { (l.t("ждём", "awaited")) } " " (internal::due(l, one, offset)) }
+                                @else if one.answer == "withdrawn" { span.tag { (l.t("отозван", "withdrawn")) } }
                                 @else { (one.answer) br; small { (describe_delivery(l, one.answered_by.as_ref(), true, &time::moment(one.answered_at.as_ref(), offset))) } }
                             }
                         }

@@ -128,7 +128,7 @@ fn short_date(l: Language, date: Date, today: Date) -> String {
 }
 
 /// Returns the booking confirmation that the officer reads out to the caller.
-fn confirmation(l: Language, booking: &v1::Booking, offset: i32) -> String {
+pub fn confirmation(l: Language, booking: &v1::Booking, offset: i32) -> String {
     let code = grouped(booking);
     let at = time::local(booking.slot.as_ref(), offset).unwrap_or_default();
     let (day, clock) = (time::long_day(at.date(), l), at.strftime("%H:%M"));
@@ -166,7 +166,7 @@ fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool,
                     }
                     td.actions {
                         @if today && matches!(state_now, BookingState::Booked | BookingState::Lapsed) {
-                            (action_form("/desk/came", l.t("Пришёл", "Has come"), "", "small", of.clone()))
+                            (action_form("/desk/came", l.t("Отметить приход", "Check in"), "", "small", of.clone()))
                         }
                         @if state_now == BookingState::Booked {
                             details {
@@ -193,6 +193,24 @@ pub struct BookingForm {
 }
 
 impl BookingForm {
+    /// Books the chosen slot.
+    pub async fn book(
+        self,
+        signed: &SignedIn,
+        office: &str,
+        purpose: VisitPurpose,
+    ) -> PageResult<v1::Booking> {
+        let request = v1::BookSlotRequest {
+            meta: forms::meta(&self.request, 0),
+            office: office.to_owned(),
+            purpose: purpose.into(),
+            service: self.service,
+            slot: Some(prost_types::Timestamp { seconds: self.slot / 1_000, nanos: 0 }),
+            ..Default::default()
+        };
+        Ok(signed.call(request).await?.booking.unwrap_or_default())
+    }
+
     fn booking(&self) -> Option<v1::BookingRef> {
         Some(v1::BookingRef { day: self.day.clone(), code: self.code.clone() })
     }
@@ -225,30 +243,42 @@ pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> Page
         return Ok(frame(&signed, title, content));
     }
     let code = services::chosen(&signed, &query.service, &query.q).await?;
-    let service = service::of(&signed, &code).await?;
-    let office = signed.office()?;
+    let content = slot_picker(&signed, signed.office()?, &code, &query.day, "/desk/book").await?;
+    Ok(frame(&signed, title, content))
+}
+
+/// Renders the days with free slots for a service, and the slots of `day` as a [`BookingForm`]. The links and the
+/// form lead to `path`.
+pub async fn slot_picker(
+    signed: &SignedIn,
+    office: &v1::Office,
+    code: &str,
+    day: &str,
+    path: &str,
+) -> PageResult<Markup> {
+    let (l, service) = (signed.l, service::of(signed, code).await?);
     let today = time::today(office.utc_offset_minutes);
     let free = try_join_all(days(today).map(async |date| {
-        let (office, service, day) = (office.code.clone(), code.clone(), date.to_string());
+        let (office, service, day) = (office.code.clone(), code.to_owned(), date.to_string());
         let slots =
             signed.call(v1::ListSlotsRequest { office, service, day, ..Default::default() }).await?.slots;
         PageResult::Ok((date, slots))
     }))
     .await?;
     let free: Vec<_> = free.into_iter().filter(|(_, slots)| !slots.is_empty()).collect();
-    let chosen = free.iter().find(|(date, _)| date.to_string() == query.day).or(free.first());
-    let content = html! {
-        p.subject { (service::name(l, &service)) " · " a href="/desk/book" { (l.t("Другая услуга", "Another service")) } }
+    let chosen = free.iter().find(|(date, _)| date.to_string() == day).or(free.first());
+    Ok(html! {
+        p.subject { (service::name(l, &service)) " · " a href=(path) { (l.t("Другая услуга", "Another service")) } }
         @match chosen {
             None => (empty_message(l.t("Свободного времени нет на две недели вперёд", "There is no free time within two weeks"))),
             Some((day, slots)) => {
                 nav.choices aria-label=(l.t("День", "Day")) {
                     @for (date, _) in &free {
-                        a href=(url_with("/desk/book", &[("service", &code), ("day", &date.to_string())])) aria-current=[(date == day).then_some("date")] { (short_date(l, *date, today)) }
+                        a href=(url_with(path, &[("service", code), ("day", &date.to_string())])) aria-current=[(date == day).then_some("date")] { (short_date(l, *date, today)) }
                     }
                 }
                 h2 { (time::long_day(*day, l)) }
-                form.panel method="post" action="/desk/book" {
+                form.panel method="post" action=(path) {
                     (request())
                     input type="hidden" name="service" value=(code);
                     div.slots {
@@ -259,21 +289,12 @@ pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> Page
                 }
             }
         }
-    };
-    Ok(frame(&signed, title, content))
+    })
 }
 
 pub async fn book(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResult {
-    let slot = prost_types::Timestamp { seconds: form.slot / 1_000, nanos: 0 };
-    let request = v1::BookSlotRequest {
-        meta: forms::meta(&form.request, 0),
-        office: signed.office()?.code.clone(),
-        purpose: VisitPurpose::Apply.into(),
-        service: form.service,
-        slot: Some(slot),
-        ..Default::default()
-    };
-    let booked = signed.call(request).await?.booking.and_then(|booking| booking.booking).unwrap_or_default();
+    let booked =
+        form.book(&signed, &signed.office()?.code, VisitPurpose::Apply).await?.booking.unwrap_or_default();
     let params = [("day", booked.day.as_str()), ("booked", booked.code.as_str())];
     Ok(Redirect::to(&url_with("/desk/bookings", &params)).into_response())
 }

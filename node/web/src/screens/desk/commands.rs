@@ -111,9 +111,9 @@ fn no_show(_: &SignedIn, _: &CommandForm) -> PageResult<i32> {
 /// Returns the page that handles a visit purpose: its path, and the button label in Russian and English.
 pub fn work_page(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str) {
     match purpose {
-        VisitPurpose::CollectResult => ("/handing-out", "К выдаче", "Hand out"),
-        VisitPurpose::AskStatus => ("/cases", "К делам", "Cases"),
-        _ => ("/reception", "К приёму", "Take documents"),
+        VisitPurpose::CollectResult => ("/handing-out", "Перейти к выдаче", "Hand out"),
+        VisitPurpose::AskStatus => ("/cases", "Найти дело", "Find the case"),
+        _ => ("/reception", "Перейти к приёму", "Take documents"),
     }
 }
 

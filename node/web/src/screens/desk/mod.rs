@@ -8,7 +8,7 @@
 //! - `bookings`: appointments.
 //! - `services`: choosing a service by typing.
 
-mod bookings;
+pub(super) mod bookings;
 mod commands;
 mod services;
 mod strip;
@@ -102,11 +102,13 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ma
     let l = signed.l;
     let office = signed.office()?;
     let settings = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
+    let (settings, reminder) =
+        tokio::join!(signed.call(settings), super::work::reminder(&signed, &office.code));
     let params = ListParams {
         office: office.code.clone(),
         offset: office.utc_offset_minutes,
         window: !signed.window().is_empty(),
-        norm: signed.call(settings).await?.settings.unwrap_or_default().norm_minutes(),
+        norm: settings?.settings.unwrap_or_default().norm_minutes(),
     };
     let refresh_url = format!("/desk/tickets?{}", serde_urlencoded::to_string(&params).unwrap_or_default());
     let content = html! {
@@ -114,6 +116,7 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ma
         @if query.booked > 0 {
             p { a href="/desk/bookings" { (l.t("На остаток дня записаны, предупредите их: ", "Booked for the rest of the day, warn them: ")) (query.booked) } }
         }
+        (reminder)
         div #tickets data-refresh=(refresh_url) { (lists(&signed.visit, &params).await?) }
         p { a href="/reception" { (l.t("Обслужить без талона", "Serve without a ticket")) } }
         @if signed.is("head") && !query.ended { (end(l)) }

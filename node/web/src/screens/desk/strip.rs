@@ -127,7 +127,7 @@ fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
         (visitor(l, ticket, "called", running))
         (action_form("/desk/begin", l.t("Начать приём", "Begin"), "F8", "", ticket_field(ticket)))
         (action_form("/desk/call-again", l.t("Вызвать ещё раз", "Call again"), "F4", "small", ticket_field(ticket)))
-        (action_form("/desk/no-show", l.t("Не пришёл", "Did not come"), "F6", "small", ticket_field(ticket)))
+        (action_form("/desk/no-show", l.t("Отметить неявку", "Record a no-show"), "F6", "small", ticket_field(ticket)))
         (more(l.t("Ещё", "More"), html! {
             (action_form("/desk/put-off", l.t("Отложить", "Put off"), "", "small", html! { (ticket_field(ticket)) (choice("minutes", l.t("На сколько минут", "For minutes"), "10", MINUTES)) }))
             (action_form("/desk/return", l.t("Вернуть в очередь", "Back to the queue"), "", "small", ticket_field(ticket)))
@@ -142,9 +142,9 @@ fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     let (place, russian, english) = work_page(ticket.purpose());
     html! {
         (visitor(l, ticket, "in-service", html! { (l.t("на приёме", "in service")) " " (since) }))
-        a.button href=(place) data-key="F8" { (l.t(russian, english)) " " kbd { "F8" } }
+        a.button.second href=(place) data-key="F8" { (l.t(russian, english)) " " kbd { "F8" } }
         (action_form("/desk/finish", l.t("Завершить", "Finish"), "F10", "small", ticket_field(ticket)))
-        (more(l.t("Передать", "Send on"), redirect_forms(l, ticket, others)))
+        (more(l.t("Перенаправить", "Send on"), redirect_forms(l, ticket, others)))
     }
 }
 
@@ -153,7 +153,7 @@ fn redirect_forms(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     let windows = others.iter().map(|window| (*window, *window));
     html! {
         @if !others.is_empty() {
-            (action_form("/desk/redirect", l.t("Передать", "Send on"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
+            (action_form("/desk/redirect", l.t("Перенаправить", "Send on"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
         }
         form.service method="post" action="/desk/redirect" {
             (crate::ui::parts::request()) (ticket_field(ticket))

@@ -61,7 +61,7 @@ async fn show(editor: Editor, Query(search): Query<Search>) -> PageResult<Markup
                 button.second { (l.t("Найти", "Find")) }
             }
             div {
-                a.button href="/services/new" { (l.t("Новая услуга", "New service")) } " "
+                a.button href="/services/new" { (l.t("Создать услугу", "Create a service")) } " "
                 a.button.second href="/services/import" { (l.t("Загрузить из файлов", "Import from files")) }
             }
         }

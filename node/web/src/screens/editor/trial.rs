@@ -39,7 +39,7 @@ fn page(editor: &Editor, work: &Work, answers: &Answers, wrong: &[Problem], outc
                 div.buttons {
                     button name="act" value="check" data-next { (l.t("Проверить ответы", "Check the answers")) }
                     button.second name="act" value="example" { (l.t("Заполнить примером", "Fill in made-up answers")) }
-                    button.second name="act" value="print" { (l.t("Печатный вид", "Printout")) }
+                    button.second name="act" value="print" { (l.t("Показать печатный вид", "Show the printout")) }
                 }
             }
         }

@@ -115,7 +115,7 @@ fn set_panel(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, off
                 @if !sending.is_empty() { p { (sending) } }
                 @if !free && !set.reason.is_empty() { p.lacking { (l.t("Комплект неполон: ", "Incomplete: ")) (set.reason) } }
                 @if free {
-                    @if set.paper_gaps.is_empty() { p { (l.t("На бумаге он полон.", "On paper it is complete.")) } } @else { p.lacking { (lacking(l, &set.paper_gaps)) } }
+                    @if set.paper_gaps.is_empty() { p { (l.t("Все бумажные документы собраны.", "On paper it is complete.")) } } @else { p.lacking { (lacking(l, &set.paper_gaps)) } }
                     p.unprinted { a href="/transfers" { (l.t("К реестрам передачи", "To the transfer registers")) } }
                     @if !set.asks.is_empty() {
                         details.unprinted {

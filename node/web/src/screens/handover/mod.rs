@@ -1,10 +1,13 @@
-//! The transfer of cases to authorities, and the office's inbox (R-C4, R-C17).
+//! The transfer of cases to authorities and other offices, and the office's inbox (R-C4, R-C17).
 //!
 //! `overview` lists waiting cases and unfinished transfer registers, `register` shows one register, `inbox`
 //! lists electronic applications, and `case` renders the related panels on a case's page.
+//! `offices` has what only registers between offices need, and `courier` the courier's pages.
 
 pub mod case;
+mod courier;
 mod inbox;
+mod offices;
 mod overview;
 mod register;
 
@@ -30,6 +33,8 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(overview::routes())
         .merge(register::routes())
         .merge(inbox::routes())
+        .merge(offices::routes())
+        .merge(courier::routes())
         .merge(case::routes())
 }
 
@@ -149,7 +154,11 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
             line_label(l, line.state()).to_lowercase(),
             l.t("Реестр №", "Register"),
             transfer.number,
-            l.t("осталось у ведомства:", "still out:"),
+            if transfer.to_office.is_empty() {
+                l.t("осталось у ведомства:", "still out:")
+            } else {
+                l.t("ещё в пути:", "on the way:")
+            },
             transfer.out,
         )
     });
@@ -159,7 +168,9 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
 fn title(l: Language, transfer: &v1::Transfer) -> String {
     let text = match transfer.purpose() {
         TransferPurpose::Unclaimed => l.t("Реестр невостребованных №", "Register of unclaimed results"),
-        TransferPurpose::Sets | TransferPurpose::Unspecified => l.t("Реестр передачи №", "Transfer register"),
+        TransferPurpose::Sets | TransferPurpose::Office | TransferPurpose::Unspecified => {
+            l.t("Реестр передачи №", "Transfer register")
+        }
     };
     format!("{text} {}", transfer.number)
 }
@@ -182,6 +193,7 @@ const fn line_label(l: Language, state: TransferLineState) -> &'static str {
         TransferLineState::RefusalBack => l.t("Получен отказ", "Refusal back"),
         TransferLineState::PapersBack => l.t("Документы вернулись", "Papers back"),
         TransferLineState::Returned => l.t("Возвращено в ведомство", "Returned to the authority"),
+        TransferLineState::Delivered => l.t("Доставлено", "Delivered"),
         TransferLineState::Astray => l.t("Не передано: проверьте дело", "Not handed over: look at the case"),
         TransferLineState::Unspecified => l.t("Ждём ответа", "Awaited"),
     }

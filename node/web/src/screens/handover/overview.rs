@@ -1,13 +1,15 @@
 //! The transfer overview: cases waiting for a register, unfinished registers, and the scanner field for cases
 //! that return from authorities.
 
-use super::{ReturnForm, ScanOutcome, check_off, return_form, state_label, title};
+use super::{ReturnForm, ScanOutcome, check_off, offices, return_form, state_label, title};
 use crate::{
     error::PageResult,
     forms,
     screens::{
         cases::{CASE_ROLES, catalogue::Titles},
         lists::every,
+        names::{Names, named},
+        region::office_names,
         url_with,
     },
     server::App,
@@ -39,6 +41,11 @@ pub fn routes() -> Router<Arc<App>> {
 /// The maximum number of unfinished registers displayed. The rest appear in the full list.
 const UNFINISHED_MAX: u32 = 100;
 
+pub fn unfinished(office: &str) -> v1::ListTransfersRequest {
+    let office = office.to_owned();
+    v1::ListTransfersRequest { office, unfinished: true, page_size: UNFINISHED_MAX, ..Default::default() }
+}
+
 async fn show(signed: SignedIn) -> PageResult<Markup> {
     render(&signed, &ScanOutcome::default()).await
 }
@@ -67,24 +74,21 @@ pub async fn ready(
 async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, &signed.office()?.code);
-    let request = v1::ListTransfersRequest {
-        office: office.clone(),
-        unfinished: true,
-        page_size: UNFINISHED_MAX,
-        ..Default::default()
-    };
-    let (titles, listed) = tokio::try_join!(Titles::load(signed), signed.call(request))?;
+    let request = unfinished(office);
+    let (titles, names, listed) =
+        tokio::try_join!(Titles::load(signed), office_names(signed), signed.call(request))?;
     // Between two barcode scans, skip the lists of ready cases, which are slow because they go through all of
     // the office's cases.
     let scanning = outcome.note.is_some();
-    let (sets, unclaimed) = match scanning {
+    let (sets, unclaimed, between_offices) = match scanning {
         true => Default::default(),
         false => tokio::try_join!(
             ready(signed, office, "", TransferPurpose::Sets),
             ready(signed, office, "", TransferPurpose::Unclaimed),
+            offices::sections(signed, &names, &listed.transfers),
         )?,
     };
-    let heading = l.t("Передача в ведомства", "Transfer to authorities");
+    let heading = l.t("Передача документов", "Transfer of documents");
     let content = html! {
         h1 { (heading) }
         (outcome.render(l))
@@ -101,9 +105,10 @@ async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> 
                 (waiting(signed, &titles, &unclaimed, &listed.transfers))
             }
         }
+        (between_offices)
         section #unfinished {
             h2 { (l.t("Реестры в работе", "Registers under way")) }
-            (registers(signed, &titles, &listed.transfers)?)
+            (registers(signed, &titles, &names, &listed.transfers)?)
             p { a href="/transfers/all" { (l.t("Все реестры передачи", "All transfer registers")) } }
         }
     };
@@ -141,7 +146,7 @@ fn waiting(
                     td { (all) @if incomplete > 0 { " " span.tag.soon { (l.t("неполных: ", "incomplete: ")) (incomplete) } } }
                     td.actions {
                         @if let Some(open) = open(authority) { a href=(format!("/transfers/{}", open.transfer_id)) { (l.t("В реестр № ", "To register ")) (open.number) } }
-                        (action_form("/transfers/new", l.t("Новый реестр", "New register"), "", "small", html! {
+                        (action_form("/transfers/new", l.t("Создать реестр", "Create a register"), "", "small", html! {
                             input type="hidden" name="authority" value=(authority);
                             input type="hidden" name="purpose" value=(purpose);
                         }))
@@ -152,7 +157,12 @@ fn waiting(
     }
 }
 
-fn registers(signed: &SignedIn, titles: &Titles, transfers: &[v1::Transfer]) -> PageResult<Markup> {
+fn registers(
+    signed: &SignedIn,
+    titles: &Titles,
+    names: &Names,
+    transfers: &[v1::Transfer],
+) -> PageResult<Markup> {
     let (l, offset) = (signed.l, signed.office()?.utc_offset_minutes);
     if transfers.is_empty() {
         return Ok(empty_message(l.t("Таких реестров нет", "There are no such registers")));
@@ -160,13 +170,13 @@ fn registers(signed: &SignedIn, titles: &Titles, transfers: &[v1::Transfer]) -> 
     Ok(html! {
         table {
             thead { tr {
-                th { (l.t("Реестр", "Register")) } th { (l.t("Ведомство", "Authority")) } th { (l.t("Состояние", "State")) }
-                th.number { (l.t("Дел", "Cases")) } th.number { (l.t("Не вернулось", "Still out")) }
+                th { (l.t("Реестр", "Register")) } th { (l.t("Куда", "To")) } th { (l.t("Состояние", "State")) }
+                th.number { (l.t("Дел", "Cases")) } th.number { (l.t("В ведомстве или в пути", "Still out")) }
             } }
             tbody { @for one in transfers {
                 tr {
                     th scope="row" { a href=(format!("/transfers/{}", one.transfer_id)) { (title(l, one)) } }
-                    td { (titles.authority(&one.authority)) }
+                    td { @if one.to_office.is_empty() { (titles.authority(&one.authority)) } @else { (named(names, &one.to_office)) } }
                     td { (state_label(l, one.state())) @if one.state() == TransferState::HandedOver { " " (time::date(one.handed_over_at.as_ref(), offset)) } }
                     td.number { (one.cases) }
                     td.number.out { @if one.out > 0 { (one.out) } }
@@ -187,11 +197,12 @@ async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Mar
     let l = signed.l;
     let office = signed.office()?.code.clone();
     let request = v1::ListTransfersRequest { office, page_token: query.page, ..Default::default() };
-    let (titles, listed) = tokio::try_join!(Titles::load(&signed), signed.call(request))?;
+    let (titles, names, listed) =
+        tokio::try_join!(Titles::load(&signed), office_names(&signed), signed.call(request))?;
     let heading = l.t("Все реестры передачи", "All transfer registers");
     let content = html! {
         h1 { (heading) }
-        (registers(&signed, &titles, &listed.transfers)?)
+        (registers(&signed, &titles, &names, &listed.transfers)?)
         @if !listed.next_page_token.is_empty() {
             p { a href=(url_with("/transfers/all", &[("page", &listed.next_page_token)])) { (l.t("Дальше", "Next page")) } }
         }
@@ -204,6 +215,7 @@ async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Mar
 struct OpenForm {
     request: String,
     authority: String,
+    to_office: String,
     purpose: i32,
 }
 
@@ -213,6 +225,7 @@ async fn open(signed: SignedIn, Form(new): Form<OpenForm>) -> PageResult<Redirec
         meta: forms::meta(&new.request, 0),
         office: signed.office()?.code.clone(),
         authority: new.authority,
+        to_office: new.to_office,
         purpose: new.purpose,
     };
     let transfer = signed.call(request).await?.transfer.unwrap_or_default();

@@ -2,8 +2,8 @@
 //! that return.
 
 use super::{
-    ReturnForm, ScanOutcome, case_link, check_off, lacking, line_label, overview::ready, return_form,
-    scanner_field, state_label, title,
+    ReturnForm, ScanOutcome, case_link, check_off, lacking, line_label, offices, overview::ready,
+    return_form, scanner_field, state_label, title,
 };
 use crate::{
     error::{PageError, PageResult},
@@ -11,6 +11,8 @@ use crate::{
     screens::{
         cases::{CASE_ROLES, catalogue::Titles, offset},
         files::{self, UploadForm},
+        names::{Names, named},
+        region::{office_names, works_in},
         url_with,
     },
     server::App,
@@ -28,7 +30,7 @@ use axum::{
     routing::{get, post},
 };
 use maud::{Markup, html};
-use okno_client::v1::{self, TransferLineState, TransferState};
+use okno_client::v1::{self, TransferLineState, TransferPurpose, TransferState};
 use serde::Deserialize;
 use std::sync::Arc;
 
@@ -69,7 +71,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     render(&signed, &id, &ScanOutcome::default()).await
 }
 
-async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResult<Markup> {
+pub async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let fetch = signed.call(v1::GetTransferRequest { transfer_id: id.to_owned(), read: None });
@@ -77,14 +79,25 @@ async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResul
     let transfer = answer.transfer.unwrap_or_default();
     let here = format!("/transfers/{}", transfer.transfer_id);
     let open = transfer.state() == TransferState::Open;
-    let offered = match open {
+    let between = transfer.purpose() == TransferPurpose::Office;
+    let names = if between { office_names(signed).await? } else { Names::default() };
+    let mut offered = match open {
         true => ready(signed, &transfer.office, &transfer.authority, transfer.purpose()).await?,
         false => Vec::new(),
     };
+    offered.retain(|one| !between || offices::issuer(one) == transfer.to_office);
+    // A back office takes accepted cases, complete or not, and passes them on to the authorities.
+    let mut accepted = match open && between {
+        true => ready(signed, &transfer.office, "", TransferPurpose::Sets).await?,
+        false => Vec::new(),
+    };
+    accepted.iter_mut().for_each(|one| one.gaps.clear());
     let heading = title(l, &transfer);
     let content = html! {
         h1 { (heading) " " span.state #transfer-state { (state_label(l, transfer.state())) } }
-        p.subject { (titles.authority(&transfer.authority)) }
+        p.subject {
+            @if between { (named(&names, &transfer.office)) " → " (named(&names, &transfer.to_office)) } @else { (titles.authority(&transfer.authority)) }
+        }
         (outcome.render(l))
         div.columns.transfer {
             div {
@@ -94,9 +107,18 @@ async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResul
                         div.scanner { (scanner_field(l)) button { (l.t("Внести", "Add")) } }
                     }
                 }
-                @if transfer.state() == TransferState::HandedOver { (return_form(l, &format!("{here}/back"), outcome)) }
+                @if transfer.state() == TransferState::HandedOver {
+                    @if !between { (return_form(l, &format!("{here}/back"), outcome)) }
+                    @else if works_in(signed, &transfer.to_office) { (offices::receive_form(l, &here, outcome)) }
+                }
                 (lines(signed, &transfer, &titles, &here))
-                @if !offered.is_empty() { (offers(l, &offered[..offered.len().min(OFFERED_MAX)], &titles, &here)) }
+                @if !offered.is_empty() { (offers(l, "offered", &offered, &titles, &here)) }
+                @if !accepted.is_empty() {
+                    details.handover.unprinted {
+                        summary { (l.t("Принятые дела, если это реестр для бэк-офиса", "Accepted cases, if the register goes to a back office")) }
+                        (offers(l, "accepted", &accepted, &titles, &here))
+                    }
+                }
             }
             div { @if open { (to_hand_over(signed, &transfer, &here)) } @else { (handed_over(signed, &transfer, &here)) } }
         }
@@ -107,12 +129,13 @@ async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResul
 fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str) -> Markup {
     let (l, offset) = (signed.l, offset(signed, &transfer.office));
     let today = time::today(offset).to_string();
+    let between = transfer.purpose() == TransferPurpose::Office;
     let open = transfer.state() == TransferState::Open;
     html! {
         section #lines {
             h2 {
                 (l.t("Дела в реестре", "Cases on it")) " " span.count { (transfer.cases) }
-                @if transfer.out > 0 { " " span.tag.soon #out { (l.t("не вернулось: ", "still out: ")) (transfer.out) } }
+                @if transfer.out > 0 { " " span.tag.soon #out { (if between { l.t("в пути: ", "on the way: ") } else { l.t("не вернулось: ", "still out: ") }) (transfer.out) } }
             }
             @if transfer.lines.is_empty() { (empty_message(l.t("Ни одного", "None"))) } @else {
                 table {
@@ -131,6 +154,16 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
                             }
                             @if open {
                                 td.actions { (action_form(&format!("{here}/remove"), l.t("Убрать", "Take off"), "", "small", html! { input type="hidden" name="case" value=(case.case_id); })) }
+                            } @else if between && line.state() == TransferLineState::Out {
+                                td.stands {
+                                    strong { (l.t("В пути", "On the way")) }
+                                    @if works_in(signed, &transfer.office) {
+                                        details.unprinted {
+                                            summary { (l.t("Не доставлено?", "Not delivered?")) }
+                                            (action_form(&format!("{here}/remove"), l.t("Принять обратно", "Take it back"), "", "small", html! { input type="hidden" name="case" value=(case.case_id); }))
+                                        }
+                                    }
+                                }
                             } @else {
                                 td.stands {
                                     strong { (line_label(l, line.state())) } br;
@@ -152,11 +185,12 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
     }
 }
 
-fn offers(l: Language, offered: &[v1::ReadyCase], titles: &Titles, here: &str) -> Markup {
+fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, here: &str) -> Markup {
+    let offered = &offered[..offered.len().min(OFFERED_MAX)];
     let complete = offered.iter().filter(|one| one.gaps.is_empty()).filter_map(|one| one.case.as_ref());
     let complete: Vec<_> = complete.map(|case| case.case_id.as_str()).collect();
     html! {
-        section #offered.unprinted {
+        section.unprinted id=(id) {
             h2 { (l.t("Можно внести", "Can be added")) " " span.count { (offered.len()) } }
             @if complete.len() > 1 {
                 (action_form(&format!("{here}/add-all"), &format!("{} ({})", l.t("Внести все полные", "Add all complete ones"), complete.len()), "", "small", html! {
@@ -189,19 +223,23 @@ fn offers(l: Language, offered: &[v1::ReadyCase], titles: &Titles, here: &str) -
 fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Markup {
     let l = signed.l;
     let printed = transfer.print.is_some();
+    let taker = match transfer.purpose() {
+        TransferPurpose::Office => l.t("Курьер", "Courier"),
+        _ => l.t("Кто принял в ведомстве", "Taken for the authority by"),
+    };
     html! {
         section #hand-over.panel.unprinted {
             h2 { (l.t("Передать", "Hand over")) }
             @if transfer.cases == 0 { p { (l.t("Внесите дела, затем напечатайте реестр.", "Add cases, then print the register.")) } } @else {
-                @if !printed { p { (l.t("Напечатайте реестр и подпишите его вместе с представителем ведомства. Если дела в нём изменятся, печатать надо заново.", "Print the register, and sign it together with the authority's representative. If its cases change, it is printed anew.")) } }
+                @if !printed { p { (l.t("Напечатайте реестр и подпишите его вместе с тем, кто забирает документы. Если дела в нём изменятся, печатать надо заново.", "Print the register, and sign it together with whoever takes the paper. If its cases change, it is printed anew.")) } }
                 (action_form(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print anew") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed { "small" } else { "" }, html! {}))
             }
             @if printed {
                 form method="post" action=(format!("{here}/hand-over")) data-steps {
                     (request())
                     (field(Field { name: "given_by", label: l.t("Кто передал", "Given by"), value: &signed.me.name, required: true, ..Field::default() }))
-                    (field(Field { name: "taken_by", label: l.t("Кто принял в ведомстве", "Taken for the authority by"), required: true, ..Field::default() }))
-                    button { (l.t("Подписан и передан", "Signed and handed over")) }
+                    (field(Field { name: "taken_by", label: taker, required: true, ..Field::default() }))
+                    button { (l.t("Отметить передачу", "Record the handover")) }
                 }
             }
             details.discard {
@@ -226,10 +264,12 @@ fn handed_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Markup
                     p { a href=(url_with(&format!("/print/{}", sheet.id), &[("back", here)])) { (l.t("Реестр, как он напечатан", "The register as printed")) } }
                 }
                 @for scan in &transfer.scans { p.signed { a href=(files::link(scan)) download { (l.t("Скан: ", "Scan: ")) (scan.name) } } }
-                form.unprinted method="post" action=(format!("/files{here}")) enctype="multipart/form-data" {
-                    (request())
-                    (files::field("signed", l.t("Скан с подписями", "Scan with the signatures"), files::SHEETS, true))
-                    button.small { (l.t("Приложить", "Attach")) }
+                @if works_in(signed, &transfer.office) {
+                    form.unprinted method="post" action=(format!("/files{here}")) enctype="multipart/form-data" {
+                        (request())
+                        (files::field("signed", l.t("Скан с подписями", "Scan with the signatures"), files::SHEETS, true))
+                        button.small { (l.t("Приложить", "Attach")) }
+                    }
                 }
             }
         }

@@ -99,7 +99,7 @@ fn cases(signed: &SignedIn, warning: &v1::TroubleSign) -> Markup {
             tbody { @for case in &warning.cases {
                 @let number = if case.case_number.is_empty() { l.t("Черновик", "Draft").to_owned() } else { labels::number(&case.case_number) };
                 tr {
-                    th scope="row" { @if signed.is("head") { a href=(format!("/cases/{}", case.case_id)) { (number) } } @else { (number) } }
+                    th scope="row" { @if signed.is("head") || signed.is("director") { a href=(format!("/cases/{}", case.case_id)) { (number) } } @else { (number) } }
                     td { (case.service) } td { (time::day(&case.day)) }
                 }
             } }

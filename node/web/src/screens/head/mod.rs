@@ -6,6 +6,7 @@ mod consultations;
 pub(super) mod csv;
 mod deadlines;
 mod early_warnings;
+mod network;
 mod now;
 mod office_server;
 mod period;
@@ -28,6 +29,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
+        .route("/director", get(network::show))
         .route("/head", get(now::show))
         .route("/head/now", get(now::fragment))
         .route("/head/period", get(statistics::show))

@@ -112,13 +112,13 @@ impl Now<'_> {
             dl.cards {
                 div { dt { (l.t("Ждут, человек", "People waiting")) } dd #waiting { (self.waiting.len()) }
                     dd.more.bad[late > 0] { (l.t("дольше нормы: ", "beyond the norm: ")) (late) } }
-                div { dt { (l.t("Дольше всех ждёт, мин:с", "Longest wait, min:s")) }
+                div { dt { (l.t("Самое долгое ожидание", "Longest wait")) }
                     @match self.waiting.first() {
                         Some(ticket) => { dd { (time::running(ticket.waits_from.as_ref())) } dd.more { (l.t("талон ", "ticket ")) (ticket.number) } }
                         None => dd { "—" },
                     } }
                 div { dt { (l.t("У окон, человек", "People at windows")) } dd { (visitors) } }
-                div { dt { (l.t("Принимают окон", "Windows at work")) } dd { (open) " " small { (l.t("из ", "of ")) (self.desks.len()) } }
+                div { dt { (l.t("Открыто окон", "Windows at work")) } dd { (open) " " small { (l.t("из ", "of ")) (self.desks.len()) } }
                     dd.more { (l.t("перерыв: ", "on a break: ")) (count(|desk| desk.state() == DeskState::Break)) }
                     @if lost > 0 { dd.more.bad { (l.t("без компьютера: ", "without a computer: ")) (lost) } } }
                 div { dt { (l.t("Обслужено сегодня", "Served today")) } dd { (all.served) }

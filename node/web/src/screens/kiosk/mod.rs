@@ -139,7 +139,7 @@ async fn begin(device: Device) -> PageResult<Markup> {
                 button.second name="language" value=(l.other().tag()) lang=(l.other().tag()) { (l.t("English", "По-русски")) }
             }
         }
-        h1 { (l.t("Зачем вы пришли?", "What brings you here?")) }
+        h1 { (l.t("Чем мы можем помочь?", "What brings you here?")) }
         (place.form(html! {
             div.tiles data-back="/kiosk/over" data-after=(if l == Language::Russian { 300 } else { 60 }) {
                 a.tile.first href="/kiosk/services" {

@@ -10,6 +10,8 @@ pub fn occasion(l: Language, occasion: &str) -> &str {
         "accepted" => l.t("Документы приняты", "Accepted"),
         "suspended" => l.t("Дело приостановлено", "Suspended"),
         "resumed" => l.t("Дело возобновлено", "Resumed"),
+        "extended" => l.t("Срок продлён", "The term is extended"),
+        "corrected" => l.t("Прошлое сообщение ошибочно", "The last notice was a mistake"),
         "refused" => l.t("Отказ ведомства", "Refused by the authority"),
         "ready" => l.t("Готово к выдаче", "Ready"),
         "storage-ending" => l.t("Кончается срок хранения", "Storage ends"),

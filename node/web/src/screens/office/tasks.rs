@@ -77,7 +77,7 @@ fn card(l: Language, office: &v1::Office, task: &v1::OfficeTask) -> Markup {
                 input type="hidden" name="office" value=(office.code);
                 input type="hidden" name="number" value=(task.number);
                 (field(Field { name: "note", id: &id, label: l.t("Что сделано", "What was done"), required: true, ..Field::default() }))
-                button { (l.t("Разобрано", "Close")) span.unseen { " № " (task.number) } }
+                button { (l.t("Закрыть расхождение", "Close")) span.unseen { " № " (task.number) } }
             }
         }
     }

@@ -93,9 +93,11 @@ pub async fn list(signed: &SignedIn, case: &str) -> PageResult<Vec<v1::CasePrint
 /// Returns the forms that apply to the case in its current state.
 fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
     let has_step = |name: &str| case.steps.iter().any(|step| step.step == name);
-    let accepted = has_step("accept");
+    let accepted = has_step("accept") || !case.old_number.is_empty();
     let registered = accepted || has_step("register_result");
-    let refused = !registered || case.steps.iter().any(|step| step.to() == CaseState::Refused);
+    let refused = !registered
+        || case.steps.iter().any(|step| step.to() == CaseState::Refused)
+        || case.outcome() == v1::CaseOutcome::Refusal;
     let issued = !case.received_by.is_empty();
     let unpaid = case.fee.as_ref().is_some_and(|fee| fee.status() == v1::FeeStatus::Due);
     let all = [
@@ -112,7 +114,10 @@ fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
 /// Renders buttons for the forms that a visitor signs along with the receipt. Each returns to the receipt
 /// after printing.
 pub fn beside_receipt(l: Language, case: &str) -> Markup {
-    let buttons = [("application", name(l, "application")), ("consent", l.t("Согласие", "Consent"))];
+    let buttons = [
+        ("application", l.t("Напечатать заявление", "Print the application")),
+        ("consent", l.t("Напечатать согласие", "Print the consent")),
+    ];
     html! { @for (form, words) in buttons {
         @let fields = html! {
             input type="hidden" name="form" value=(form);

@@ -78,7 +78,13 @@ fn local_path(path: &str) -> Option<&str> {
     (plain && path.starts_with('/') && !path.starts_with("//")).then_some(path)
 }
 
-fn printed(signed: &SignedIn, title: &str, html: &str, notes: Markup, query: &PrintQuery) -> Markup {
+pub(super) fn printed(
+    signed: &SignedIn,
+    title: &str,
+    html: &str,
+    notes: Markup,
+    query: &PrintQuery,
+) -> Markup {
     let l = signed.l;
     let content = html! {
         h1.unseen { (title) }
@@ -94,7 +100,7 @@ fn printed(signed: &SignedIn, title: &str, html: &str, notes: Markup, query: &Pr
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct PrintQuery {
+pub(super) struct PrintQuery {
     /// If it is non-empty, the sheet prints as soon as the page opens.
     print: String,
     back: String,

@@ -33,8 +33,8 @@ fn selection(query: &FormPairs) -> v1::ListErasuresRequest {
 /// Renders the links to the two documents for the erased records that `selection` names.
 pub(super) fn links(l: Language, selection: &[(&str, &str)]) -> Markup {
     html! { p {
-        a.button.second #act href=(url_with("/privacy/erased/act", selection)) { (l.t("Акт об уничтожении", "Act of destruction")) } " "
-        a.button.second #extract href=(url_with("/privacy/erased/extract", selection)) { (l.t("Выгрузка из журнала", "Log extract")) }
+        a.button.second #act href=(url_with("/privacy/erased/act", selection)) { (l.t("Составить акт об уничтожении", "Draw up the act of destruction")) } " "
+        a.button.second #extract href=(url_with("/privacy/erased/extract", selection)) { (l.t("Выгрузить журнал", "Export the log")) }
     } }
 }
 

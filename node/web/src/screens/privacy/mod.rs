@@ -62,8 +62,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// Checks the role, and returns the region's UTC offset in minutes.
 async fn enter(signed: &SignedIn) -> PageResult<i32> {
     signed.require_role(RESPONSIBLE)?;
-    let offices = signed.call(v1::ListOfficesRequest { page_size: 1, ..Default::default() }).await?.offices;
-    Ok(offices.first().map_or(0, |office| office.utc_offset_minutes))
+    super::names::region_offset(&signed.visit).await
 }
 
 /// Renders a page under the tab at `path`. An empty `title` stands for the tab's.

@@ -83,7 +83,7 @@ pub(super) async fn list(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
     let found = signed.call(request).await?;
     let content = html! {
         p {
-            a.button #new href="/privacy/new" { (l.t("Новое обращение", "New request")) } " "
+            a.button #new href="/privacy/new" { (l.t("Принять обращение", "Take a request")) } " "
             @if open_only { a href="/privacy?all=1" { (l.t("Показать и закрытые", "Show closed ones too")) } }
         }
         @if found.requests.is_empty() { (empty_message(l.t("Обращений нет.", "There are no requests."))) } @else {
@@ -215,7 +215,7 @@ pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult
         @if one.outcome.is_empty() {
             p { (advice) }
             p {
-                a.button.second #answer-sheet href=(format!("{here}/answer")) { (l.t("Сведения для человека", "The person's data")) } " "
+                a.button.second #answer-sheet href=(format!("{here}/answer")) { (l.t("Подготовить сведения", "Prepare the data")) } " "
                 a href=(format!("{here}/answer.json")) download { (l.t("Скачать в JSON", "Download as JSON")) }
             }
             form.panel #close method="post" action=(format!("{here}/close")) {

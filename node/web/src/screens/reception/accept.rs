@@ -11,8 +11,8 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::notices,
     screens::scans::case,
+    screens::{complex, notices},
 };
 use axum::{
     Form,
@@ -158,7 +158,10 @@ async fn fill(
         if let Some(lost) = scans.attach(reception, &case_id, &numbers, &contents.rows).await? {
             return Ok(Some(lost));
         }
+        complex::chosen(signed, &sent.request, &case_id, &sent.fields).await?;
         notices::chosen(signed, &sent.request, &case_id, &sent.fields).await?;
+        crate::screens::region::chosen(signed, &sent.request, case, sent.fields.get("issuing_office"))
+            .await?;
     }
     // Use this submission's request id rather than the one stored in the draft, so that a retry is decided
     // afresh after a refusal such as a missing calendar.

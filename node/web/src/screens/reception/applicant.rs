@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     error::PageResult,
+    screens::cases::find::Area,
     ui::{
         Language,
         parts::{Field, choice, field},
@@ -243,6 +244,7 @@ fn form(reception: &Reception, service: &v1::Service, n: usize) -> Markup {
                 button data-next autofocus[first.is_empty()] { (next) " " kbd { "Ctrl+Enter" } }
                 button.second name="go" value="back" { (l.t("Назад", "Back")) }
                 @if has_room { button.second name="go" value="add" { (l.t("Добавить участника", "Add a party")) } }
+                @if !complete && !reception.signed.visit.is_offline() { (visits::wider_button(l, "plain")) }
                 @if n > 0 { button.plain name="go" value="remove" { (l.t("Убрать этого участника", "Remove this party")) } }
             }
         }
@@ -310,19 +312,21 @@ fn lines(
     }
 }
 
-/// Prefills the form from earlier cases, if its number was submitted before the script could do so. Returns
-/// true if the person is known.
-async fn prefill(reception: &Reception, fields: &mut Fields) -> PageResult<bool> {
+/// Prefills the fields of the person under `prefix` from earlier cases. Returns true if the person is known.
+async fn prefill(reception: &Reception, area: Area, prefix: &str, fields: &mut Fields) -> PageResult<bool> {
     for name in visits::NUMBERS {
-        let Some(known) = visits::known(&reception.signed, name, fields.get(name)).await? else { continue };
-        for (name, text) in known.fields.iter().filter(|(name, _)| *name != "document_kind") {
+        let number = fields.get(&format!("{prefix}{name}")).to_owned();
+        let Some(known) = visits::known(&reception.signed, area, name, &number).await? else { continue };
+        for (name, text) in
+            known.fields.under(prefix).iter().filter(|(name, _)| !name.ends_with("document_kind"))
+        {
             if fields.get(name).is_empty() {
                 fields.set(name, text);
                 fields.set(format!("filled.{name}"), text);
             }
         }
         fields.set(
-            "filled_from",
+            format!("{prefix}filled_from"),
             visits::source(&reception.signed, &known.case.number, known.case.opened_at.as_ref()),
         );
         return Ok(true);
@@ -353,7 +357,23 @@ pub async fn next(mut reception: Reception, Form(form): Form<StepForm>) -> PageR
         fields.set("undo", "");
     }
     let onward = go.is_empty() || go == "add";
-    if undo || (onward && people::name(&fields).is_empty() && prefill(&reception, &mut fields).await?) {
+    let filled = if go == "region" {
+        let applicant = prefill(&reception, Area::Region, "", &mut fields).await?;
+        if !(prefill(&reception, Area::Region, REPRESENTATIVE, &mut fields).await? || applicant) {
+            return Err(crate::error::PageError::new(reception.l, reception.l.t(
+                "Ни в одном офисе такого заявителя нет. Проверьте номер документа, СНИЛС или ИНН либо заполните поля сами.",
+                "No office knows this applicant. Check the document's number, СНИЛС or ИНН, or fill in the fields.",
+            )));
+        }
+        true
+    } else {
+        // The number may have been submitted before the script could look it up.
+        !undo
+            && onward
+            && people::name(&fields).is_empty()
+            && prefill(&reception, Area::Office, "", &mut fields).await?
+    };
+    if undo || filled {
         reception.save(&base, &request, parties::changes(&reception.fields, n, fields)).await?;
         return Ok(reception.redirect_to_party(n));
     }

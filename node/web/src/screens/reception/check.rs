@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     error::PageResult,
-    screens::notices,
+    screens::{complex, notices},
     ui::{
         self, Language, labels,
         parts::{Field, field},
@@ -55,8 +55,12 @@ pub async fn show(reception: Reception) -> PageResult {
     let offer = if is_immediate {
         html! {}
     } else {
-        notices::offer(&reception.signed, &first).await?
+        let issuer = crate::screens::region::offer(&reception.signed, service.route());
+        let (notices, issuer) = tokio::join!(notices::offer(&reception.signed, &first), issuer);
+        html! { (issuer) (notices?) }
     };
+    let joining = complex::offer(&reception.signed, draft.get("complex"), !is_immediate).await?;
+    let offer = html! { (joining) (offer) };
     let content = html! {
         @if draft.has("sent_for_fee") {
             form.note method="post" action=(reception.path("fee")) {
@@ -139,7 +143,7 @@ pub async fn show(reception: Reception) -> PageResult {
             }
         }
         @if let Some(answers) = &answers { (acceptance(&reception, &service, answers, offer)) }
-        @else { p { a.button href=(reception.path("application")) autofocus { (l.t("К заявлению", "To the application")) } } }
+        @else { p { a.button href=(reception.path("application")) autofocus { (l.t("Заполнить заявление", "Fill in the application")) } } }
         (refusal(&reception, &service))
     };
     Ok(super::step(&reception, "check", Some(&service), content).into_response())
@@ -158,7 +162,7 @@ fn seen(reception: &Reception, service: &v1::Service) -> Markup {
 fn acceptance(reception: &Reception, service: &v1::Service, answers: &Answers, offer: Markup) -> Markup {
     let (l, asks_number) = (reception.l, service.route() == Route::ResultOnly);
     let label = match service.route() {
-        Route::OnTheSpot => l.t("Услуга оказана", "The service is done"),
+        Route::OnTheSpot => l.t("Оказать услугу", "Provide the service"),
         Route::ResultOnly => l.t("Перейти к выдаче", "Go on to handing out"),
         _ => l.t("Принять документы", "Take the documents in"),
     };

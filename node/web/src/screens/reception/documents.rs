@@ -307,7 +307,7 @@ fn form(reception: &Reception, service: &v1::Service, scans: &Scans) -> Markup {
                     @for row in &rows { (line(reception, scans, row, adding && !row.taken && row.kind.is_none())) }
                 }
             }
-            p { button.small name="more" value="1" { (l.t("Ещё документ", "Another document")) } }
+            p { button.small name="more" value="1" { (l.t("Добавить документ", "Add a document")) } }
             p.onward {
                 button data-next autofocus[!adding] { (l.t("Дальше: проверка", "Next: check")) " " kbd { "Ctrl+Enter" } }
                 button.second name="go" value=(if service.has_form { "application" } else { "applicant" }) { (l.t("Назад", "Back")) }

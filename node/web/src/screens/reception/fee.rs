@@ -114,7 +114,7 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Marku
         } @else if payment.due > 0 {
             p.note role="status" { (l.t("Оплата не подтверждена.", "The payment is not confirmed.")) }
             @if !reception.is_sealed() {
-                p { a.button.second href=(reception.path("fee")) { (l.t("Льгота, квитанция, проверка оплаты", "Exemption, slip, payment check")) } }
+                p { a.button.second href=(reception.path("fee")) { (l.t("Оформить оплату или льготу", "Record the payment or an exemption")) } }
             }
         }
     }

@@ -1,10 +1,10 @@
 //! The receipt for accepted documents. It is printed at acceptance and can be reprinted at any time, exactly
-//! as it was signed.
+//! as it was signed. A case of a complex request shows the request's common receipt instead.
 
 use super::{draft::Reception, people, visits};
 use crate::{
     error::{PageError, PageResult},
-    screens::{handover, prints},
+    screens::{complex, handover, prints},
     ui::{labels, page, parts::request},
     visit::SignedIn,
 };
@@ -52,6 +52,15 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
         let page = if case.state() == CaseState::ReadyForIssue { "handing-out" } else { "cases" };
         return Ok(Redirect::to(&format!("/{page}/{id}")).into_response());
     }
+    // Every case stores its own receipt, which records what was accepted and promised.
+    let (stored, request_of_case) = tokio::try_join!(
+        prints::stored_sheet(&signed, &id, "receipt", query.print),
+        complex::of(&signed, &id)
+    )?;
+    let sheet = match request_of_case {
+        Some(_) => prints::sheet(l, &complex::receipt(&signed, &id).await?, query.print),
+        None => stored,
+    };
     let done = match case.route() {
         Route::OnTheSpot => l.t("Услуга оказана, дело ", "The service is done, case "),
         _ => l.t("Документы приняты, дело ", "Taken in, case "),
@@ -67,12 +76,13 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
                 form method="post" action="/reception/again" {
                     (request())
                     input type="hidden" name="case" value=(id);
-                    button.second { (l.t("Ещё услуга", "Another service")) }
+                    button.second { (l.t("Оформить ещё услугу", "Add another service")) }
                 }
+                (complex::add_button(&signed, &case))
                 a href=(format!("/cases/{id}")) { (l.t("Открыть дело", "Open the case")) }
             }
         }
-        (prints::stored_sheet(&signed, &id, "receipt", query.print).await?)
+        (sheet)
     };
     Ok(page::full(&signed, title, content).into_response())
 }
@@ -97,6 +107,9 @@ async fn refusal_notice(signed: &SignedIn, id: &str, title: &str, print: bool) -
 #[derive(Debug, Deserialize)]
 pub struct AgainForm {
     case: String,
+    /// True if the new service is to join the complex request of that case.
+    #[serde(default)]
+    complex: bool,
 }
 
 /// Starts a new reception for another service, prefilled with the applicant of an existing case.
@@ -104,7 +117,10 @@ pub async fn again(mut reception: Reception, Form(form): Form<AgainForm>) -> Pag
     // If a reception has been started in the meantime, leave it unchanged.
     if reception.fields.is_empty() {
         let case = visits::case(&reception.signed, &form.case).await?;
-        let fields = case.applicants.first().map(people::write).unwrap_or_default();
+        let mut fields = case.applicants.first().map(people::write).unwrap_or_default();
+        if form.complex {
+            fields.set("complex", case.case_id);
+        }
         reception.save(&reception.base(), "", fields).await?;
     }
     Ok(Redirect::to("/reception").into_response())

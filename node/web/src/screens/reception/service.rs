@@ -233,7 +233,7 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
             }
             p.advice {
                 (l.t("Только ответили на вопрос? ", "Only answered a question? "))
-                button.small name="consultation" value="" { (l.t("Консультация без услуги", "Advice without a service")) }
+                button.small name="consultation" value="" { (l.t("Проконсультировать без услуги", "Advise without a service")) }
             }
         }
     };
@@ -272,7 +272,7 @@ fn hits(l: Language, list: &ServiceList, services: &[&v1::ServiceSummary], focus
                         }
                     }
                     a href=(guides::url(&service.code)) tabindex="-1" { (l.t("Подсказки", "Guide")) span.unseen { ": " (name) } }
-                    button.small name="consultation" value=(service.code) { (l.t("Консультация", "Advice")) span.unseen { ": " (name) } }
+                    button.small name="consultation" value=(service.code) { (l.t("Проконсультировать", "Advise")) span.unseen { ": " (name) } }
                 }
             }
         }

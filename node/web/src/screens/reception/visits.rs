@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     error::PageResult,
+    screens::cases::find::Area,
     ui::{Language, labels, time},
     visit::SignedIn,
 };
@@ -78,23 +79,34 @@ fn complete_number(name: &str, text: &str) -> Option<String> {
 pub struct Known {
     pub fields: Fields,
     /// The most recent case in which the person appears.
-    pub case: v1::Case,
+    pub case: v1::CaseSummary,
 }
 
 /// Looks up the person whose number is in the field `name`, as an applicant or as a representative. The
 /// latest case takes precedence, and earlier ones fill its gaps, such as a representative's date of birth.
-pub async fn known(signed: &SignedIn, name: &str, text: &str) -> PageResult<Option<Known>> {
+pub async fn known(signed: &SignedIn, area: Area, name: &str, text: &str) -> PageResult<Option<Known>> {
     let Some(number) = complete_number(name, text) else { return Ok(None) };
     let mut known: Option<Known> = None;
-    for summary in cases_of(signed, &number).await?.iter().rev().take(VISITS_MAX) {
-        let case = case(signed, &summary.case_id).await?;
-        let people = case.applicants.iter().map(people::write);
+    let newest_first = match area {
+        Area::Office => cases_of(signed, &number).await?.into_iter().rev().collect(),
+        Area::Region => {
+            let filter = Some(v1::CaseFilter { by: Some(By::Applicant(number.clone())) });
+            signed.call(v1::SearchRegionRequest { read: None, filter }).await?.cases
+        }
+    };
+    for summary in newest_first.into_iter().take(VISITS_MAX) {
+        let case_id = summary.case_id.clone();
+        let applicants = match area {
+            Area::Office => case(signed, &case_id).await?.applicants,
+            Area::Region => signed.call(v1::GetRegionCaseRequest { read: None, case_id }).await?.applicants,
+        };
+        let people = applicants.iter().map(people::write);
         let mut people = people.flat_map(|all| [all.within(REPRESENTATIVE), all]);
         let Some(mut fields) = people.find(|person| is_same(person.get(name), &number)) else { continue };
         fields.retain(|name, _| {
             !name.starts_with(REPRESENTATIVE) && !NEVER_FILLED.iter().any(|no| name.starts_with(no))
         });
-        let known = known.get_or_insert_with(|| Known { fields: Fields::default(), case });
+        let known = known.get_or_insert_with(|| Known { fields: Fields::default(), case: summary });
         // The parts of two addresses must not be mixed.
         if known.fields.iter().any(|(name, _)| name.starts_with("address")) {
             fields.retain(|name, _| !name.starts_with("address"));
@@ -128,7 +140,7 @@ pub async fn show(signed: SignedIn, Form(query): Form<Fields>) -> PageResult {
     if !NUMBERS.contains(&name) || complete_number(name, text).is_none() {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
-    let answer: Response = match known(&signed, name, text).await? {
+    let answer: Response = match known(&signed, Area::Office, name, text).await? {
         Some(known) => {
             let fields = known.fields.under(prefix);
             let from = source(&signed, &known.case.number, known.case.opened_at.as_ref());
@@ -145,13 +157,20 @@ pub async fn show(signed: SignedIn, Form(query): Form<Fields>) -> PageResult {
         // Say that the document is unknown, not the person, who may have come before with another document
         // and be known by СНИЛС.
         None if name == "document" => {
-            let message =
-                signed.l.t("С этим документом ещё не приходили", "Nobody has come with this document before");
-            html! { p { small { (message) } } }.into_response()
+            let message = signed.l.t(
+                "С этим документом ещё не приходили в наш офис",
+                "Nobody has come to this office with this document",
+            );
+            html! { p { small { (message) } " " (wider_button(signed.l, "small")) } }.into_response()
         }
         None => StatusCode::NO_CONTENT.into_response(),
     };
     Ok(answer)
+}
+
+/// Renders the button that prefills the form from the cases of all offices.
+pub fn wider_button(l: Language, class: &str) -> Markup {
+    html! { button class=(class) name="go" value="region" { (l.t("Найти в других офисах", "Look in other offices")) } }
 }
 
 /// Describes the earlier case that supplied the data, e.g. `100 0000 0018 от 22.12.2026`.

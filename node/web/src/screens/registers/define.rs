@@ -59,9 +59,9 @@ async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Mar
     signed.require_role(ADMIN_ROLES)?;
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
-    let title = l.t("Реестры", "Registers");
+    let title = l.t("Реестры результатов", "Registers of results");
     let content = html! {
-        div.bar { h1 { (title) } a.button href=(format!("{PATH}/{NEW}")) { (l.t("Новый реестр", "New register")) } }
+        div.bar { h1 { (title) } a.button href=(format!("{PATH}/{NEW}")) { (l.t("Создать реестр", "Create a register")) } }
         @if query.has("saved") { (note(l, true, l.t("Реестр сохранён", "The register is saved"))) }
         (registers(l, PATH, &found))
     };

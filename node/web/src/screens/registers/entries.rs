@@ -41,7 +41,7 @@ async fn all(signed: SignedIn) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
-    let title = l.t("Реестры", "Registers");
+    let title = l.t("Реестры результатов", "Registers of results");
     let content = html! {
         h1 { (title) }
         (registers(l, "/registers", &found))

@@ -47,18 +47,16 @@ pub struct DeliveryForm {
     day: String,
 }
 
-/// Renders the fields for how a request was sent or, if `answer` is set, how its answer arrived. Both forms
-/// are on one page, so element ids are prefixed with the step.
-pub fn fields(l: Language, step: &str, answer: bool) -> Markup {
-    let id = |name: &str| format!("{step}-{name}");
-    let line = |name, label| field(Field { id: &id(name), name, label, ..Field::default() });
+/// Renders the fields for how a request was sent or, if `answer` is set, how its answer arrived.
+pub fn fields(l: Language, answer: bool) -> Markup {
+    let line = |name, label| field(Field { name, label, ..Field::default() });
     let means =
         serde_json::Value::from_iter(MEANS.map(|(means, ..)| i32::from(means).to_string())).to_string();
     html! {
         div.way {
             div.field {
-                label for=(id("way.means")) { (if answer { l.t("Как пришёл", "How it came") } else { l.t("Как отправлен", "How it goes") }) }
-                select id=(id("way.means")) name="way.means" {
+                label for="way.means" { (if answer { l.t("Как пришёл", "How it came") } else { l.t("Как отправлен", "How it goes") }) }
+                select id="way.means" name="way.means" {
                     option value="" { (l.t("не указывать", "not said")) }
                     @for (means, russian, english) in MEANS { option value=(i32::from(means)) { (l.t(russian, english)) } }
                 }

@@ -86,7 +86,7 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
     let again = format!("/cases/{id}/asks/again");
     html! {
         section.panel data-outcome=(answer.outcome) {
-            h2 { (title) " " (tag(l, &request, offline_ms)) }
+            h2 { (title) @if request.state != "answered" { " " (tag(l, &request, offline_ms)) } }
             @if answer.test { (note(l, false, l.t("Ответ из тестовой среды: к делу он не относится.", "It comes from a test environment, and says nothing about the case."))) }
             @if request.state != "refused" && !summary.is_empty() { p #summary { strong { (summary) } } }
             @if !meaning.is_empty() { p #advice { (meaning) } }

@@ -22,7 +22,16 @@ pub struct Requests {
     offline_ms: Option<i64>,
 }
 
+/// Returns true if the case needs this request and has not sent it.
+fn is_needed(proposal: &v1::RequestProposal) -> bool {
+    !proposal.reason.is_empty() && proposal.asked == 0
+}
+
 impl Requests {
+    pub fn are_needed(&self) -> bool {
+        self.proposed.proposals.iter().any(is_needed)
+    }
+
     /// Returns true if this section displays the interagency request with this number.
     pub fn has(&self, number: u32) -> bool {
         self.made.iter().any(|one| !one.letter && one.number == number)
@@ -59,7 +68,7 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
     let (id, several) = (case.case_id.as_str(), case.applicants.len() > 1);
     let all: Vec<_> =
         requests.proposed.proposals.iter().filter_map(|one| Some((one, one.kind.as_ref()?))).collect();
-    let needed: Vec<_> = all.iter().filter(|(one, _)| !one.reason.is_empty() && one.asked == 0).collect();
+    let needed: Vec<_> = all.iter().filter(|(one, _)| is_needed(one)).collect();
     let ready = needed.iter().filter(|(one, _)| one.ready).count();
     let form = |one: &v1::RequestProposal, kind: &v1::DataKind| {
         format!("/cases/{id}/ask/{}/{}", kind.code, one.applicant)

@@ -78,7 +78,7 @@ pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], pri
                 (fact(l.t("Квитирование", "Reconciliation"), reconciled(l, one.reconciled)))
             }
             @if printable && one.standing == "due" && one.payee.as_ref().is_some_and(|payee| !payee.account.is_empty()) {
-                (action_form(print, l.t("Платёжный документ", "Payment document"), "", "second", hidden("uin", &one.uin)))
+                (action_form(print, l.t("Напечатать платёжный документ", "Print the payment document"), "", "second", hidden("uin", &one.uin)))
             }
         } }
     } } }

@@ -111,8 +111,13 @@ fn both(old: &[String], new: &[String]) -> Vec<String> {
     old.iter().filter(|item| new.contains(item)).cloned().collect()
 }
 
-/// Returns the person with the rights of both entries, or `None` if their roles share none.
+/// Returns the person with the rights of both entries, or `None` if their roles share none or the person has left an
+/// authority or a department.
 fn common_person(old: &Person, new: &Person) -> Option<Person> {
+    let (was, is) = (&old.position, &new.position);
+    if was.authority != is.authority || (was.department != is.department && !is.department.is_empty()) {
+        return None;
+    }
     let role = match (old.role, new.role) {
         (old, new) if old == new => old,
         (Role::Head, Role::Officer) | (Role::Officer, Role::Head) => Role::Officer,

@@ -71,7 +71,13 @@ fn strings<T: FromIterator<String>>(items: &[&str]) -> T {
 }
 
 fn person(role: Role, offices: &[&str]) -> Person {
-    Person { id: "anna".into(), name: "Примерова".into(), role, offices: strings(offices) }
+    Person {
+        id: "anna".into(),
+        name: "Примерова".into(),
+        role,
+        offices: strings(offices),
+        position: Default::default(),
+    }
 }
 
 #[test]

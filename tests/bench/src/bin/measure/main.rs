@@ -21,6 +21,7 @@
 //! - `measure calendar [CASES]`: a calendar change that moves the deadlines of open cases (100,000).
 //! - `measure erasure [CASES]`: a retention term that erases ended cases (100,000) beside running work; the time
 //!   and the share of freed bytes.
+//! - `measure import [CASES]`: `oknoctl import` of open cases (100,000) beside running work, and their export.
 //! - `measure intake [CASES]`: disk use over rounds of this many new cases (5,000), with and without a term.
 //! - `measure reports [SECONDS]`: commands at half load with and without report collection, in eight phases
 //!   of this length (15).
@@ -38,6 +39,7 @@
 mod boards;
 mod calendar;
 mod erasure;
+mod import;
 mod mains;
 mod maintenance;
 mod office;
@@ -101,6 +103,9 @@ fn main() -> ExitCode {
         "erasure" => {
             runtime.block_on(erasure::erasure(u32::try_from(small(number, 100_000)).unwrap_or(100_000)))
         }
+        "import" => {
+            runtime.block_on(import::import(u32::try_from(small(number, 100_000)).unwrap_or(100_000)))
+        }
         "intake" => runtime.block_on(erasure::intake(u32::try_from(small(number, 5_000)).unwrap_or(5_000))),
         "reports" => runtime.block_on(reports::reports(u32::try_from(small(number, 15)).unwrap_or(15))),
         "scans" => runtime.block_on(scans::scans(u32::try_from(small(number, 50)).unwrap_or(50))),
@@ -123,7 +128,7 @@ fn usage(problem: &str) -> ExitCode {
         "measure: {problem}\nusage: measure failover [N] | transfer [N] | rolling [N] | replace [N] | mains [N] | \
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
          calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG] | \
-         erasure [CASES] | intake [CASES] | \
+         erasure [CASES] | import [CASES] | intake [CASES] | \
          strangers [CONNECTIONS] | office [all|break|first|day|pages|days] [PERCENT]"
     );
     ExitCode::from(2)

@@ -101,6 +101,7 @@ async fn set_up(cluster: &Cluster) -> Vec<String> {
             name: "Примеров Пример".into(),
             role: "officer".into(),
             offices: vec![code],
+            position: None,
         };
         admin.call(proto::PutOfficeRequest { meta: None, office: Some(office) }).await.expect("an office");
         admin.call(proto::PutPersonRequest { meta: None, person: Some(person) }).await.expect("a person");

@@ -34,13 +34,17 @@ pub enum Reach {
 }
 
 /// The columns of the table: the heading, the certificate's identity, and its reach.
-pub const CALLERS: [(&str, &str, Reach); 20] = [
+pub const CALLERS: [(&str, &str, Reach); 24] = [
     ("ofcr", "operator/lipova", Reach::OwnOffice),
     ("head", "operator/sosnin", Reach::OwnOffice),
     ("admr", "operator/administrator", Reach::Queues),
     ("audr", "operator/auditor", Reach::Region),
     ("edit", "operator/editor", Reach::OwnOffice),
     ("secu", "operator/security", Reach::OwnOffice),
+    ("dirc", "operator/director", Reach::Region),
+    ("cour", "operator/courier", Reach::OwnOffice),
+    ("call", "operator/call-operator", Reach::Region),
+    ("auth", "operator/authority", Reach::OwnObjects),
     ("clsd", "operator/closed", Reach::OwnOffice),
     ("gone", "operator/removed", Reach::OwnOffice),
     ("work", "workstation/ws-tikhaya-1", Reach::OwnOffice),
@@ -91,7 +95,17 @@ fn png(shade: u8) -> Vec<u8> {
 /// Adds the staff, the channel with a parked message, and the register, which belong to no office.
 async fn prepare_region(cluster: &Cluster) {
     let admin = cluster.admin();
-    let roles = ["administrator", "auditor", "editor", "security"].map(|role| (role, role));
+    let roles = [
+        "administrator",
+        "auditor",
+        "editor",
+        "security",
+        "director",
+        "courier",
+        "call-operator",
+        "authority",
+    ]
+    .map(|role| (role, role));
     for (id, role) in roles.into_iter().chain([("closed", "head"), ("removed", "head"), ("spare", "officer")])
     {
         // Everybody is assigned to the own office, so that an office alone is shown to give no right.
@@ -100,6 +114,8 @@ async fn prepare_region(cluster: &Cluster) {
             name: "Примеров Пример".into(),
             role: role.into(),
             offices: vec![QUIET_OFFICE.into()],
+            position: (role == "authority")
+                .then(|| proto::StaffPosition { authority: AUTHORITY.into(), ..Default::default() }),
         };
         admin.call(proto::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
     }
@@ -237,6 +253,7 @@ async fn objects(cluster: &Cluster, opener: &Desk, office: &'static str) -> Obje
         office: office.into(),
         authority: AUTHORITY.into(),
         purpose: proto::TransferPurpose::Sets.into(),
+        to_office: String::new(),
     };
     let entry = proto::AddRegisterEntryRequest {
         meta: None,

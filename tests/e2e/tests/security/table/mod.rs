@@ -31,7 +31,8 @@ const LEGEND: &str = "\
 #   !  answered with data of the foreign office
 #
 # Columns: ofcr, head, admr, audr, edit and secu are the roles officer, head, administrator, auditor, editor and
-# security. clsd and gone are heads whose account was closed and who was removed. The others are the certificates
+# security. dirc, cour, call and auth are the roles director, courier, call-operator and authority.
+# clsd and gone are heads whose account was closed and who was removed. The others are the certificates
 # workstation, kiosk, board, connector, portal, telephone, partner (without reports), web (without a session),
 # office (without a pass), peer, auditor and admin. The portal opened the own case, and the connector serves it.
 ";

@@ -53,6 +53,9 @@ impl Values {
             "Upload": {"id": upload, "office": office, "size": 2, "name": "скан.png"},
             "Applicant": person,
             "WithdrawStep": {"reason": "Проверка"},
+            "CaseRow": {"old_number": "spare", "office": office, "service": "spare", "applicant": person,
+                "accepted_on": ticket.day, "state": "CASE_STATE_ACCEPTED"},
+            "BookingRow": {"office": office, "slot": slot, "purpose": "VISIT_PURPOSE_APPLY", "service": "spare"},
             "AskBody": {"subject": "Проверка", "body": "eA=="},
             "BodyReference": {"holder": format!("case/{id}"), "number": 1, "sha256": format!("{}=", "A".repeat(43))},
             "KindRequest": {"kind": "spare"},
@@ -80,14 +83,20 @@ impl Values {
             "GetRegisterEntry.number": objects.entry, "GetChannelBody.letter": 1,
             "ListBookings.day": booking.day, "ListAuditRecords.principal": null, "ListCallerCases.code": objects.code,
             "RenderTicket.number": ticket.number,
+            "FindCaseStatus.query": number, "first_day": ticket.day, "last_day": ticket.day,
         });
         let writes = json!({
             "CorrectRegisterEntry.number": objects.entry, "StrikeRegisterEntry.number": objects.entry,
+            "SearchRegion.filter": {"number": number},
             "RemoveWindow.number": "99", "PutQueueSettings.settings": {"office": office},
             "PutAccount.password": "запасной пароль 7 окон", "RevokeGrant.kind": "portal", "TransferLeader.to": 99,
             "AskChannels.code": "side", "ChooseNotices.email": "primer@example.org", "OpenCase.ticket": null,
             "OpenCase.answers_json": null, "ReturnFile.id": file, "InviteMachine.code": "ABCD2345".repeat(3),
             "RestartConnector.name": "absent",
+            "with_case_id": id, "means": "Письмом",
+            "AssignCase.officer": objects.officer, "ListWork.filter": {"office": office},
+            "RevokeStep.step_number": 999, "ExtendTerm.until": ticket.day, "ExtendTerm.ground": "Проверка",
+            "CorrectDocument.document_number": 999, "StrikeDocument.document_number": 999,
             "ReviewApplication.refuse": {"reason": "Проверка"},
         });
         let privacy = json!({

@@ -82,7 +82,7 @@ async fn list(page: &Page) -> PageResult<Markup> {
 }
 
 /// Renders the subject of a fact. Cases and complaints are links for heads, who work in their office.
-/// Region-wide roles see only their numbers.
+/// Administrators and auditors see only their numbers.
 fn subject(signed: &SignedIn, fact: &v1::ReportFact) -> Markup {
     let l = signed.l;
     let (label, url) = if !fact.complaint_id.is_empty() {
@@ -99,5 +99,5 @@ fn subject(signed: &SignedIn, fact: &v1::ReportFact) -> Markup {
     } else {
         return html! { (if fact.kind == "consultation" { l.t("Консультация", "Consultation") } else { l.t("Запись", "Record") }) };
     };
-    html! { @if signed.is("head") { a href=(url) { (label) } } @else { (label) } }
+    html! { @if signed.is("head") || signed.is("director") { a href=(url) { (label) } } @else { (label) } }
 }

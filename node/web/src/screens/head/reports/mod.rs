@@ -29,7 +29,7 @@ use okno_client::v1::{self, ReportChart, ReportFormat, ReportUnit};
 use std::sync::Arc;
 
 /// The roles that may read reports. Heads see their own offices, and the other roles see the whole region.
-pub const READERS: &[&str] = &["head", "administrator", "auditor"];
+pub const READERS: &[&str] = &["head", "director", "administrator", "auditor"];
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()

@@ -1,0 +1,162 @@
+//! Handlers of `okno.v1.AuthorityService`, with which an authority's own staff work on the sets sent to them.
+
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::{Failure, Language},
+    features::{
+        cases::{case_ref, convert::summary},
+        handover::convert::set_document,
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    paging::{cursor_bytes, cursor_from},
+    rpc::Routes,
+    wire::{date_text, timestamp},
+};
+use okno_domain::{
+    case::{Case, Command, Step, StepKind, authority::AuthorityAction, set::Medium},
+    catalogue::Catalogue,
+    directory::{Person, Role},
+    refusal::{ACCESS_DENIED, SET_UNKNOWN, refuse},
+};
+use okno_proto::v1;
+use std::sync::Arc;
+
+const PAGE: (u32, u32) = (50, 200);
+
+/// Registers the handlers of `okno.v1.AuthorityService`.
+pub fn routes(routes: &mut Routes) {
+    routes.online().unary(list).unary(get).write(handle);
+}
+
+/// Returns the caller's directory entry. Only an authority's staff pass, and not through an office server, which
+/// must not see the cases of other offices.
+fn staff_member(backend: &Backend, context: &CallContext) -> Result<Person, Failure> {
+    let person = backend.query.world().directory.person(&context.caller().id).cloned();
+    let person = person.filter(|person| person.role == Role::Authority && context.through_office().is_none());
+    person.inspect(|_| context.audit.access_granted()).ok_or_else(|| Failure::Refused(refuse(ACCESS_DENIED)))
+}
+
+fn is_visible(case: &Case, person: &Person, catalogue: &Catalogue) -> bool {
+    case.is_with(person, catalogue) && !case.restrictions().is_blocked()
+}
+
+fn convert(backend: &Backend, case: &Case, language: Language) -> v1::AuthoritySet {
+    let world = backend.query.world();
+    let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
+    let (service, sent) = (case.service(&world.catalogue), case.sending_step());
+    let due = case.head().due.as_ref().filter(|_| case.state().term_runs());
+    v1::AuthoritySet {
+        case: Some(summary(case)),
+        service_name: service.map_or("", |service| service.name.of(language == Language::English)).to_owned(),
+        office_name: office.name,
+        office_phone: office.details.phone,
+        utc_offset_minutes: office.utc_offset_minutes,
+        register_number: match sent.map(|record| &record.step) {
+            // A set that went through a channel has the channel's code there.
+            Some(Step::SendToAuthority { register_number }) if case.sending().is_none() => {
+                register_number.clone()
+            }
+            _ => String::new(),
+        },
+        sent_at: sent.and_then(|record| timestamp(record.stamp.at_ms)),
+        received_at: case.set_receipt().and_then(|receipt| timestamp(receipt.stamp.at_ms)),
+        due: date_text(due.map(|due| due.deadlines.execution.date)),
+    }
+}
+
+async fn list(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListAuthoritySetsRequest,
+) -> Result<v1::ListAuthoritySetsResponse, Failure> {
+    let page = backend.page(&context, message.page_size, PAGE, b"", &message.page_token)?;
+    let after = page.after.as_deref().map(cursor_from).transpose()?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let person = staff_member(&backend, &context)?;
+    backend.record_read(&context, &format!("list authority={}", person.position.authority))?;
+    let (meta, catalogue) = (backend.read_meta(), backend.query.world().catalogue.clone());
+    let (mut cases, next) = match message.number.trim() {
+        "" => backend.blocking_read(|| {
+            backend.query.snapshot()?.authority_sets(&person, &catalogue, after.as_ref(), page.size)
+        })?,
+        number => (backend.cases_by_any_number(number)?, None),
+    };
+    cases.retain(|case| is_visible(case, &person, &catalogue));
+    let authority = catalogue.authority(&person.position.authority);
+    Ok(v1::ListAuthoritySetsResponse {
+        meta,
+        sets: cases.iter().map(|case| convert(&backend, case, context.language)).collect(),
+        next_page_token: next
+            .map(|next| backend.next_page(&context, b"", &cursor_bytes(&next)))
+            .unwrap_or_default(),
+        authority_name: authority
+            .map_or("", |one| one.name.of(context.language == Language::English))
+            .to_owned(),
+        department: person.position.department,
+    })
+}
+
+async fn get(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetAuthoritySetRequest,
+) -> Result<v1::GetAuthoritySetResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let person = staff_member(&backend, &context)?;
+    let (meta, catalogue) = (backend.read_meta(), backend.query.world().catalogue.clone());
+    let found = backend.blocking_read(|| backend.query.case(&id))?.map(|read| read.value);
+    let visible = found.as_ref().filter(|case| is_visible(case, &person, &catalogue));
+    let Some((case, service)) = visible.and_then(|case| Some((case, case.service(&catalogue)?))) else {
+        backend.record_denial(&context, "CASE_UNKNOWN");
+        return Err(Failure::Refused(refuse(SET_UNKNOWN)));
+    };
+    backend.record_read(&context, &id)?;
+    let (documents, steps) = (case.set(service, Medium::Paper).documents, case.next_steps());
+    let actions = [
+        (v1::AuthorityAction::Receive, case.set_receipt().is_none()),
+        (v1::AuthorityAction::Result, steps.contains(&StepKind::ReceiveResult)),
+        (v1::AuthorityAction::Refusal, steps.contains(&StepKind::ReceiveRefusal)),
+        (v1::AuthorityAction::Return, steps.contains(&StepKind::ReturnForCorrection)),
+    ];
+    Ok(v1::GetAuthoritySetResponse {
+        meta,
+        set: Some(convert(&backend, case, context.language)),
+        documents: documents
+            .iter()
+            .map(|one| v1::SetDocument {
+                files: Vec::new(),
+                ..set_document(case, one, service, context.language)
+            })
+            .collect(),
+        incomplete_reason: case.incomplete_reason(&catalogue).to_owned(),
+        actions: actions
+            .into_iter()
+            .filter(|(_, possible)| *possible)
+            .map(|(action, _)| action.into())
+            .collect(),
+    })
+}
+
+async fn handle(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::HandleAuthoritySetRequest,
+) -> Result<v1::HandleAuthoritySetResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let (reason, reference) = (message.reason.trim().to_owned(), message.reference.trim().to_owned());
+    let action = match message.action() {
+        v1::AuthorityAction::Receive => AuthorityAction::Receive,
+        v1::AuthorityAction::Return => AuthorityAction::Return { reason },
+        v1::AuthorityAction::Result => AuthorityAction::Result { reference },
+        v1::AuthorityAction::Refusal => AuthorityAction::Refusal { reason, reference },
+        v1::AuthorityAction::Unspecified => {
+            return Err(Failure::field("action", "обязательное поле", "required"));
+        }
+    };
+    let command = Command::Authority(Box::new(action));
+    let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
+    Ok(v1::HandleAuthoritySetResponse { meta })
+}

@@ -1,0 +1,83 @@
+//! The handler of `okno.v1.CallCentreService`. An operator finds a case only by a full number that the caller
+//! names, so the region's cases cannot be browsed.
+
+use crate::{
+    backend::Backend,
+    failure::Failure,
+    features::{region, telephone::disclose_case},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+};
+use okno_domain::{case::Case, directory::Role, people::applicant_key, typed};
+use okno_proto::v1;
+use okno_runtime::CaseFilter;
+use std::sync::Arc;
+
+/// The maximum length of a query, in characters.
+const QUERY_MAX: usize = 100;
+
+/// Registers the handler of `okno.v1.CallCentreService`.
+pub fn routes(routes: &mut Routes) {
+    routes.online().unary(find_case_status);
+}
+
+impl Backend {
+    /// Returns the cases that have this number now or had it in the system from which they were imported.
+    pub(crate) fn cases_by_any_number(&self, text: &str) -> Result<Vec<Case>, Failure> {
+        let mut cases = self.blocking_read(|| self.query.snapshot()?.cases_by_old_number(text))?;
+        if let Ok(number) = text.parse() {
+            cases.extend(self.case_by_number(number)?);
+        }
+        Ok(cases)
+    }
+}
+
+/// Returns a filter for each way in which the text may identify an applicant.
+fn applicant_filters(text: &str) -> Vec<CaseFilter> {
+    let phone = typed::phone(text);
+    let phone = typed::phone_key(&phone).filter(|_| okno_domain::validators::phone(&phone).is_ok());
+    let mut numbers = std::collections::BTreeSet::from([typed::applicant_number(text)]);
+    numbers.extend(typed::applicant_numbers(text));
+    let by_number = numbers.iter().filter_map(|number| applicant_key(number)).map(CaseFilter::Applicant);
+    by_number.chain(phone.map(|phone| CaseFilter::Phone { office: String::new(), phone })).collect()
+}
+
+async fn find_case_status(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::FindCaseStatusRequest,
+) -> Result<v1::FindCaseStatusResponse, Failure> {
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    backend.expect_role(&context, &[Role::CallOperator])?;
+    context.audit.access_granted();
+    let text = message.query.trim();
+    if text.chars().count() > QUERY_MAX || !text.contains(char::is_numeric) {
+        return Err(Failure::field(
+            "query",
+            "нужен номер дела, телефон, СНИЛС, ИНН или номер документа",
+            "expected a case number, a telephone number, СНИЛС, ИНН or a document number",
+        ));
+    }
+    context.audit.note_search(backend.search_hashes(text));
+    backend.record_read(&context, "search in all offices")?;
+    let (meta, mut found, mut more) = (backend.read_meta(), backend.cases_by_any_number(text)?, false);
+    for filter in applicant_filters(text) {
+        let (cases, truncated) = region::search(&backend, &filter)?;
+        found.extend(cases);
+        more |= truncated;
+    }
+    found.retain(|case| case.head().public_number().is_some() && context.reaches(&case.head().office));
+    let ((found, more), world) = (region::newest(found, more), backend.query.world());
+    let mut cases = Vec::new();
+    for case in &found {
+        let office = world.directory.office(case.applicant_office());
+        cases.push(v1::CaseStatus {
+            case_id: case.id().to_owned(),
+            status: Some(disclose_case(&backend, &context, case)?),
+            applicant: case.applicants().next().map(|first| first.display_name()).unwrap_or_default(),
+            office_phone: office.map(|office| office.details.phone.clone()).unwrap_or_default(),
+        });
+    }
+    Ok(v1::FindCaseStatusResponse { meta, cases, more })
+}

@@ -1,0 +1,106 @@
+//! Handlers that correct a complaint, change its attachments and record the sending of its answer.
+
+use super::{complaint_ref, convert};
+use crate::{
+    backend::WriteRequest,
+    failure::Failure,
+    features::scans::{at_most, convert::file_id},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    wire::date_opt,
+};
+use okno_domain::{
+    complaint::{ATTACHMENTS_MAX, Command, Complaint, Lodged, Recorded},
+    typed,
+};
+use okno_proto::v1;
+use std::sync::Arc;
+
+pub(super) async fn correct(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CorrectComplaintRequest,
+) -> Result<v1::CorrectComplaintResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    backend.read_barrier(&context, None).await?;
+    let complaint = backend.readable_complaint(&context, &target)?.value;
+    let Recorded { lodged: old, on, .. } = complaint.recorded().map_err(Failure::Refused)?.clone();
+    let trimmed = |text: &str| text.trim().to_owned();
+    let lodged = Lodged {
+        office: old.office,
+        complainant: message.complainant.as_deref().map_or(old.complainant, typed::line),
+        contact: message.contact.as_deref().map_or(old.contact, trimmed),
+        ground: if message.ground == 0 { old.ground } else { convert::ground_from(message.ground)? },
+        against: message.against.as_deref().map_or(old.against, typed::line),
+        text: message.text.as_deref().map_or(old.text, trimmed),
+        case: match &message.case {
+            Some(case) => backend.resolve_case(&context, case).await?,
+            None => old.case,
+        },
+        respondent: convert::respondent_from(message.respondent)?.or(old.respondent),
+    };
+    let command = Command::Correct {
+        lodged: Box::new(lodged),
+        on: date_opt("registered_on", message.registered_on())?.unwrap_or(on),
+        seen: message
+            .seen_corrections
+            .unwrap_or(complaint.corrections().last().map_or(0, |last| last.number)),
+        reason: typed::line(&message.reason),
+    };
+    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    Ok(v1::CorrectComplaintResponse { meta })
+}
+
+pub(super) async fn revoke(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RevokeComplaintDecisionRequest,
+) -> Result<v1::RevokeComplaintDecisionResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    let command = Command::Revoke { reason: typed::line(&message.reason) };
+    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    Ok(v1::RevokeComplaintDecisionResponse { meta })
+}
+
+pub(super) async fn attach(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::AttachComplaintFilesRequest,
+) -> Result<v1::AttachComplaintFilesResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    at_most("files", message.files.len(), ATTACHMENTS_MAX)?;
+    let command = Command::Attach(backend.resolve_files(&context, &message.files).await?);
+    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    Ok(v1::AttachComplaintFilesResponse { meta })
+}
+
+pub(super) async fn remove_file(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RemoveComplaintFileRequest,
+) -> Result<v1::RemoveComplaintFileResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    let command =
+        Command::RemoveFile { file: file_id("file", &message.file)?, reason: typed::line(&message.reason) };
+    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    Ok(v1::RemoveComplaintFileResponse { meta })
+}
+
+pub(super) async fn record_sent(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RecordComplaintAnswerSentRequest,
+) -> Result<v1::RecordComplaintAnswerSentResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    let command = Command::RecordSent {
+        means: typed::line(&message.means),
+        on: date_opt("sent_on", &message.sent_on)?,
+    };
+    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    Ok(v1::RecordComplaintAnswerSentResponse { meta })
+}

@@ -1,0 +1,85 @@
+//! Renders the acknowledgement of a complaint and the answer to it.
+
+use super::complaint_ref;
+use crate::{failure::Failure, features::forms::sheets, middleware::CallContext, node_backend::NodeBackend};
+use okno_domain::{
+    case::Stamp,
+    complaint::{Complaint, DeadlineStatus, Ended, Outcome, Recipient, Recorded, Respondent},
+    entity::{Principal, Refusal},
+    refusal::{COMPLAINT_OPEN, refuse},
+};
+use okno_proto::v1;
+use okno_runtime::world::World;
+use okno_templates::{Form, complaint as form};
+use std::sync::Arc;
+
+fn filled(complaint: &Complaint, world: &World, now_ms: i64) -> Result<form::Complaint, Refusal> {
+    let (catalogue, directory) = (&world.catalogue, &world.directory);
+    let Recorded { lodged, on, at_ms, by } = complaint.recorded()?;
+    let act = |by: &Principal, at_ms| {
+        let stamp = Stamp { at_ms, by: by.clone(), workstation: String::new(), window: String::new() };
+        sheets::act(directory, &lodged.office, &stamp)
+    };
+    let decision = |ended: &Ended| form::Decision {
+        outcome: ended.outcome.name(),
+        on: sheets::day(Some(ended.on)),
+        by: act(&ended.by, ended.at_ms),
+        reference: ended.reference.clone(),
+        answer: ended.answer.clone(),
+        remedy_by: sheets::day(ended.remedy_by),
+        forwarded_to: if let Outcome::Forwarded { to } = &ended.outcome { to.clone() } else { String::new() },
+    };
+    let last_day = |status: DeadlineStatus| sheets::day(status.deadline.map(|deadline| deadline.date));
+    let details = directory.office(&lodged.office).map(|office| office.details.clone()).unwrap_or_default();
+    let respondent = match lodged.respondent {
+        None => "",
+        Some(Respondent::Employee) => "работник МФЦ",
+        Some(Respondent::Head) => "руководитель МФЦ",
+        Some(Respondent::Centre) => "МФЦ",
+        Some(Respondent::Authority) => "орган, предоставляющий услугу",
+    };
+    Ok(form::Complaint {
+        office: sheets::office(directory, &lodged.office),
+        legal_name: details.legal_name,
+        founder: details.founder,
+        number: complaint.number(),
+        registered_on: sheets::day(Some(*on)),
+        registered: act(by, *at_ms),
+        complainant: lodged.complainant.clone(),
+        contact: lodged.contact.clone(),
+        against: sheets::joined([respondent.to_owned(), lodged.against.clone()]),
+        case_number: lodged.case.as_ref().and_then(|case| Some(case.number?.to_string())).unwrap_or_default(),
+        text: lodged.text.clone(),
+        attachments: complaint.head().attachments.iter().map(|file| file.name.clone()).collect(),
+        decide_by: last_day(complaint.deadline_status(catalogue, directory, now_ms)),
+        recipient: match complaint.recipient(directory) {
+            None => "",
+            Some(Recipient::Founder) => "founder",
+            Some(Recipient::Authority) => "authority",
+        },
+        forward_by: last_day(complaint.forwarding_status(catalogue, directory, now_ms)),
+        decision: complaint.head().ended.as_ref().map(decision).unwrap_or_default(),
+    })
+}
+
+pub(super) async fn render(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::RenderComplaintRequest,
+) -> Result<v1::RenderComplaintResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let found = backend.readable_complaint(&context, &target)?;
+    backend.record_read(&context, &target.to_string())?;
+    if message.answer && found.value.head().ended.is_none() {
+        return Err(Failure::Refused(refuse(COMPLAINT_OPEN)));
+    }
+    let mut data =
+        filled(&found.value, &backend.query.world(), backend.wall_ms()).map_err(Failure::Refused)?;
+    if !backend.sees_contact(&context, &found.value) {
+        data.contact.clear();
+    }
+    let form = if message.answer { Form::ComplaintAnswer } else { Form::ComplaintReceipt };
+    let sheet = backend.render_form(form, "", data).await?.html;
+    Ok(v1::RenderComplaintResponse { meta: backend.read_meta_at(found.applied_index), sheet })
+}

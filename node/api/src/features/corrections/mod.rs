@@ -1,0 +1,120 @@
+//! Handlers of `okno.v1.CorrectionService`, which revokes steps, extends terms, and corrects document rows and results.
+
+pub(crate) mod history;
+
+use super::cases::{case_ref, convert};
+use crate::{
+    backend::{WriteRequest, unexpected_reply},
+    failure::Failure,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{date, date_text, term_from},
+};
+use okno_domain::{
+    case::{
+        Case, Reply,
+        amend::{Action, DocumentEdit, Length},
+    },
+    typed,
+};
+use okno_proto::v1::{self, extend_term_request::Length as WireLength};
+use std::sync::Arc;
+
+/// Registers the handlers of `okno.v1.CorrectionService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .online()
+        .write(revoke_step)
+        .write(extend_term)
+        .write(correct_document)
+        .write(strike_document)
+        .write(correct_result);
+}
+
+async fn revoke_step(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RevokeStepRequest,
+) -> Result<v1::RevokeStepResponse, Failure> {
+    let command = Action::Revoke { step: message.step_number }.because(typed::line(&message.reason));
+    match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
+        (Reply::Advanced(done), meta) => {
+            Ok(v1::RevokeStepResponse { meta, state: convert::state(done.state).into() })
+        }
+        _ => Err(unexpected_reply()),
+    }
+}
+
+async fn extend_term(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::ExtendTermRequest,
+) -> Result<v1::ExtendTermResponse, Failure> {
+    let length = match &message.length {
+        Some(WireLength::Term(term)) => Length::By(term_from("term", term)?),
+        Some(WireLength::Until(until)) => Length::Until(date("until", until)?),
+        None => {
+            return Err(Failure::field("term", "укажите число дней или дату", "expected `term` or `until`"));
+        }
+    };
+    let command = Action::Extend(length).because(typed::line(&message.ground));
+    match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
+        (Reply::Advanced(done), meta) => {
+            Ok(v1::ExtendTermResponse { meta, deadline: date_text(done.deadline) })
+        }
+        _ => Err(unexpected_reply()),
+    }
+}
+
+async fn correct_document(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CorrectDocumentRequest,
+) -> Result<v1::CorrectDocumentResponse, Failure> {
+    let edit = DocumentEdit {
+        kind: message.kind.as_deref().map(typed::line),
+        form: (message.form != 0).then(|| convert::form_from(message.form, message.handling)).transpose()?,
+        sheets: message.sheets,
+        reference: message.reference,
+        note: message.note,
+    };
+    let action = Action::CorrectDocument { document: message.document_number, edit };
+    let command = action.because(typed::line(&message.reason));
+    match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
+        (Reply::DocumentDoubted { warnings, .. }, meta) => Ok(v1::CorrectDocumentResponse { meta, warnings }),
+        _ => Err(unexpected_reply()),
+    }
+}
+
+async fn strike_document(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::StrikeDocumentRequest,
+) -> Result<v1::StrikeDocumentResponse, Failure> {
+    let command =
+        Action::StrikeDocument { document: message.document_number }.because(typed::line(&message.reason));
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    Ok(v1::StrikeDocumentResponse { meta })
+}
+
+async fn correct_result(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CorrectResultRequest,
+) -> Result<v1::CorrectResultResponse, Failure> {
+    let action = Action::CorrectResult {
+        reference: message.reference.as_deref().map(typed::line),
+        text: message.text,
+    };
+    let command = action.because(typed::line(&message.reason));
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    Ok(v1::CorrectResultResponse { meta })
+}

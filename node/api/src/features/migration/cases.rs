@@ -1,0 +1,264 @@
+//! Checks, imports and exports open cases, and finds them by their old number.
+
+use super::{admit, convert, outcome, preview, row_missing};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::{Failure, Language},
+    features::cases::convert::{number, summary},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    paging::{cursor_bytes, cursor_from},
+};
+use okno_domain::{
+    case::{
+        Case, Command, Event, Lifecycle, Reply, State,
+        import::{OldCase, number_words},
+    },
+    directory::Role,
+    entity::{Entity, EntityRef, Kind, RefusalClass},
+    number::CaseNumber,
+};
+use okno_infra::identity;
+use okno_proto::v1::{self, ImportEffect};
+use okno_runtime::CaseFilter;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+const EXPORT_PAGE: (u32, u32) = (200, 200);
+/// The states of the cases that are exported, in the order of the pages.
+const OPEN: [State; 8] = [
+    State::Accepted,
+    State::Interagency,
+    State::AtAuthority,
+    State::Suspended,
+    State::ResultReceived,
+    State::Refused,
+    State::ReadyForIssue,
+    State::Unclaimed,
+];
+/// How long an import waits for the new case's number, and the first pause between two looks.
+const NUMBER_WAIT_MAX: Duration = Duration::from_secs(3);
+const NUMBER_PAUSE: Duration = Duration::from_millis(10);
+
+/// Returns the case whose own number is `text`.
+fn by_own_number(backend: &Backend, text: &str) -> Result<Option<Case>, Failure> {
+    let Ok(number) = text.parse::<CaseNumber>() else { return Ok(None) };
+    let found = backend.query.list_cases(&CaseFilter::Number(number), None, 1);
+    Ok(found.map_err(|error| backend.storage_failure(error))?.cases.pop().map(|read| read.value))
+}
+
+fn by_old_number(backend: &Backend, text: &str) -> Result<Vec<Case>, Failure> {
+    let found = backend.query.snapshot().and_then(|snapshot| snapshot.cases_by_old_number(text));
+    found.map_err(|error| backend.storage_failure(error))
+}
+
+fn load(backend: &Backend, id: &str) -> Result<Option<Case>, Failure> {
+    Ok(backend.query.case(id).map_err(|error| backend.storage_failure(error))?.map(|read| read.value))
+}
+
+fn has_applicant(case: &Case, old: &OldCase) -> bool {
+    case.applicants().next().is_some_and(|own| own.display_name() == old.applicant.display_name())
+}
+
+/// Returns what importing a case would do, and the entity that needs the command, if any does.
+pub(super) async fn check(
+    backend: &Backend,
+    context: &CallContext,
+    old: &OldCase,
+) -> Result<(Option<EntityRef>, v1::ImportOutcome), Failure> {
+    let language = context.language;
+    backend.ensure_key().await;
+    let id =
+        backend.query.world().directory.key().map(|key| key.imported_case_id(&old.office, &old.old_number));
+    let no_key = || Failure::not_applied("NODE_BEHIND", Duration::from_secs(1), "the cluster has no key yet");
+    let this = EntityRef { kind: Kind::Case, id: id.ok_or_else(no_key)? };
+    let command = Command::Import(Box::new(old.clone()));
+    if let Some(case) = load(backend, &this.id)? {
+        if !case.is_same_application(old) {
+            preview(backend, context, (&this, &case), &command)?;
+        }
+        return Ok((Some(this), unchanged(&case, old, language)));
+    }
+    let tombstone = backend.query.snapshot().and_then(|snapshot| snapshot.tombstone(&this));
+    if tombstone.map_err(|error| backend.storage_failure(error))?.is_some() {
+        let remark = language.pick(
+            "Дело уже переносилось, и его данные уничтожены",
+            "The case was imported before, and has been erased",
+        );
+        return Ok((
+            None,
+            v1::ImportOutcome { remarks: vec![remark.to_owned()], ..outcome(ImportEffect::Unchanged) },
+        ));
+    }
+    // The row may come from this cluster's own export, or name another office than it did before.
+    let namesakes = by_old_number(backend, &old.old_number)?.into_iter();
+    let twin = namesakes
+        .filter(|case| number_words(case.old_number()) == number_words(&old.old_number))
+        .chain(by_own_number(backend, &old.old_number)?.filter(|case| case.imported().is_none()))
+        .find(|case| case.is_same_application(old) && has_applicant(case, old));
+    if let Some(case) = twin {
+        return Ok((None, unchanged(&case, old, language)));
+    }
+    let mut created = outcome(ImportEffect::Created);
+    for event in preview(backend, context, (&this, &Case::empty(&this.id)), &command)?.events {
+        match event {
+            Event::Opened(opened) => created.warnings = opened.warnings,
+            Event::Imported(imported) if matches!(&imported.life, Lifecycle::Suspended(pause) if pause.reason.is_empty()) =>
+            {
+                let remark = language.pick(
+                    "Причины нет среди оснований услуги: дело приостановлено без основания",
+                    "The reason is none of the service's: the case is suspended without one",
+                );
+                created.remarks.push(remark.to_owned());
+            }
+            _ => {}
+        }
+    }
+    Ok((Some(this), created))
+}
+
+/// Returns the outcome for a case that exists. It has a remark if the row agrees neither with the case as it was
+/// imported nor with the case as it is.
+fn unchanged(case: &Case, old: &OldCase, language: Language) -> v1::ImportOutcome {
+    let root = case.head();
+    let first = case.imported().map(|imported| (imported.life.state(), &imported.due));
+    let agrees =
+        first.into_iter().chain(root.due.as_ref().map(|due| (case.state(), due))).any(|(state, due)| {
+            state == old.state && old.deadline.is_none_or(|day| day == due.deadlines.ready.date)
+        });
+    let remark = language.pick(
+        "Дело уже есть, но с другим офисом, заявителем, состоянием или сроком. Оно не изменено",
+        "The case exists with another office, applicant, state or deadline. It was not changed",
+    );
+    let differs = !agrees || root.office != old.office || !has_applicant(case, old);
+    v1::ImportOutcome {
+        number: number(case),
+        remarks: differs.then(|| remark.to_owned()).into_iter().collect(),
+        ..outcome(ImportEffect::Unchanged)
+    }
+}
+
+pub(super) async fn import(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::ImportCaseRequest,
+) -> Result<v1::ImportCaseResponse, Failure> {
+    admit(&backend, &context, None).await?;
+    let old = convert::old_case_from(message.row.ok_or_else(row_missing)?)?;
+    let (target, mut outcome) = check(&backend, &context, &old).await?;
+    // A retry must get the reply of its first attempt, and a case without a number asks for one again.
+    let Some(target) = target.filter(|_| outcome.number.is_empty() || request.attempt > 1) else {
+        let meta = backend.write_meta(backend.platform.applied_index());
+        return Ok(v1::ImportCaseResponse { meta, outcome: Some(outcome) });
+    };
+    let command = Command::Import(Box::new(old));
+    let (reply, meta) = backend.command_to::<Case>(&context, request, target.clone(), command).await?;
+    if let Reply::Opened { warnings, .. } = reply {
+        (outcome.effect, outcome.warnings) = (ImportEffect::Created.into(), warnings);
+    } else {
+        outcome.set_effect(ImportEffect::Unchanged);
+    }
+    outcome.number = wait_for_number(&backend, &context, &target.id).await?;
+    Ok(v1::ImportCaseResponse { meta, outcome: Some(outcome) })
+}
+
+/// Returns a new case's number, or an empty text if it is late. Waiting for it also keeps an import from filling the
+/// short list of cases that wait for the office's next block of numbers.
+async fn wait_for_number(backend: &Backend, context: &CallContext, id: &str) -> Result<String, Failure> {
+    let now = Instant::now();
+    let until = now + NUMBER_WAIT_MAX.min(context.deadline.saturating_duration_since(now) / 2);
+    let mut pause = NUMBER_PAUSE;
+    loop {
+        tokio::time::sleep(pause).await;
+        let number = load(backend, id)?.as_ref().map(number).unwrap_or_default();
+        pause += NUMBER_PAUSE;
+        if !number.is_empty() || Instant::now() + pause >= until {
+            return Ok(number);
+        }
+    }
+}
+
+pub(super) async fn export(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ExportCasesRequest,
+) -> Result<v1::ExportCasesResponse, Failure> {
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let office = backend.readable_office(&context, &message.office).await?;
+    let (caller, world) = (context.caller(), backend.query.world());
+    let role = world.directory.person(&caller.id).map(|person| person.role);
+    if caller.kind == identity::Kind::Operator && role == Some(Role::Officer) {
+        let (russian, english) = ("Дела выгружает руководитель", "an officer does not export cases");
+        return Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english));
+    }
+    backend.record_read(&context, &format!("export office={office}"))?;
+    let page =
+        backend.page(&context, message.page_size, EXPORT_PAGE, office.as_bytes(), &message.page_token)?;
+    // A position is the index of a state, followed by the cursor within that state, if any.
+    let position = page.after.as_deref().unwrap_or(&[0]);
+    let (&at, cursor) = position.split_first().ok_or_else(Failure::page_token_stale)?;
+    let state = *OPEN.get(usize::from(at)).ok_or_else(Failure::page_token_stale)?;
+    let after = (!cursor.is_empty()).then(|| cursor_from(cursor)).transpose()?;
+    let filter = CaseFilter::State { state, office: Some(office.clone()) };
+    let found = backend.blocking_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
+    let next = match &found.next {
+        Some(cursor) => Some([vec![at], cursor_bytes(cursor)].concat()),
+        None => (usize::from(at) + 1 < OPEN.len()).then(|| vec![at + 1]),
+    };
+    let (blocked, cases): (Vec<&Case>, Vec<&Case>) =
+        found.cases.iter().map(|read| &read.value).partition(|case| case.restrictions().is_blocked());
+    let offset = world.directory.office(&office).map_or(0, |office| office.utc_offset_minutes);
+    Ok(v1::ExportCasesResponse {
+        meta: backend.read_meta_at(found.applied_index),
+        cases: cases.into_iter().map(|case| convert::exported(case, &world.catalogue, offset)).collect(),
+        next_page_token: next
+            .map(|next| backend.next_page(&context, office.as_bytes(), &next))
+            .unwrap_or_default(),
+        blocked: u32::try_from(blocked.len()).unwrap_or(u32::MAX),
+    })
+}
+
+/// Answers a search by number if the caller may read a case that had this number in another system. A case that has
+/// it as its own number comes first.
+pub(crate) async fn find_by_old_number(
+    backend: &Backend,
+    context: &CallContext,
+    message: &v1::ListCasesRequest,
+) -> Result<Option<v1::ListCasesResponse>, Failure> {
+    let Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number(text)) }) = &message.filter else {
+        return Ok(None);
+    };
+    backend.read_barrier(context, message.read.as_ref()).await?;
+    let (meta, scope) = (backend.read_meta(), backend.scope(context)?);
+    let mut cases = by_old_number(backend, text)?;
+    cases.retain(|case| scope.covers_case(case));
+    if cases.is_empty() {
+        return Ok(None);
+    }
+    context.audit.access_granted();
+    backend.record_read(context, "list number=*")?;
+    let own = by_own_number(backend, text)?.filter(|own| scope.covers_case(own) && !cases.contains(own));
+    let cases = own.iter().chain(&cases).map(summary).collect();
+    Ok(Some(v1::ListCasesResponse { meta, cases, ..Default::default() }))
+}
+
+/// Returns the id of the caller's only case that had this number in another system, unless one of the caller's cases has
+/// it as its own number.
+pub(crate) async fn id_by_old_number(
+    backend: &Backend,
+    context: &CallContext,
+    text: &str,
+) -> Result<Option<String>, Failure> {
+    backend.read_barrier(context, None).await?;
+    let mut cases = by_old_number(backend, text)?;
+    if cases.is_empty() {
+        return Ok(None);
+    }
+    let scope = backend.scope(context)?;
+    cases.extend(by_own_number(backend, text)?);
+    cases.retain(|case| scope.covers_case(case));
+    Ok(if let [only] = &cases[..] { Some(only.id().to_owned()) } else { None })
+}

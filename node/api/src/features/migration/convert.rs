@@ -1,0 +1,131 @@
+//! Converts the rows of an import or export between protobuf and domain types.
+
+use crate::{
+    failure::{Failure, Language},
+    features::{
+        cases::{
+            convert::{number, state, state_from},
+            history::{EventText, event_text},
+            people,
+        },
+        queue::convert::{moment_from, purpose_from},
+    },
+    wire::{date, date_opt, date_text, invalid_enum, plain_name, required},
+};
+use okno_domain::{
+    case::{
+        Case, Lifecycle, Outcome, State,
+        import::{Imported, OldCase},
+    },
+    catalogue::Catalogue,
+    people::Applicant,
+    queue::bookings::OldBooking,
+    time::local_date,
+};
+use okno_proto::v1;
+
+pub(super) fn old_case_from(row: v1::CaseRow) -> Result<OldCase, Failure> {
+    Ok(OldCase {
+        old_number: plain_name(row.old_number),
+        office: row.office,
+        service: row.service,
+        applicant: people::applicant_from("applicant", row.applicant.unwrap_or_default())?,
+        accepted_on: date("accepted_on", &row.accepted_on)?,
+        state: state_from("state", row.state)?.ok_or_else(|| invalid_enum("state"))?,
+        since: date_opt("state_since", &row.state_since)?,
+        deadline: date_opt("deadline", &row.deadline)?,
+        until: date_opt("until", &row.until)?,
+        reason: plain_name(row.reason),
+        outcome: if row.refusal { Outcome::Refusal } else { Outcome::Result },
+        suspended_in_office: row.suspended_in_office,
+        officer: row.officer,
+        note: plain_name(row.note),
+        on_portal: row.on_portal,
+    })
+}
+
+pub(super) fn old_booking_from(row: &v1::BookingRow) -> Result<OldBooking, Failure> {
+    required("office", &row.office)?;
+    Ok(OldBooking {
+        purpose: purpose_from(row.purpose)?,
+        service: row.service.clone(),
+        category: row.category.clone(),
+        slot_ms: moment_from("slot", row.slot)?,
+        code: row.code.clone(),
+        reference: plain_name(row.reference.clone()),
+    })
+}
+
+pub(super) fn exported(case: &Case, catalogue: &Catalogue, offset_minutes: i32) -> v1::ExportedCase {
+    let root = case.head();
+    let (applicant, is_represented) = match case.applicants().next() {
+        Some(Applicant::AuthorisedRepresentative(one)) => (Some(one.principal.as_ref()), true),
+        other => (other, matches!(other, Some(Applicant::ForeignEntityRepresentative(_)))),
+    };
+    let mut row = v1::CaseRow {
+        old_number: case.imported().map_or_else(|| number(case), |imported| imported.old_number.clone()),
+        office: root.office.clone(),
+        service: root.service.clone(),
+        applicant: applicant.map(people::applicant),
+        accepted_on: date_text(root.due.as_ref().map(|due| due.accepted_on)),
+        state: state(case.state()).into(),
+        deadline: date_text(root.due.as_ref().map(|due| due.deadlines.ready.date)),
+        officer: case.officer().map(|assignment| assignment.officer.clone()).unwrap_or_default(),
+        note: root.details.note.clone(),
+        on_portal: case.imported().is_none_or(|imported| imported.on_portal),
+        ..Default::default()
+    };
+    let day = |at_ms: &i64| local_date(*at_ms, offset_minutes).to_string();
+    match &root.life {
+        Lifecycle::AtAuthority { since_ms } => row.state_since = day(since_ms),
+        Lifecycle::Suspended(pause) => {
+            let known = case.service(catalogue).and_then(|service| service.suspension(&pause.reason));
+            row.reason = known.map(|known| known.name.ru.clone()).unwrap_or_default();
+            (row.state_since, row.until) = (pause.since.to_string(), date_text(pause.until));
+            row.suspended_in_office = pause.from != State::AtAuthority;
+        }
+        Lifecycle::Refused { reason, .. } => row.reason.clone_from(reason),
+        Lifecycle::ReadyForIssue { since_ms, outcome, keep_until } => {
+            (row.state_since, row.until) = (day(since_ms), date_text(*keep_until));
+            row.refusal = *outcome == Outcome::Refusal;
+        }
+        Lifecycle::Unclaimed { since_ms, outcome } => {
+            (row.state_since, row.refusal) = (day(since_ms), *outcome == Outcome::Refusal);
+        }
+        _ => {}
+    }
+    v1::ExportedCase {
+        case_id: case.id().to_owned(),
+        number: number(case),
+        row: Some(row),
+        more_parties: is_represented || case.applicants().len() > 1,
+    }
+}
+
+/// Returns the document that the authority had sent before the case was imported.
+pub(crate) fn imported_outcome(case: &Case) -> v1::CaseOutcome {
+    match case.imported().and_then(Imported::outcome) {
+        Some(Outcome::Result) => v1::CaseOutcome::Result,
+        Some(Outcome::Refusal) => v1::CaseOutcome::Refusal,
+        None => v1::CaseOutcome::Unspecified,
+    }
+}
+
+pub(crate) fn describe(imported: &Imported, language: Language) -> EventText {
+    let (number, day, state) = (&imported.old_number, imported.due.accepted_on, imported.life.state());
+    event_text(
+        "imported",
+        language,
+        format!(
+            "Перенесено из прежней системы: № {number} от {}, {}",
+            day.strftime("%d.%m.%Y"),
+            state.text_ru()
+        ),
+        format!("imported from the previous system: number {number} of {day}, {}", state.name()),
+        [
+            ("old_number", number.clone()),
+            ("accepted_on", day.to_string()),
+            ("state", state.name().to_owned()),
+        ],
+    )
+}

@@ -1,0 +1,151 @@
+//! Handlers of `okno.v1.RegionService`, with which an officer looks beyond their own offices. These reads are
+//! separate methods, so that the audit trail shows each of them as such.
+
+pub(crate) mod convert;
+
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    features::cases::{case_ref, convert::summary, filter_from, people},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::required,
+};
+use okno_domain::{
+    case::{Case, Command},
+    directory::Role,
+    refusal::{ACCESS_DENIED, refuse},
+    typed,
+};
+use okno_proto::v1::{self, case_filter::By};
+use okno_runtime::CaseFilter;
+use std::{cmp::Reverse, sync::Arc};
+
+/// The maximum number of cases that a search shows.
+const FOUND_MAX: usize = 20;
+/// The number of loaded cases at which a search ends.
+const LOADED_MAX: usize = 400;
+
+/// Registers the handlers of `okno.v1.RegionService`.
+pub fn routes(routes: &mut Routes) {
+    routes.online().unary(search_region).unary(get_region_case).write(choose_issuing_office);
+}
+
+/// Checks that the caller is an officer or head of some office.
+fn expect_clerk(backend: &Backend, context: &CallContext) -> Result<(), Failure> {
+    backend.expect_role(context, &[Role::Officer, Role::Head])?;
+    let world = backend.query.world();
+    if world.directory.person(&context.caller().id).is_none_or(|person| person.offices.is_empty()) {
+        return Err(Failure::Refused(refuse(ACCESS_DENIED)));
+    }
+    context.audit.access_granted();
+    Ok(())
+}
+
+/// Applies a filter to every office. Returns the newest cases that are not blocked, and whether more may match.
+pub(crate) fn search(backend: &Backend, filter: &CaseFilter) -> Result<(Vec<Case>, bool), Failure> {
+    let world = backend.query.world();
+    let offices = world.directory.offices().map(|office| office.code.clone());
+    let (filters, limit): (Vec<_>, _) = match filter {
+        CaseFilter::Name { name, .. } => (
+            offices.map(|office| CaseFilter::Name { office, name: name.clone().by_beginning() }).collect(),
+            FOUND_MAX,
+        ),
+        CaseFilter::Phone { phone, .. } => {
+            (offices.map(|office| CaseFilter::Phone { office, phone: phone.clone() }).collect(), FOUND_MAX)
+        }
+        other => (vec![other.clone()], LOADED_MAX),
+    };
+    let (mut cases, mut more) = (Vec::new(), false);
+    backend.blocking_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        for filter in &filters {
+            let page = snapshot.list_cases(filter, None, limit)?;
+            more |= page.next.is_some();
+            cases.extend(page.cases.into_iter().map(|read| read.value));
+            if cases.len() >= LOADED_MAX {
+                break;
+            }
+        }
+        Ok(())
+    })?;
+    Ok(newest(cases, more))
+}
+
+/// Keeps the newest of the cases that are not blocked, and says whether there are more.
+pub(crate) fn newest(mut cases: Vec<Case>, more: bool) -> (Vec<Case>, bool) {
+    cases.retain(|case| !case.restrictions().is_blocked());
+    cases.sort_by_cached_key(|case| {
+        Reverse((case.head().opened.as_ref().map(|stamp| stamp.at_ms), case.id().to_owned()))
+    });
+    // The owner and the holder both index a case.
+    cases.dedup_by(|one, other| one.id() == other.id());
+    let more = more || cases.len() > FOUND_MAX;
+    cases.truncate(FOUND_MAX);
+    (cases, more)
+}
+
+async fn search_region(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::SearchRegionRequest,
+) -> Result<v1::SearchRegionResponse, Failure> {
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    expect_clerk(&backend, &context)?;
+    let meta = backend.read_meta();
+    let mut imported = Vec::new();
+    match message.filter.as_mut().and_then(|filter| filter.by.as_mut()) {
+        // The conversion requires an office, which the search replaces.
+        Some(By::Name(by) | By::Phone(by)) => "all".clone_into(&mut by.office),
+        Some(By::Number(text)) => {
+            imported = backend.blocking_read(|| backend.query.snapshot()?.cases_by_old_number(text))?;
+        }
+        Some(By::Applicant(_)) => {}
+        _ => {
+            let russian = "ожидается number, applicant, name или phone";
+            return Err(Failure::field("filter", russian, "expected one of number, applicant, name, phone"));
+        }
+    }
+    let (found, more) = match filter_from(message.filter.as_ref()) {
+        Ok((filter, _)) => {
+            let filter = backend.resolve_applicant_filter(filter, message.filter.as_ref())?;
+            context.audit.note_search(backend.filter_hashes(&filter));
+            search(&backend, &filter)?
+        }
+        Err(failure) if imported.is_empty() => return Err(failure),
+        Err(_) => Default::default(),
+    };
+    backend.record_read(&context, "search in all offices")?;
+    let (cases, truncated) = newest([found, imported].concat(), more);
+    Ok(v1::SearchRegionResponse { meta, cases: cases.iter().map(summary).collect(), truncated })
+}
+
+async fn get_region_case(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetRegionCaseRequest,
+) -> Result<v1::GetRegionCaseResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    expect_clerk(&backend, &context)?;
+    let meta = backend.read_meta();
+    backend.record_read(&context, &id)?;
+    let case = backend.stored_case(&id)?;
+    case.restrictions().expect_unblocked().map_err(Failure::Refused)?;
+    let applicants = case.applicants().map(people::applicant).collect();
+    Ok(v1::GetRegionCaseResponse { meta, case: Some(summary(&case)), applicants })
+}
+
+async fn choose_issuing_office(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::ChooseIssuingOfficeRequest,
+) -> Result<v1::ChooseIssuingOfficeResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let office = backend.resolve_office(&typed::code(required("office", &message.office)?));
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, target, Command::ChooseIssuer { office }).await?;
+    Ok(v1::ChooseIssuingOfficeResponse { meta })
+}

@@ -1,0 +1,232 @@
+//! The pages of an authority's own staff: the sets that were sent to them, and the decision on each.
+
+use crate::{
+    error::{PageError, PageResult},
+    forms,
+    screens::{names, url_with},
+    server::App,
+    ui::{
+        Language, labels, page,
+        parts::{Field, empty_message, field, note, request},
+        time,
+    },
+    visit::SignedIn,
+};
+use axum::{
+    Form, Router,
+    extract::{Path, Query},
+    response::Redirect,
+    routing::get,
+};
+use maud::{Markup, html};
+use okno_client::v1::{self, AuthorityAction};
+use serde::Deserialize;
+use std::sync::Arc;
+
+const ROLES: &[&str] = &["authority"];
+const PAGE_SIZE: u32 = 200;
+/// The maximum number of calls that fill one page. A call may find few sets among those of other authorities.
+const CALLS_MAX: usize = 10;
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new().route("/authority", get(list)).route("/authority/{id}", get(one).post(handle))
+}
+
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+struct Fields {
+    request: String,
+    number: String,
+    after: String,
+    /// The action to confirm or take. On the list, it is the action that was just taken.
+    // A control named `action` would hide the address of its form from scripts.
+    #[serde(rename = "step")]
+    action: i32,
+    reason: String,
+    reference: String,
+}
+
+impl Fields {
+    fn action(&self) -> AuthorityAction {
+        AuthorityAction::try_from(self.action).unwrap_or_default()
+    }
+}
+
+/// Returns an action's button label and the message that follows it.
+fn words(l: Language, action: AuthorityAction) -> (&'static str, &'static str) {
+    match action {
+        AuthorityAction::Unspecified => ("", ""),
+        AuthorityAction::Receive => (
+            l.t("Подтвердить получение", "Confirm the receipt"),
+            l.t("Получение подтверждено", "The receipt is confirmed"),
+        ),
+        AuthorityAction::Return => (
+            l.t("Вернуть на исправление", "Return for correction"),
+            l.t("Комплект возвращён в МФЦ", "The set is returned to the centre"),
+        ),
+        AuthorityAction::Result => {
+            (l.t("Внести результат", "Enter the result"), l.t("Результат внесён", "The result is entered"))
+        }
+        AuthorityAction::Refusal => {
+            (l.t("Внести отказ", "Enter a refusal"), l.t("Отказ внесён", "The refusal is entered"))
+        }
+    }
+}
+
+async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Markup> {
+    signed.require_role(ROLES)?;
+    let l = signed.l;
+    let mut found =
+        v1::ListAuthoritySetsResponse { next_page_token: query.after.clone(), ..Default::default() };
+    let mut sets = Vec::new();
+    for _ in 0..CALLS_MAX {
+        let (number, page_token) = (query.number.clone(), found.next_page_token);
+        found = signed
+            .call(v1::ListAuthoritySetsRequest { read: None, number, page_size: PAGE_SIZE, page_token })
+            .await?;
+        sets.append(&mut found.sets);
+        if found.next_page_token.is_empty() || sets.len() >= PAGE_SIZE as usize {
+            break;
+        }
+    }
+    sets.sort_by_cached_key(|set| (set.due.is_empty(), set.due.clone()));
+    let (received, sent): (Vec<_>, Vec<_>) = sets.iter().partition(|set| set.received_at.is_some());
+    let (title, done) = (l.t("Комплекты из МФЦ", "Sets from the centres"), words(l, query.action()).1);
+    let content = html! {
+        h1 { (title) }
+        p.subject { (found.authority_name) @if !found.department.is_empty() { " · " (found.department) } }
+        @if !done.is_empty() { (note(l, true, done)) }
+        form.inline method="get" action="/authority" role="search" {
+            (field(Field { name: "number", label: l.t("Номер дела", "Case number"), value: &query.number, kind: "search", ..Field::default() }))
+            button.second { (l.t("Найти", "Find")) }
+        }
+        @if sets.is_empty() && found.next_page_token.is_empty() {
+            @if query.number.is_empty() { (empty_message(l.t("Комплектов в работе нет", "There are no sets to work on"))) }
+            @else { (empty_message(l.t("Комплекта с таким номером у вас нет: проверьте номер", "You have no set with this number: check the number"))) }
+        }
+        (table(l, "sent", l.t("Отправлены вам", "Sent to you"), &sent))
+        (table(l, "received", l.t("Ждут решения", "Awaiting a decision"), &received))
+        @if !found.next_page_token.is_empty() {
+            p { (l.t("Это не все комплекты. ", "These are not all the sets. ")) a href=(url_with("/authority", &[("after", &found.next_page_token)])) { (l.t("Показать следующие", "Show the next ones")) } }
+        }
+    };
+    Ok(page::full(&signed, title, content))
+}
+
+fn due(l: Language, set: &v1::AuthoritySet) -> Markup {
+    html! {
+        @if set.due.is_empty() { (l.t("приостановлено", "suspended")) } @else {
+            (time::day(&set.due))
+            @if set.due < time::today(set.utc_offset_minutes).to_string() { " " span.tag.bad { (l.t("просрочено", "overdue")) } }
+        }
+    }
+}
+
+fn sending(l: Language, set: &v1::AuthoritySet) -> Markup {
+    html! {
+        (time::date(set.sent_at.as_ref(), set.utc_offset_minutes))
+        @if !set.register_number.is_empty() { (l.t(", реестр № ", ", register ")) (set.register_number) }
+    }
+}
+
+fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Markup {
+    html! { @if !sets.is_empty() { section id=(id) {
+        h2 { (title) " " span.count { (sets.len()) } }
+        table.cases {
+            thead { tr {
+                th { (l.t("Дело", "Case")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) }
+                th { (l.t("Откуда", "From")) } th { (l.t("Срок решения", "Decision due")) }
+            } }
+            tbody { @for set in sets { @if let Some(case) = &set.case { tr {
+                th scope="row" { a href=(format!("/authority/{}", case.case_id)) { (labels::number(&case.number)) } }
+                td { (case.applicant) } td { (names::clipped(&set.service_name, names::TITLE_MAX)) }
+                td { (set.office_name) br; small { (sending(l, set)) } } td { (due(l, set)) }
+            } } } }
+        }
+    } } }
+}
+
+async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Fields>) -> PageResult<Markup> {
+    signed.require_role(ROLES)?;
+    let l = signed.l;
+    let found = signed.call(v1::GetAuthoritySetRequest { read: None, case_id: id }).await?;
+    let set = found.set.clone().unwrap_or_default();
+    let case = set.case.clone().unwrap_or_default();
+    let path = format!("/authority/{}", case.case_id);
+    let title = format!("{} {}", l.t("Комплект по делу", "The set of case"), labels::number(&case.number));
+    let content = html! {
+        p { a href="/authority" { "← " (l.t("Ко всем комплектам", "To all sets")) } }
+        h1 { (title) }
+        @if !found.incomplete_reason.is_empty() { (note(l, false, &format!("{}: {}", l.t("Комплект неполон", "The set is incomplete"), found.incomplete_reason))) }
+        dl.panel {
+            dt { (l.t("Заявитель", "Applicant")) } dd { (case.applicant) }
+            dt { (l.t("Услуга", "Service")) } dd { (set.service_name) }
+            dt { (l.t("Офис", "Office")) } dd { (set.office_name) @if !set.office_phone.is_empty() { ", " (set.office_phone) } }
+            @if set.sent_at.is_some() { dt { (l.t("Отправлен", "Sent")) } dd { (sending(l, &set)) } }
+            @if set.received_at.is_some() { dt { (l.t("Получен", "Received")) } dd { (time::moment(set.received_at.as_ref(), set.utc_offset_minutes)) } }
+            dt { (l.t("Срок решения", "Decision due")) } dd { (due(l, &set)) }
+        }
+        (documents(l, &found.documents))
+        @if found.actions.contains(&query.action) { (confirmation(l, &path, query.action())) }
+        @else { p #actions { @for (n, action) in found.actions().enumerate() {
+            a.button.second[n > 0] href=(format!("{path}?step={}", i32::from(action))) { (words(l, action).0) } " "
+        } } }
+    };
+    Ok(page::full(&signed, &title, content))
+}
+
+fn documents(l: Language, documents: &[v1::SetDocument]) -> Markup {
+    html! {
+        h2 { (l.t("Документы", "Documents")) }
+        @if documents.is_empty() { (empty_message(l.t("Бумажных документов в комплекте нет", "The set has no paper documents"))) }
+        @else { table #documents {
+            thead { tr { th { (l.t("Документ", "Document")) } th { (l.t("Реквизиты", "Details")) } th { (l.t("Вид", "Form")) } th { (l.t("Листов", "Sheets")) } } }
+            tbody { @for document in documents { tr {
+                th scope="row" { (document.name) } td { (document.reference) }
+                td { @if document.form() == v1::DocumentForm::Original { (l.t("подлинник", "original")) } @else { (l.t("копия", "copy")) } }
+                td { (document.sheets) }
+            } } }
+        } }
+    }
+}
+
+fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
+    let label = words(l, action).0;
+    let has_reason = matches!(action, AuthorityAction::Return | AuthorityAction::Refusal);
+    html! { form.panel method="post" action=(path) {
+        (request())
+        input type="hidden" name="step" value=(i32::from(action));
+        h2 { (label) }
+        @if has_reason { (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, focus: true, ..Field::default() })) }
+        @if matches!(action, AuthorityAction::Result | AuthorityAction::Refusal) {
+            (field(Field { name: "reference", label: l.t("Номер и дата решения", "Number and date of the decision"), focus: !has_reason, ..Field::default() }))
+        }
+        p {
+            @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
+            @else { (l.t("Это увидят МФЦ и заявитель, а комплект уйдёт из вашего списка.", "The centre and the applicant will see this, and the set will leave your list.")) }
+        }
+        button #confirm { (label) } " " a href=(path) { (l.t("Вернуться без изменений", "Go back without a change")) }
+    } }
+}
+
+async fn handle(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Fields>) -> PageResult<Redirect> {
+    let l = signed.l;
+    let request = v1::HandleAuthoritySetRequest {
+        meta: forms::meta(&form.request, 0),
+        case_id: id,
+        action: form.action,
+        reason: form.reason,
+        reference: form.reference,
+    };
+    signed.call(request).await.map_err(|error: PageError| {
+        let message = match error.is("FIELD_TOO_LONG") {
+            true => l.t("Сократите этот текст", "Shorten this text"),
+            false => l.t("Заполните это поле", "Fill in this field"),
+        };
+        match ["reason", "reference"].into_iter().find(|name| error.details.contains_key(*name)) {
+            Some(name) => error.with_field(name, message),
+            None => error,
+        }
+    })?;
+    Ok(Redirect::to(&format!("/authority?step={}", form.action)))
+}

@@ -1,0 +1,185 @@
+//! Deciding or forwarding a complaint, revoking that, and recording that the answer was sent.
+
+use super::{
+    OUTCOMES, Outcome, drop_down, fact, label_of, may_correct, to_page,
+    view::{Place, print_link},
+};
+use crate::{
+    error::PageResult,
+    forms,
+    screens::registers::{FormPairs, attach_to_field, text_area},
+    ui::{
+        Language,
+        parts::{Field, field, note, request},
+        time,
+    },
+    visit::SignedIn,
+};
+use axum::{Form, extract::Path, response::Redirect};
+use maud::{Markup, html};
+use okno_client::v1::{self, ComplaintRecipient as Recipient};
+use uuid::Uuid;
+
+const UPHELD: &[Outcome] = &[Outcome::Upheld, Outcome::PartlyUpheld];
+const FORWARDED: &[Outcome] = &[Outcome::Forwarded];
+
+/// Renders a recorded decision.
+pub fn recorded(l: Language, one: &v1::Complaint, place: &Place) -> Markup {
+    let day = time::date(one.end_recorded_at.as_ref(), place.office.utc_offset_minutes);
+    html! {
+        h2 { (label_of(l, &OUTCOMES, &one.outcome())) }
+        dl {
+            (fact(l.t("Куда", "To"), &one.forwarded_to))
+            (fact(l.t("Когда", "When"), &time::day(&one.ended_on)))
+            (fact(l.t("Записано", "Recorded"), &place.by(&day, one.ended_by.as_ref())))
+            (fact(l.t("Исх. №", "Number"), &one.reference))
+            (fact(l.t("Устранить до", "Remedy by"), &time::day(&one.remedy_by)))
+            (fact(l.t("Ответ отправлен", "Answer sent"), &place.by(&time::day(&one.sent_on), one.sent_by.as_ref())))
+            (fact(l.t("Как отправлен", "Sent by"), &one.sent_means))
+        }
+        p.written { (one.answer) }
+    }
+}
+
+/// Renders a field that is shown only for these outcomes.
+fn field_for(outcomes: &[Outcome], name: &str, label: &str, value: &str) -> Markup {
+    let values: Vec<_> = outcomes.iter().map(|outcome| i32::from(*outcome).to_string()).collect();
+    html! { div data-when="outcome" data-equals=(serde_json::json!(values).to_string()) { (field(Field { name, label, value, ..Field::default() })) } }
+}
+
+/// Renders the form of the decision. `draft` holds a revoked one, so that its text need not be typed again.
+fn deciding(signed: &SignedIn, one: &v1::Complaint, draft: &v1::Complaint, place: &Place) -> Markup {
+    let l = signed.l;
+    let forwarding = match one.recipient() {
+        Recipient::Unspecified => None,
+        Recipient::Founder => Some((
+            l.t("Жалобу на МФЦ или его руководителя рассматривает учредитель. Направьте её туда и запишите это.", "The founder decides a complaint against the centre or its head. Forward it there, and record that."),
+            place.office.details.as_ref().map_or("", |details| &details.founder),
+        )),
+        Recipient::Authority => Some((
+            l.t("Жалобу на ведомство рассматривает оно само. Направьте её туда и запишите это.", "An authority decides a complaint against it. Forward it there, and record that."),
+            one.against.as_str(),
+        )),
+    };
+    let to_label = l.t("Куда направлена", "Forwarded to");
+    html! {
+        h2 { @if forwarding.is_some() { (l.t("Направление жалобы", "Forwarding")) } @else { (l.t("Решение", "Decision")) } }
+        form method="post" action=(format!("/complaints/{}", one.complaint_id)) {
+            (request())
+            @if let Some((advice, to)) = forwarding {
+                p { (advice) }
+                input type="hidden" name="outcome" value=(i32::from(Outcome::Forwarded));
+                (field(Field { name: "forwarded_to", label: to_label, value: to, required: true, ..Field::default() }))
+                (text_area("answer", l.t("Пояснение заявителю", "Explanation for the complainant"), "Рассмотрение этой жалобы не входит в полномочия МФЦ (часть 1 статьи 11.2 Федерального закона № 210-ФЗ).", 3))
+            } @else {
+                (drop_down(l, "outcome", l.t("Итог", "Outcome"), draft.outcome, &OUTCOMES))
+                (field_for(FORWARDED, "forwarded_to", to_label, &draft.forwarded_to))
+                @if signed.has_editions() { (field_for(UPHELD, "remedy_by", l.t("До какого дня нарушение устранят", "Day by which the violation is remedied"), &time::day(&draft.remedy_by))) }
+                (text_area("answer", l.t("Ответ заявителю: основания решения и что ему делать дальше", "Answer to the complainant: the reasons, and what to do next"), &draft.answer, 6))
+            }
+            (field(Field { name: "reference", label: l.t("Исходящий номер", "Outgoing number"), value: &draft.reference, ..Field::default() }))
+            (field(Field { name: "ended_on", label: l.t("День, если не сегодня", "Day, unless today"), value: &time::day(&draft.ended_on), ..Field::default() }))
+            button { @if forwarding.is_some() { (l.t("Записать направление", "Record the forwarding")) } @else { (l.t("Записать решение", "Record the decision")) } }
+        }
+    }
+}
+
+/// Renders what can be done between the decision and the sending of its answer.
+fn unsent(signed: &SignedIn, one: &v1::Complaint) -> Markup {
+    let (l, id) = (signed.l, &one.complaint_id);
+    html! {
+        @if one.answer_deadline.is_some() {
+            form method="post" action=(format!("/complaints/{id}/sent")) {
+                (request())
+                (field(Field { name: "means", label: l.t("Как отправлен ответ", "How the answer was sent"), hint: l.t("Например: заказным письмом. После этой отметки решение не отменить.", "For example: by registered letter. The decision is final after that."), required: true, ..Field::default() }))
+                (field(Field { name: "sent_on", label: l.t("День отправки, если не сегодня", "Day of sending, unless today"), ..Field::default() }))
+                button { (l.t("Отметить отправку", "Record the sending")) }
+            }
+        }
+        @if may_correct(signed, one.ended_by.as_ref()) {
+            details {
+                summary { (l.t("Отменить ошибочное решение", "Revoke a wrong decision")) }
+                form method="post" action=(format!("/complaints/{id}/revoke")) {
+                    (request())
+                    (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, ..Field::default() }))
+                    button.danger { (l.t("Вернуть на рассмотрение", "Reopen the complaint")) }
+                }
+            }
+        }
+    }
+}
+
+pub fn section(
+    signed: &SignedIn,
+    one: &v1::Complaint,
+    corrections: &[v1::ComplaintCorrection],
+    place: &Place,
+) -> Markup {
+    let l = signed.l;
+    let revoked =
+        corrections.iter().filter_map(|one| one.before.as_ref()).rfind(|before| before.ended_by.is_some());
+    html! {
+        section.panel #decision {
+            @if one.outcome() != Outcome::Unspecified {
+                (recorded(l, one, place))
+                p { (print_link(&one.complaint_id, "answer", l.t("Напечатать ответ", "Print the answer"))) }
+                @if one.sent_on.is_empty() { (unsent(signed, one)) }
+                @else if one.answer_deadline.as_ref().is_some_and(|deadline| deadline.passed) { (note(l, false, l.t("Ответ отправлен позже срока.", "The answer was sent late."))) }
+            } @else if !signed.is("officer") || one.recipient() != Recipient::Unspecified {
+                (deciding(signed, one, revoked.unwrap_or(one), place))
+            } @else {
+                (note(l, true, l.t("Жалоба зарегистрирована. Решение записывает руководитель офиса.", "The complaint is registered. The head of the office records the decision.")))
+            }
+        }
+    }
+}
+
+pub async fn end(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    let outcome = Outcome::try_from(form.number::<i32>("outcome")).unwrap_or_default();
+    // For other outcomes the field is hidden, so ignore whatever was typed into it.
+    let only_for =
+        |outcomes: &[Outcome], name| if outcomes.contains(&outcome) { form.get(name) } else { String::new() };
+    let end = v1::EndComplaintRequest {
+        meta: forms::meta(&form.get("request"), 0),
+        complaint_id: id.to_string(),
+        outcome: outcome.into(),
+        answer: form.get("answer"),
+        reference: form.get("reference"),
+        ended_on: form.get("ended_on"),
+        forwarded_to: only_for(FORWARDED, "forwarded_to"),
+        remedy_by: only_for(UPHELD, "remedy_by"),
+    };
+    signed.call(end).await.map_err(attach_to_field)?;
+    Ok(to_page(id))
+}
+
+pub async fn revoke(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    let meta = forms::meta(&form.get("request"), 0);
+    let revoke =
+        v1::RevokeComplaintDecisionRequest { meta, complaint_id: id.to_string(), reason: form.get("reason") };
+    signed.call(revoke).await.map_err(attach_to_field)?;
+    Ok(to_page(id))
+}
+
+pub async fn sent(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    let sent = v1::RecordComplaintAnswerSentRequest {
+        meta: forms::meta(&form.get("request"), 0),
+        complaint_id: id.to_string(),
+        means: form.get("means"),
+        sent_on: form.get("sent_on"),
+    };
+    signed.call(sent).await.map_err(attach_to_field)?;
+    Ok(to_page(id))
+}

@@ -1,0 +1,150 @@
+//! The form that records a complaint or corrects one.
+
+use super::{GROUNDS, Outcome, RESPONDENTS, drop_down, load, to_page};
+use crate::{
+    error::{PageError, PageResult},
+    forms,
+    screens::{
+        cases,
+        reception::people,
+        registers::{CASE_ROLES, FormPairs, attach_to_field, text_area},
+    },
+    ui::{
+        page,
+        parts::{Field, field, request},
+        time,
+    },
+    visit::SignedIn,
+};
+use axum::{
+    Form,
+    extract::{Path, Query},
+    response::Redirect,
+};
+use maud::{Markup, html};
+use okno_client::v1::{self, case_filter::By};
+use uuid::Uuid;
+
+/// Renders the fields of a complaint. Once it has ended, only those of the complainant remain.
+fn fields(signed: &SignedIn, one: &v1::Complaint) -> Markup {
+    let l = signed.l;
+    let line = |name, label, value, hint| field(Field { name, label, value, hint, ..Field::default() });
+    let day = time::day(&one.registered_on);
+    html! {
+        (request())
+        (field(Field { name: "complainant", label: l.t("Кто жалуется", "Who complains"), value: &one.complainant, hint: l.t("ФИО или название организации", "A person's or an organisation's name"), required: true, focus: true, ..Field::default() }))
+        (line("contact", l.t("Куда ответить", "Where to answer"), one.contact.as_str(), l.t("Почтовый адрес, электронная почта, телефон", "Address, e-mail, telephone")))
+        @if one.outcome() == Outcome::Unspecified {
+            (drop_down(l, "ground", l.t("На что", "About"), one.ground, &GROUNDS))
+            @if signed.has_editions() { (drop_down(l, "respondent", l.t("На кого", "Against"), one.respondent, &RESPONDENTS)) }
+            (line("against", l.t("Фамилия сотрудника или название органа", "The employee's surname or the body's name"), &one.against, l.t("Названный здесь сотрудник эту жалобу не увидит", "An employee who is named here will not see the complaint")))
+            (text_area("text", l.t("Суть жалобы", "The complaint"), &one.text, 6))
+            div.row {
+                (field(Field { name: "case", label: l.t("Номер дела, если есть", "Number of the case, if any"), value: &one.case_number, digits: true, ..Field::default() }))
+                (line("registered_on", l.t("День регистрации", "Day of registration"), &day, l.t("Если не сегодня", "Unless it is today")))
+            }
+        }
+    }
+}
+
+/// Returns the name and contacts of the first applicant of the case with this number, if the user may read it.
+async fn applicant_of(signed: &SignedIn, number: &str) -> Option<(String, String)> {
+    if number.is_empty() {
+        return None;
+    }
+    let filter = Some(v1::CaseFilter { by: Some(By::Number(number.to_owned())) });
+    let found = signed.call(v1::ListCasesRequest { filter, ..Default::default() }).await.ok()?.cases.pop()?;
+    let party = people::write(cases::case(signed, &found.case_id).await.ok()?.applicants.first()?);
+    let address = people::address(&party);
+    let contacts = [address.as_str(), party.get("email"), party.get("phone")];
+    Some((
+        people::name(&party),
+        contacts.into_iter().filter(|one| !one.is_empty()).collect::<Vec<_>>().join(", "),
+    ))
+}
+
+pub async fn new(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
+    let (l, case_number) = (signed.l, query.get("case"));
+    let (complainant, contact) = applicant_of(&signed, &case_number).await.unwrap_or_default();
+    let title = l.t("Новая жалоба", "New complaint");
+    let content = html! {
+        h1 { (title) }
+        form.panel.slim #complaint method="post" action="/complaints" {
+            (fields(&signed, &v1::Complaint { complainant, contact, case_number, ..Default::default() }))
+            button { (l.t("Зарегистрировать", "Register")) }
+        }
+    };
+    Ok(page::full(&signed, title, content))
+}
+
+pub async fn record(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
+    if form.has("respondent") && form.get("respondent").is_empty() {
+        let text = signed
+            .l
+            .t("Выберите: от этого зависит, кто рассмотрит жалобу", "Choose one: it determines who decides");
+        return Err(PageError::new(signed.l, "").with_field("respondent", text));
+    }
+    let record = v1::RecordComplaintRequest {
+        meta: forms::meta(&form.get("request"), 0),
+        office: signed.office()?.code.clone(),
+        complainant: form.get("complainant"),
+        contact: form.get("contact"),
+        ground: form.number("ground"),
+        against: form.get("against"),
+        text: form.get("text"),
+        case: form.get("case"),
+        registered_on: form.get("registered_on"),
+        respondent: form.number("respondent"),
+    };
+    Ok(to_page(signed.call(record).await.map_err(attach_to_field)?.complaint_id))
+}
+
+pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> {
+    let (l, (one, corrections)) = (signed.l, load(&signed, id).await?);
+    let title = format!("{} № {}", l.t("Исправление жалобы", "Correcting complaint"), one.number);
+    let content = html! {
+        h1 { (title) }
+        form.panel.slim #complaint method="post" action=(format!("/complaints/{id}/correct")) {
+            input type="hidden" name="seen" value=(corrections.len());
+            input type="hidden" name="case_before" value=(one.case_number);
+            (fields(&signed, &one))
+            (field(Field { name: "reason", label: l.t("Причина исправления", "Reason for the correction"), hint: l.t("Прежняя запись останется в истории", "The earlier record stays in the history"), required: true, ..Field::default() }))
+            div.onward {
+                button { (l.t("Сохранить исправление", "Save the correction")) }
+                a href=(format!("/complaints/{id}")) { (l.t("Вернуться к жалобе", "Return to the complaint")) }
+            }
+        }
+    };
+    Ok(page::full(&signed, &title, content))
+}
+
+pub async fn correct(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    let sent = |name| form.has(name).then(|| form.get(name));
+    let correct = v1::CorrectComplaintRequest {
+        meta: forms::meta(&form.get("request"), 0),
+        complaint_id: id.to_string(),
+        reason: form.get("reason"),
+        complainant: sent("complainant"),
+        contact: sent("contact"),
+        ground: form.number("ground"),
+        against: sent("against"),
+        text: sent("text"),
+        // The linked case may have no number, or may be erased by now.
+        case: sent("case").filter(|case| *case != form.get("case_before")),
+        registered_on: sent("registered_on"),
+        respondent: form.number("respondent"),
+        seen_corrections: Some(form.number("seen")),
+    };
+    // The number of corrections has no field that could show its refusal.
+    let placed = |error: PageError| {
+        if error.details.contains_key("seen_corrections") { error } else { attach_to_field(error) }
+    };
+    signed.call(correct).await.map_err(placed)?;
+    Ok(to_page(id))
+}

@@ -1,0 +1,237 @@
+//! Complex requests: the choice at a reception, the common receipt, and the panel on a case's page.
+
+use super::{
+    cases::{self, CASE_ROLES},
+    names::{self, Names},
+    reception::draft::Fields,
+    registers::{FormPairs, attach_to_field},
+};
+use crate::{
+    error::PageResult,
+    forms,
+    server::App,
+    ui::{
+        Language, labels,
+        parts::{Field, action_form, field, note, request},
+        time,
+    },
+    visit::SignedIn,
+};
+use axum::{Form, Router, extract::Path, response::Redirect, routing::post};
+use maud::{Markup, html};
+use okno_client::v1::{self, CaseState, PredecessorStatus};
+use std::sync::Arc;
+
+/// The number from which [`forms::meta`] derives the request id for joining, among the calls of an acceptance.
+const JOIN_CALL: u32 = 970;
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new().route("/cases/{id}/stop-waiting", post(stop_waiting))
+}
+
+fn is_available(signed: &SignedIn) -> bool {
+    signed.has_editions() && !signed.visit.is_offline()
+}
+
+/// Returns the complex request of a case. An offline office knows of none.
+pub async fn of(signed: &SignedIn, case: &str) -> PageResult<Option<v1::ComplexRequest>> {
+    if !is_available(signed) {
+        return Ok(None);
+    }
+    match signed.call(v1::GetComplexRequestRequest { read: None, case_id: case.to_owned() }).await {
+        Err(error) if error.is("LINE_NEEDED") => Ok(None),
+        found => Ok(found?.request),
+    }
+}
+
+/// Returns the HTML of the receipt for all cases of this case's request.
+pub async fn receipt(signed: &SignedIn, case: &str) -> PageResult<String> {
+    Ok(signed.call(v1::RenderComplexReceiptRequest { read: None, case_id: case.to_owned() }).await?.sheet)
+}
+
+/// Renders the button that begins the reception of a further service, on the day when `case` was accepted.
+pub fn add_button(signed: &SignedIn, case: &v1::Case) -> Markup {
+    let offset = cases::offset(signed, &case.office);
+    let accepted = case.steps.first().and_then(|step| time::local(step.time.as_ref(), offset));
+    let fields = html! {
+        input type="hidden" name="case" value=(case.case_id);
+        input type="hidden" name="complex" value="true";
+    };
+    let label = signed.l.t("Добавить услугу в комплексный запрос", "Add a service to a complex request");
+    html! {
+        @if is_available(signed) && accepted.is_some_and(|at| at.date() == time::today(offset)) {
+            (action_form("/reception/again", label, "", "second", fields))
+        }
+    }
+}
+
+/// Renders the fields with which a reception joins the request of the case `with`, unless that id is empty.
+pub async fn offer(signed: &SignedIn, with: &str, may_wait: bool) -> PageResult<Markup> {
+    let l = signed.l;
+    if with.is_empty() {
+        return Ok(html! {});
+    }
+    if !is_available(signed) {
+        return Ok(note(l, false, l.t(
+            "Без связи комплексный запрос не оформить. Услуга будет принята отдельно, со своей распиской.",
+            "A complex request needs the link. The service will be accepted separately, with its own receipt.",
+        )));
+    }
+    let members = match of(signed, with).await? {
+        Some(found) => found.cases,
+        None => {
+            let v1::Case { case_id, number, service, state, .. } = cases::case(signed, with).await?;
+            vec![v1::ComplexRequestCase { case_id, number, service, state, ..Default::default() }]
+        }
+    };
+    let services = names::service_titles(&signed.visit).await?;
+    Ok(html! {
+        fieldset #complex {
+            legend { (l.t("Комплексный запрос", "Complex request")) }
+            label.option {
+                input type="checkbox" name="complex" value=(with) checked;
+                span { (l.t("Включить в запрос: одна расписка и общий срок", "Include in the request: one receipt and an overall term")) }
+            }
+            @for one in members.iter().filter(|one| may_wait && one.state() != CaseState::Withdrawn) {
+                label.option {
+                    input type="checkbox" name={ "after." (one.case_id) } value="1";
+                    span { (l.t("Сначала дождаться результата: ", "First wait for the result of: ")) (names::named(&services, &one.service)) ", " (labels::number(&one.number)) }
+                }
+            }
+        }
+    })
+}
+
+/// Joins a draft case to the request that the fields of [`offer`] name, if they name one.
+pub async fn chosen(signed: &SignedIn, form: &str, case: &str, fields: &Fields) -> PageResult<()> {
+    if fields.get("complex").is_empty() {
+        return Ok(());
+    }
+    let join = v1::JoinComplexRequestRequest {
+        meta: forms::meta(form, JOIN_CALL),
+        case_id: case.to_owned(),
+        with_case_id: fields.get("complex").to_owned(),
+        after_case_ids: fields.within("after.").iter().map(|(id, _)| id.to_owned()).collect(),
+    };
+    signed.call(join).await.map(drop)
+}
+
+/// Renders the note that explains why a case cannot go on.
+pub fn waiting_note(l: Language, case: &v1::Case) -> Markup {
+    html! {
+        @if case.waiting {
+            p.note #waiting role="status" {
+                (l.t("Делу нужен результат другой услуги, без него оно дальше не пойдёт. ", "The case cannot go on without the result of another service. "))
+                a href="#complex" { (l.t("Открыть комплексный запрос", "Open the complex request")) }
+            }
+        }
+    }
+}
+
+fn order(l: Language, case: &v1::ComplexRequestCase) -> Markup {
+    html! {
+        @if case.predecessors.is_empty() { (l.t("сразу", "at once")) }
+        @for one in &case.predecessors {
+            div {
+                (l.t("после дела ", "after case "))
+                span.date { @if one.number.is_empty() { (l.t("(уничтожено)", "(erased)")) } @else { (labels::number(&one.number)) } } " "
+                @match one.status() {
+                    PredecessorStatus::Result => span.tag { (l.t("результат получен", "result received")) },
+                    PredecessorStatus::Refused => span.tag.late { (l.t("отказано", "refused")) },
+                    PredecessorStatus::Withdrawn => span.tag.late { (l.t("отозвано", "withdrawn")) },
+                    PredecessorStatus::Pending | PredecessorStatus::Unspecified => span.tag { (l.t("результата пока нет", "no result yet")) },
+                }
+            }
+        }
+        @if case.waived { small { (l.t("решено не ждать", "no longer waits")) } }
+    }
+}
+
+/// Returns what the officer has to do about a predecessor that failed or lost its result.
+fn advice(l: Language, case: &v1::ComplexRequestCase) -> Option<&'static str> {
+    let has = |status| case.predecessors.iter().any(|one| one.status() == status);
+    let failed = has(PredecessorStatus::Refused) || has(PredecessorStatus::Withdrawn);
+    if case.waiting {
+        return failed.then(|| l.t(
+            "Нужного результата не будет. Свяжитесь с заявителем, затем отзовите это дело или продолжите без результата.",
+            "The needed result will not come. Contact the applicant, then withdraw this case or proceed without it.",
+        ));
+    }
+    let relied = !case.waived && matches!(case.state(), CaseState::AtAuthority | CaseState::Suspended);
+    (relied && (failed || has(PredecessorStatus::Pending))).then(|| {
+        l.t(
+            "Результат, с которым это дело передали, отменён. Сообщите об этом ведомству.",
+            "The result with which this case was passed on has been revoked. Tell the authority.",
+        )
+    })
+}
+
+fn table(l: Language, own: &str, cases: &[v1::ComplexRequestCase], services: &Names) -> Markup {
+    html! {
+        table {
+            thead { tr {
+                th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) } th { (l.t("Очерёдность", "Order")) }
+                th { (l.t("Состояние", "State")) } th { (l.t("Срок", "Due")) }
+            } }
+            tbody { @for one in cases { tr {
+                th.date scope="row" {
+                    @if one.case_id == own { (labels::number(&one.number)) }
+                    @else { a href=(format!("/cases/{}", one.case_id)) { span.unseen { (l.t("Дело ", "Case ")) } (labels::number(&one.number)) } }
+                }
+                td { (names::named(services, &one.service)) }
+                td { (order(l, one)) }
+                td { @if one.waiting { (l.t("ждёт", "waiting")) } @else { (labels::case(l, one.state())) } }
+                td.date { (time::day(&one.ready_by)) }
+            } } }
+        }
+    }
+}
+
+/// Renders the request that a case belongs to, or nothing.
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
+    let Ok(Some(found)) = of(signed, &case.case_id).await else { return html! {} };
+    let (l, id) = (signed.l, &case.case_id);
+    let services = names::service_titles(&signed.visit).await.unwrap_or_default();
+    let acts = signed.require_role(CASE_ROLES).is_ok() && !case.blocked;
+    let own = found.cases.iter().find(|one| one.case_id == *id);
+    html! {
+        section #complex.panel {
+            h2 { (l.t("Комплексный запрос № ", "Complex request ")) (labels::number(&found.number)) }
+            @if let Some(text) = own.and_then(|own| advice(l, own)) { (note(l, false, text)) }
+            (table(l, id, &found.cases, &services))
+            p {
+                @if !found.ready_by.is_empty() { (l.t("Общий срок: до ", "Overall term: by ")) strong { (time::day(&found.ready_by)) } ". " }
+                @if acts && own.is_some() { a href=(format!("/cases/{id}/receipt")) { (l.t("Открыть общую расписку", "Open the common receipt")) } }
+            }
+            @if acts && case.waiting {
+                details {
+                    summary { (l.t("Продолжить без результата", "Proceed without the result")) }
+                    form.slim method="post" action=(format!("/cases/{id}/stop-waiting")) {
+                        (request())
+                        (field(Field {
+                            name: "reason",
+                            id: "waiver-reason",
+                            label: l.t("Почему результат не нужен", "Why the result is not needed"),
+                            hint: l.t("Срок дела пойдёт с сегодняшнего дня. Отменить это нельзя.", "The term will be counted from today. This cannot be undone."),
+                            required: true,
+                            ..Field::default()
+                        }))
+                        button { (l.t("Снять ожидание", "Stop waiting")) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+async fn stop_waiting(
+    signed: SignedIn,
+    Path(id): Path<uuid::Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
+    let meta = forms::meta(&form.get("request"), 0);
+    let stop = v1::StopWaitingRequest { meta, case_id: id.to_string(), reason: form.get("reason") };
+    signed.call(stop).await.map_err(attach_to_field)?;
+    Ok(Redirect::to(&format!("/cases/{id}")))
+}

@@ -1,0 +1,123 @@
+//! The pages that correct a case: revoking its last step, extending its term, and correcting its result and its
+//! document rows.
+
+mod documents;
+mod result;
+mod revoke;
+mod term;
+
+pub use documents::is_correctable;
+
+use super::cases::{self, CASE_ROLES};
+use crate::{
+    error::PageResult,
+    server::App,
+    ui::{
+        Language, labels, page,
+        parts::{Field, field},
+    },
+    visit::SignedIn,
+};
+use axum::{
+    Router,
+    response::{IntoResponse, Redirect, Response},
+    routing::{get, post},
+};
+use maud::{Markup, html};
+use okno_client::v1::{self, CaseState};
+use std::sync::Arc;
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route("/cases/{id}/corrections/revoke", get(revoke::show).post(revoke::save))
+        .route("/cases/{id}/corrections/term", get(term::show).post(term::save))
+        .route("/cases/{id}/corrections/result", get(result::show).post(result::save))
+        .route("/cases/{id}/corrections/documents/{number}", get(documents::show).post(documents::save))
+        .route("/cases/{id}/corrections/documents/{number}/strike", post(documents::strike))
+}
+
+fn may_correct(signed: &SignedIn, case: &v1::Case) -> bool {
+    let is_open_to_change = !case.blocked && case.state() != CaseState::Draft;
+    is_open_to_change
+        && signed.has_editions()
+        && !signed.visit.is_offline()
+        && signed.require_role(CASE_ROLES).is_ok()
+}
+
+/// Renders the corrections that the case allows now.
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
+    if !may_correct(signed, case) {
+        return html! {};
+    }
+    let l = signed.l;
+    let is_undecided =
+        matches!(case.state(), CaseState::Accepted | CaseState::Interagency | CaseState::AtAuthority);
+    let is_decision = |step: &v1::StepRecord| {
+        ["receive-result", "receive-refusal", "register-result"].contains(&step.step.as_str())
+    };
+    let has_result = case.steps.iter().any(is_decision) && case.state() != CaseState::Archived;
+    html! {
+        section #corrections.panel.unprinted {
+            h2 { (l.t("Исправления", "Corrections")) }
+            @if case.revocable_step == 0 { p { (case.revoke_obstacle) "." } } @else {
+                p { a href=(path(case, "revoke")) { (revoke::title(l, case)) } }
+            }
+            @if is_undecided { p { a href=(path(case, "term")) { (term::title(l)) } } }
+            @if has_result { p { a href=(path(case, "result")) { (result::title(l)) } } }
+            @if case.documents.iter().any(|document| is_correctable(signed, case, document)) {
+                p { a href="#documents" { (l.t("Исправить или вычеркнуть документ", "Correct or strike out a document")) } }
+            }
+        }
+    }
+}
+
+fn path(case: &v1::Case, page: &str) -> String {
+    format!("/cases/{}/corrections/{page}", case.case_id)
+}
+
+async fn load(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
+    signed.require_role(CASE_ROLES)?;
+    cases::case(signed, id).await
+}
+
+/// Renders a correction's page, which names the case and leads back to it.
+fn frame(signed: &SignedIn, case: &v1::Case, title: &str, content: Markup) -> Markup {
+    let l = signed.l;
+    let content = html! {
+        h1 { (title) }
+        p { (l.t("Дело", "Case")) " " (labels::number(&case.number)) " · " (case.service_name) }
+        (content)
+        p { a href=(format!("/cases/{}", case.case_id)) { (l.t("Вернуться к делу без изменений", "Return to the case without changes")) } }
+    };
+    page::full(signed, title, content)
+}
+
+fn reason_field(l: Language, id: &str, focus: bool) -> Markup {
+    field(Field {
+        id,
+        name: "reason",
+        label: l.t("Причина", "Reason"),
+        hint: l.t("Останется в истории дела", "It stays in the case's history"),
+        required: true,
+        focus,
+        ..Field::default()
+    })
+}
+
+/// Returns the typed text if it differs from what the form showed, so that a colleague's correction of another
+/// field survives. A browser drops the line breaks of a one-line field.
+fn edited(typed: String, shown: &str) -> Option<String> {
+    (typed != shown.replace(['\r', '\n'], "")).then_some(typed)
+}
+
+/// Renders a text field together with the hidden `shown_…` copy of its value that [`edited`] needs.
+fn editable(name: &str, label: &str, value: &str) -> Markup {
+    html! {
+        (field(Field { name, label, value, ..Field::default() }))
+        input type="hidden" name=(format!("shown_{name}")) value=(value);
+    }
+}
+
+fn back_to(id: &str) -> Response {
+    Redirect::to(&format!("/cases/{id}")).into_response()
+}

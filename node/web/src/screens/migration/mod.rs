@@ -1,0 +1,160 @@
+//! Moving in from another system: upload a table, read the report of its check, and confirm.
+
+mod jobs;
+mod view;
+
+use crate::{
+    error::{PageError, PageResult},
+    forms,
+    server::App,
+    ui::Language,
+    visit::SignedIn,
+};
+use axum::{
+    Extension, Router,
+    extract::{DefaultBodyLimit, Multipart, Path},
+    response::{IntoResponse, Redirect},
+    routing::get,
+};
+use http::header;
+use jobs::{Jobs, Progress, Upload, blocking};
+use maud::Markup;
+use okno_import::{
+    Message, Remote, UPLOAD_BYTES_MAX,
+    migration::{self, Export, FileFormat, Known, Table},
+};
+use std::sync::Arc;
+
+const ROLES: &[&str] = &["administrator"];
+
+pub fn routes() -> Router<Arc<App>> {
+    // The other field and the multipart framing need a little room.
+    let large = DefaultBodyLimit::max(UPLOAD_BYTES_MAX + (64 << 10));
+    Router::new()
+        .route("/migration", get(start).post(check).layer(large))
+        .route("/migration/templates/{table}", get(template))
+        .route("/migration/exports/{table}", get(export))
+        .route("/migration/jobs/{id}", get(show).post(confirm))
+        .route("/migration/jobs/{id}/progress", get(progress))
+        .route("/migration/jobs/{id}/report", get(report))
+        .layer(Extension(Arc::new(Jobs::new())))
+}
+
+fn job_path(id: &str) -> String {
+    format!("/migration/jobs/{id}")
+}
+
+async fn start(signed: SignedIn) -> PageResult<Markup> {
+    signed.require_role(ROLES)?;
+    Ok(view::start(&signed))
+}
+
+async fn check(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    mut form: Multipart,
+) -> PageResult<Redirect> {
+    signed.require_role(ROLES)?;
+    let l = signed.l;
+    let incomplete = |_| {
+        let ru = "Файл не дошёл целиком. Если он больше 10 МБ, разделите его или перенесите командой oknoctl import";
+        PageError::new(
+            l,
+            l.t(ru, "The file did not arrive whole. If it has over 10 MB, split it or use oknoctl import"),
+        )
+    };
+    let (mut table, mut file) = (None, None);
+    while let Some(part) = form.next_field().await.map_err(incomplete)? {
+        if part.name() == Some("table") {
+            table = Table::parse(&part.text().await.map_err(incomplete)?);
+        } else if let Some(name) = part.file_name().filter(|name| !name.is_empty()).map(str::to_owned) {
+            file = Some((name, part.bytes().await.map_err(incomplete)?));
+        }
+    }
+    let missing = l.t("Выберите таблицу и файл", "Choose a table and a file");
+    let (table, (name, bytes)) = table.zip(file).ok_or_else(|| PageError::new(l, missing))?;
+    let id = forms::new_id();
+    jobs.start(&signed, id.clone(), Upload { table, name, bytes }, true).await?;
+    Ok(Redirect::to(&job_path(&id)))
+}
+
+async fn confirm(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult<Redirect> {
+    let job = jobs.find(&signed, &id)?;
+    // A second click finds the import running or done, and only shows it.
+    if let Progress::Finished(report) = job.progress()
+        && (report.dry_run || report.stopped.is_some())
+    {
+        let dry_run = report.dry_run && report.stopped.is_some();
+        jobs.start(&signed, id.clone(), job.upload, dry_run).await?;
+    }
+    Ok(Redirect::to(&job_path(&id)))
+}
+
+async fn show(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult<Markup> {
+    Ok(view::job(&signed, &job_path(&id), &jobs.find(&signed, &id)?))
+}
+
+async fn progress(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult<Markup> {
+    Ok(view::progress(signed.l, &jobs.find(&signed, &id)?.progress()))
+}
+
+async fn report(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult {
+    let l = signed.l;
+    let Progress::Finished(report) = jobs.find(&signed, &id)?.progress() else {
+        return Err(PageError::not_found(l));
+    };
+    workbook(l, "report", move || report.to_bytes(FileFormat::Xlsx, l == Language::English)).await
+}
+
+fn table_of(signed: &SignedIn, name: &str) -> PageResult<Table> {
+    signed.require_role(ROLES)?;
+    Table::parse(name).ok_or_else(|| PageError::not_found(signed.l))
+}
+
+async fn template(signed: SignedIn, Path(name): Path<String>) -> PageResult {
+    let table = table_of(&signed, &name)?;
+    workbook(signed.l, &format!("{name}-template"), move || {
+        Export::template(table).to_bytes(FileFormat::Xlsx)
+    })
+    .await
+}
+
+async fn export(signed: SignedIn, Path(name): Path<String>) -> PageResult {
+    let (table, l) = (table_of(&signed, &name)?, signed.l);
+    let remote = Remote { client: &signed.client, endpoint: None };
+    let known = Known::fetch(&remote).await.map_err(|error| PageError::of(l, &error))?;
+    let export =
+        migration::export(&remote, &known, table, None).await.map_err(|error| PageError::of(l, &error))?;
+    workbook(l, &name, move || export.to_bytes(FileFormat::Xlsx)).await
+}
+
+async fn workbook(
+    l: Language,
+    name: &str,
+    write: impl FnOnce() -> Result<Vec<u8>, Message> + Send + 'static,
+) -> PageResult {
+    let headers = [
+        (
+            header::CONTENT_TYPE,
+            "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet".to_owned(),
+        ),
+        (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.xlsx\"")),
+    ];
+    Ok((headers, blocking(l, write).await?).into_response())
+}

@@ -1,0 +1,82 @@
+//! The table of cases that lists and searches display.
+
+use super::{assign, is_finished};
+use crate::{
+    screens::{
+        cases::list::due,
+        names::{Names, named},
+    },
+    ui::{Language, labels, time},
+};
+use maud::{Markup, html};
+use okno_client::v1;
+
+pub struct CaseTable<'a> {
+    pub l: Language,
+    pub services: &'a Names,
+    pub people: &'a Names,
+    /// The offices that the list covers. With several, each row names its own.
+    pub offices: &'a [v1::Office],
+    /// True if unfinished cases get a checkbox for assignment.
+    pub selectable: bool,
+}
+
+/// Returns a case's number as printed, or the word for a case that has none.
+pub fn title(l: Language, number: &str) -> Markup {
+    html! { @if number.is_empty() { (l.t("черновик", "draft")) } @else { (labels::number(number)) } }
+}
+
+impl CaseTable<'_> {
+    pub fn render(&self, cases: &[v1::CaseSummary]) -> Markup {
+        let l = self.l;
+        html! { @if !cases.is_empty() {
+            table.cases.work {
+                thead { tr {
+                    @if self.selectable { th { span.unseen { (l.t("Выбор", "Selection")) } } }
+                    th { (l.t("Дело", "Case")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) }
+                    th { (l.t("Состояние", "State")) } th { (l.t("Ведёт", "Officer")) } th { (l.t("Срок", "Due")) }
+                } }
+                tbody { @for case in cases { (self.row(case)) } }
+            }
+        } }
+    }
+
+    fn row(&self, case: &v1::CaseSummary) -> Markup {
+        let l = self.l;
+        let office = self.offices.iter().find(|office| office.code == case.office);
+        let offset = office.or(self.offices.first()).map_or(0, |office| office.utc_offset_minutes);
+        let today = time::today(offset).to_string();
+        let (transfer_late, transfer_today) = (case.transfer_due < today, case.transfer_due == today);
+        html! { tr {
+            @if self.selectable { td { @if !is_finished(case.state()) {
+                input type="checkbox" name="case" value=(assign::selection(case))
+                    aria-label=(format!("{} {} {}", l.t("Отметить дело", "Select case"), case.number, case.applicant));
+            } } }
+            th scope="row" {
+                a href=(format!("/cases/{}", case.case_id)) { (title(l, &case.number)) }
+                @if !case.old_number.is_empty() { small { (l.t("прежний № ", "formerly no. ")) (case.old_number) } }
+                small.date { (time::moment(case.opened_at.as_ref(), offset)) }
+            }
+            td { (case.applicant) }
+            td { (named(self.services, &case.service)) }
+            td { (labels::case(l, case.state())) }
+            td {
+                @match self.people.get(&case.officer) {
+                    Some(name) => (name),
+                    None if case.officer.is_empty() => span.count { (l.t("не назначен", "nobody")) },
+                    None => span.count { (l.t("сотрудник другого офиса", "someone outside this office")) },
+                }
+                @if let Some(office) = office.filter(|_| self.offices.len() > 1) { small { (office.name) } }
+            }
+            td {
+                (due(l, case.state(), case.deadline.as_ref(), &today))
+                @if !case.transfer_due.is_empty() {
+                    small.date.tag[transfer_late || transfer_today].late[transfer_late].soon[transfer_today] {
+                        @if transfer_late { (l.t("не передано к ", "not passed on by ")) } @else { (l.t("передать до ", "pass on by ")) }
+                        (time::day(&case.transfer_due))
+                    }
+                }
+            }
+        } }
+    }
+}

@@ -1,0 +1,208 @@
+//! The first page of an officer and of a head: what has to be done today.
+//!
+//! An officer sees their own cases and those of the colleagues for whom they substitute. A head sees the office's.
+//! At a window the first page is the queue, with a [`reminder`] that leads here.
+
+use super::{CaseTable, Filter, comments, filter::NOBODY, list::count, team::Team};
+use crate::{
+    error::PageResult,
+    screens::{cases::CASE_ROLES, names},
+    ui::{Language, page, parts::empty_message, time},
+    visit::SignedIn,
+};
+use futures::future::try_join_all;
+use maud::{Markup, html};
+use okno_client::v1::{self, CaseState, WorkOrder, WorkUrgency};
+
+/// The number of cases in a section. The table of workloads leads to the rest.
+const SECTION_SIZE: u32 = 10;
+
+/// Returns the filter for the cases that a person answers for.
+fn duties(signed: &SignedIn, office: &str, team: &Team) -> v1::WorkFilter {
+    let officers = if signed.is("head") { Vec::new() } else { team.duties_of(&signed.me.id) };
+    v1::WorkFilter { office: office.to_owned(), officers, ..Default::default() }
+}
+
+async fn counts(signed: &SignedIn, filter: v1::WorkFilter) -> PageResult<v1::WorkCounts> {
+    let request = v1::ListWorkRequest { filter: Some(filter), counts_only: true, ..Default::default() };
+    Ok(signed.call(request).await?.counts.unwrap_or_default())
+}
+
+/// Renders one line about urgent work for the queue's page. It is empty on any failure, because the queue must open.
+pub async fn reminder(signed: &SignedIn, office: &str) -> Markup {
+    let l = signed.l;
+    let urgent = async { counts(signed, duties(signed, office, &Team::load(signed, office).await?)).await };
+    let Ok((counts, unread)) =
+        tokio::try_join!(urgent, signed.call(v1::ListUnreadCommentsRequest::default()))
+    else {
+        return html! {};
+    };
+    let items: [(&str, usize); 3] = [
+        (l.t("Вам написали", "Comments for you"), unread.comments.len()),
+        (
+            l.t("Пора передать в ведомство", "Due to be passed on"),
+            counts.officers.iter().map(|load| load.transfer as usize).sum(),
+        ),
+        (
+            l.t("Срок сегодня или прошёл", "Due today or overdue"),
+            counts.officers.iter().map(|load| load.due as usize).sum(),
+        ),
+    ];
+    let items: Vec<_> = items
+        .iter()
+        .filter(|(_, number)| *number > 0)
+        .map(|(label, number)| format!("{label}: {number}"))
+        .collect();
+    html! { @if !items.is_empty() { p #reminder.note { a href="/today" { (items.join(" · ")) } } } }
+}
+
+pub async fn show(signed: SignedIn) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
+    let (l, office) = (signed.l, signed.office()?);
+    let team = Team::load(&signed, &office.code).await?;
+    let all = duties(&signed, &office.code, &team);
+    let urgent = |urgency: WorkUrgency| v1::WorkFilter { urgency: urgency.into(), ..all.clone() };
+    let in_states = |states: &[CaseState]| v1::WorkFilter {
+        states: states.iter().copied().map(i32::from).collect(),
+        ..all.clone()
+    };
+    let sections = [
+        ("transfer", l.t("Пора передать в ведомство", "Due to be passed on"), urgent(WorkUrgency::Transfer)),
+        ("due", l.t("Срок сегодня или прошёл", "Due today or overdue"), urgent(WorkUrgency::Due)),
+        (
+            "results",
+            l.t("Подготовить к выдаче", "To prepare for handing out"),
+            in_states(&[CaseState::ResultReceived, CaseState::Refused]),
+        ),
+        (
+            "accepted",
+            l.t("Приняты и ждут следующего шага", "Accepted and awaiting the next step"),
+            in_states(&[CaseState::Accepted]),
+        ),
+        (
+            "drafts",
+            l.t("Заявления, которые ещё не приняты", "Applications not yet accepted"),
+            in_states(&[CaseState::Draft]),
+        ),
+    ];
+    let calls: Vec<_> = sections
+        .iter()
+        .map(|(_, _, filter)| {
+            let (filter, order) = (Some(filter.clone()), WorkOrder::Deadline.into());
+            signed.call(v1::ListWorkRequest { filter, order, page_size: SECTION_SIZE, ..Default::default() })
+        })
+        .collect();
+    let (lists, loads, unread, services) = tokio::try_join!(
+        try_join_all(calls),
+        counts(&signed, all.clone()),
+        signed.call(v1::ListUnreadCommentsRequest::default()),
+        names::service_titles(&signed.visit),
+    )?;
+    let others = other_work(&signed, &office.code).await;
+    let people = team.names();
+    let table = CaseTable {
+        l,
+        services: &services,
+        people: &people,
+        offices: std::slice::from_ref(office),
+        selectable: false,
+    };
+    let title = l.t("Сегодня", "Today");
+    let content = html! {
+        h1 { (title) ", " (time::long_day(time::today(office.utc_offset_minutes), l)) }
+        @for absence in team.covered_by(&signed.me.id) {
+            p.note { (l.t("Вы замещаете коллегу по ", "You substitute until ")) (time::day(&absence.last_day)) ": " (absence.person_name) }
+        }
+        (others)
+        (comments::unread(&signed, &unread, office.utc_offset_minutes))
+        (workloads(l, &all, &loads, &team))
+        @for ((id, heading, _), list) in sections.iter().zip(&lists) {
+            @if let Some(counts) = list.counts.as_ref().filter(|counts| counts.total > 0) {
+                section id=(id) {
+                    h2 { (heading) " " span.count { (count(l, counts, counts.total)) } }
+                    (table.render(&list.cases))
+                    @if !list.next_page_token.is_empty() { p { a href="#loads" { (l.t("Остальные дела открываются из таблицы «В работе»", "The table of workloads leads to the other cases")) } } }
+                }
+            }
+        }
+        @if lists.iter().all(|list| list.cases.is_empty() && list.next_page_token.is_empty()) {
+            (empty_message(l.t("Дел, которые ждут вас сегодня, нет.", "No case is waiting for you today.")))
+        }
+    };
+    Ok(page::full(&signed, title, content))
+}
+
+/// Renders links to the internal requests and complaints that await this person. These lists need the cluster, so an
+/// offline office has no links.
+async fn other_work(signed: &SignedIn, office: &str) -> Markup {
+    let (l, is_head) = (signed.l, signed.is("head"));
+    let complaints = async {
+        let request =
+            v1::ListComplaintsRequest { office: office.to_owned(), pending_only: true, ..Default::default() };
+        if is_head {
+            signed.call(request).await.unwrap_or_default()
+        } else {
+            v1::ListComplaintsResponse::default()
+        }
+    };
+    let requests = signed.call(v1::ListInternalRequestsRequest { read: None, office: office.to_owned() });
+    let (requests, complaints) = tokio::join!(requests, complaints);
+    let addressees =
+        requests.unwrap_or_default().requests.into_iter().filter_map(|one| one.request?.addressee);
+    let requests = addressees
+        .filter(|to| is_head || (to.kind() == v1::AddresseeKind::Officer && to.name == signed.me.id))
+        .count();
+    html! {
+        @if requests > 0 { p.note { a href="/requests/internal" { (l.t("Внутренние запросы без ответа: ", "Unanswered internal requests: ")) (requests) } } }
+        @if !complaints.complaints.is_empty() {
+            p.note { a href="/complaints" {
+                (l.t("Жалобы, которые ждут ответа: ", "Complaints awaiting an answer: ")) (complaints.complaints.len())
+                @if !complaints.next_page_token.is_empty() { "+" }
+            } }
+        }
+    }
+}
+
+/// Renders the number of cases of each officer in `duties`. Every number leads to its list.
+fn workloads(l: Language, duties: &v1::WorkFilter, counts: &v1::WorkCounts, team: &Team) -> Markup {
+    let listed = team
+        .people
+        .iter()
+        .filter(|person| duties.officers.is_empty() || duties.officers.contains(&person.person_id));
+    let mut rows: Vec<_> = listed.map(|person| (person.person_id.as_str(), person.name.as_str())).collect();
+    for load in &counts.officers {
+        if load.officer.is_empty() {
+            rows.insert(0, ("", l.t("Не назначен", "Nobody")));
+        } else if rows.iter().all(|(id, _)| *id != load.officer) {
+            rows.push((&load.officer, l.t("Сотрудник не из этого офиса", "Someone outside this office")));
+        }
+    }
+    let cell = |officer: &str, urgency: &str, number: u32| {
+        let filter = Filter {
+            office: duties.office.clone(),
+            officer: if officer.is_empty() { NOBODY } else { officer }.to_owned(),
+            urgency: urgency.to_owned(),
+            order: "deadline".to_owned(),
+            ..Filter::default()
+        };
+        html! { td.number { @if number == 0 && counts.exact { "–" } @else { a href=(filter.address()) { (count(l, counts, number)) } } } }
+    };
+    html! {
+        section #loads {
+            h2 { (l.t("В работе", "Workloads")) " " span.count { (count(l, counts, counts.total)) } }
+            table.cases {
+                thead { tr {
+                    th { (l.t("Ведёт", "Officer")) } th.number { (l.t("Всего дел", "Cases")) } th.number { (l.t("Пора передать", "To pass on")) }
+                    th.number { (l.t("Срок сегодня или прошёл", "Due today or overdue")) } th.number { (l.t("Просрочено", "Overdue")) }
+                } }
+                tbody { @for (id, name) in rows {
+                    @let load = counts.officers.iter().find(|load| load.officer == id).cloned().unwrap_or_default();
+                    tr {
+                        th scope="row" { (name) @if let Some(absence) = team.absence(l, id) { " " span.tag.soon { (absence) } } }
+                        (cell(id, "", load.cases)) (cell(id, "transfer", load.transfer)) (cell(id, "due", load.due)) (cell(id, "overdue", load.overdue))
+                    }
+                } }
+            }
+        }
+    }
+}

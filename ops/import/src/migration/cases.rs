@@ -1,0 +1,173 @@
+//! The rows of open cases.
+
+use super::{
+    Known, applicant,
+    cells::{Cells, Choices, Written, written_date},
+    known::only,
+};
+use okno_proto::v1::{self, CaseState};
+use std::sync::LazyLock;
+
+/// The states. `true` marks a suspension in the office, and a document that is a refusal.
+pub(super) static STATES: LazyLock<Choices<(CaseState, bool)>> = LazyLock::new(|| {
+    use CaseState as S;
+    Choices::new(&[
+        (
+            (S::Accepted, false),
+            &[
+                "принято",
+                "принят",
+                "принята",
+                "зарегистрировано",
+                "документы приняты",
+                "принято в МФЦ",
+                "ожидает отправки",
+                "accepted",
+            ],
+        ),
+        (
+            (S::Interagency, false),
+            &[
+                "межведомственные запросы",
+                "направлены межведомственные запросы",
+                "межведомственный запрос",
+                "межвед",
+                "interagency",
+            ],
+        ),
+        (
+            (S::AtAuthority, false),
+            &[
+                "передано в ведомство",
+                "в ведомстве",
+                "направлено в ведомство",
+                "отправлено в ведомство",
+                "передано в орган",
+                "передано в ОГВ",
+                "на рассмотрении",
+                "at authority",
+            ],
+        ),
+        (
+            (S::Suspended, false),
+            &["приостановлено", "приостановлен", "приостановлена", "приостановка", "suspended"],
+        ),
+        ((S::Suspended, true), &["приостановлено в МФЦ"]),
+        ((S::ResultReceived, false), &["получен результат", "результат получен", "result received"]),
+        ((S::Refused, false), &["получен отказ", "отказано ведомством", "отказано", "отказ", "refused"]),
+        (
+            (S::ReadyForIssue, false),
+            &[
+                "готово к выдаче",
+                "готов к выдаче",
+                "готова к выдаче",
+                "готово",
+                "на выдаче",
+                "к выдаче",
+                "ожидает выдачи",
+                "ready for issue",
+                "ready",
+            ],
+        ),
+        ((S::ReadyForIssue, true), &["отказ готов к выдаче"]),
+        ((S::Unclaimed, false), &["не востребовано", "невостребовано", "unclaimed"]),
+        ((S::Unclaimed, true), &["отказ не востребован"]),
+    ])
+});
+const CLOSED: [&str; 7] = ["выдан", "закрыт", "заверш", "отозван", "архив", "в архив", "issued"];
+static YES_NO: LazyLock<Choices<bool>> = LazyLock::new(|| {
+    Choices::new(&[
+        (true, &["да", "есть", "1", "истина", "yes", "true"]),
+        (false, &["нет", "0", "ложь", "no", "false"]),
+    ])
+});
+
+pub(super) fn state_label(row: &v1::CaseRow) -> String {
+    STATES.label((row.state(), row.refusal || row.suspended_in_office))
+}
+
+fn until_column(state: CaseState) -> &'static str {
+    if state == CaseState::Suspended { "suspended_until" } else { "keep_until" }
+}
+
+/// Returns the case's officer. Whoever accepted a case may have left since, so the case is taken without them.
+fn officer(cells: &mut Cells, office: &str, known: &Known) -> String {
+    let text = cells.optional("officer");
+    if text.is_empty() {
+        return text;
+    }
+    let mut found = known.people_names.find(&text);
+    found.retain(|id| {
+        known.people.get(*id).is_some_and(|one| {
+            ["officer", "head"].contains(&one.role.as_str()) && one.offices.iter().any(|own| own == office)
+        })
+    });
+    if found.is_empty() {
+        let ru = "в офисе нет такого специалиста, дело будет без исполнителя";
+        cells.remark("officer", ru, "the office has no such officer, so the case is unassigned");
+        return String::new();
+    }
+    only(&found, cells, "officer")
+}
+
+pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::CaseRow {
+    let typed_state = cells.text("state").to_lowercase();
+    if CLOSED.iter().any(|word| typed_state.starts_with(word)) {
+        cells.fault("state", "закрытые дела не переносятся", "closed cases are not imported");
+        return v1::CaseRow::default();
+    }
+    let (state, variant) = cells.choice("state", &STATES).unwrap_or_default();
+    let office = known.office_names.read(cells, "office");
+    if cells.text("service").is_empty() && cells.text("service_code").is_empty() {
+        cells.missing("service");
+    }
+    let [accepted_on, state_since, deadline, until] =
+        ["accepted_on", "state_since", "deadline", until_column(state)]
+            .map(|name| cells.date(name).map(|day| day.to_string()).unwrap_or_default());
+    if deadline.is_empty() {
+        cells.remark(
+            "deadline",
+            "не указан и считается по каталогу",
+            "none is given, so it follows from the catalogue",
+        );
+    }
+    v1::CaseRow {
+        old_number: cells.text("old_number"),
+        service: known.service(cells),
+        applicant: Some(applicant::read(cells)),
+        accepted_on,
+        state: state.into(),
+        state_since,
+        deadline,
+        until,
+        reason: cells.optional("reason"),
+        refusal: variant && state != CaseState::Suspended,
+        suspended_in_office: variant && state == CaseState::Suspended,
+        officer: officer(cells, &office, known),
+        office,
+        note: cells.text("note"),
+        on_portal: cells.choice("on_portal", &YES_NO).unwrap_or(true),
+    }
+}
+
+pub(super) fn write(case: v1::ExportedCase, known: &Known) -> Written {
+    let row = case.row.unwrap_or_default();
+    let mut cells = vec![
+        ("state", state_label(&row)),
+        (until_column(row.state()), written_date(&row.until)),
+        ("old_number", row.old_number),
+        ("office", row.office),
+        ("service", known.services.title(&row.service)),
+        ("service_code", row.service),
+        ("accepted_on", written_date(&row.accepted_on)),
+        ("state_since", written_date(&row.state_since)),
+        ("deadline", written_date(&row.deadline)),
+        ("reason", row.reason),
+        ("officer", row.officer),
+        ("on_portal", YES_NO.label(row.on_portal)),
+        ("note", row.note),
+        ("new_number", case.number),
+    ];
+    cells.extend(applicant::write(row.applicant.unwrap_or_default()));
+    cells
+}

@@ -1,0 +1,245 @@
+//! The four tables, their columns, and the headers under which other systems keep them.
+
+use crate::Message;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Table {
+    Offices,
+    Staff,
+    Cases,
+    Bookings,
+}
+
+/// A column. Its name is the API's field where there is one.
+#[derive(Debug)]
+pub(super) struct Field {
+    pub name: &'static str,
+    /// The patterns of [`okno_tables::Column::headers`]. The first is the title that an export writes.
+    pub headers: &'static [&'static str],
+    pub kind: Kind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Text,
+    /// A date or time, which is read from a cell's value and not from what it displays.
+    Moment,
+    /// A part of another column's value. It is read, but not written.
+    Part,
+}
+
+const fn text(name: &'static str, headers: &'static [&'static str]) -> Field {
+    Field { name, headers, kind: Kind::Text }
+}
+
+const fn moment(name: &'static str, headers: &'static [&'static str]) -> Field {
+    Field { name, headers, kind: Kind::Moment }
+}
+
+const fn part(name: &'static str, headers: &'static [&'static str]) -> Field {
+    Field { name, headers, kind: Kind::Part }
+}
+
+const OFFICE: Field =
+    text("office", &["Офис", "код офиса", "мфц", "филиал", "отделение", "наименование офиса", "office"]);
+const SERVICE: Field = text("service", &["Услуга", "наименование услуги", "название услуги", "service"]);
+const SERVICE_CODE: Field = text("service_code", &["Код услуги", "service code"]);
+const PHONE: Field = text("phone", &["Телефон", "тел", "номер телефона", "контактный телефон", "phone"]);
+const EMAIL: Field =
+    text("email", &["Электронная почта", "эл почта", "почта", "адрес почты", "e mail", "email"]);
+const ADDRESS: Field = text("address", &["Адрес", "фактический адрес", "address"]);
+const INN: Field = text("inn", &["ИНН", "inn"]);
+const KPP: Field = text("kpp", &["КПП", "kpp"]);
+const OGRN: Field = text("ogrn", &["ОГРН", "огрнип", "ogrn"]);
+const LAST_NAME: Field = part("last_name", &["Фамилия", "last name"]);
+const FIRST_NAME: Field = part("first_name", &["Имя", "first name"]);
+const MIDDLE_NAME: Field = part("middle_name", &["Отчество", "middle name"]);
+
+const OFFICES: &[Field] = &[
+    text("code", &["Код", "код офиса", "номер офиса", "code"]),
+    text("name", &["Название", "наименование", "офис", "мфц", "name"]),
+    ADDRESS,
+    text("region", &["Код региона", "регион", "region"]),
+    text("time_zone", &["Часовой пояс", "пояс", "time zone"]),
+    PHONE,
+    EMAIL,
+    text("coordinates", &["Координаты", "coordinates"]),
+    text("legal_name", &["Юридическое лицо", "наименование юр*", "организация", "legal name"]),
+    INN,
+    KPP,
+    OGRN,
+    text("legal_address", &["Юридический адрес", "юр адрес", "адрес юр*", "legal address"]),
+    text("founder", &["Учредитель", "founder"]),
+];
+
+const STAFF: &[Field] = &[
+    text("id", &["Логин", "учётная запись", "имя пользователя", "имя входа", "идентификатор", "login", "id"]),
+    text("name", &["ФИО", "ф и о", "фамилия имя", "сотрудник", "name"]),
+    LAST_NAME,
+    FIRST_NAME,
+    MIDDLE_NAME,
+    text("role", &["Роль", "role"]),
+    text("post", &["Должность", "post"]),
+    text("offices", &["Офисы", "офис", "код офиса", "мфц", "филиал", "отделение", "office*"]),
+    text("authority", &["Ведомство", "authority"]),
+    text("department", &["Отдел ведомства", "подразделение ведомства", "department"]),
+];
+
+const CASES: &[Field] = &[
+    text(
+        "old_number",
+        &[
+            "Номер дела",
+            "номер",
+            "номер заяв*",
+            "номер обращения",
+            "n дела",
+            "n заяв*",
+            "n обращения",
+            "рег* номер",
+            "рег* n",
+            "прежний номер",
+            "старый номер",
+            "old number",
+            "number",
+        ],
+    ),
+    OFFICE,
+    SERVICE,
+    SERVICE_CODE,
+    moment(
+        "accepted_on",
+        &[
+            "Дата приёма",
+            "дата регистрации",
+            "дата подачи",
+            "дата обращения",
+            "дата принятия",
+            "день приёма",
+            "принято",
+            "accepted",
+        ],
+    ),
+    text("state", &["Состояние", "статус", "текущ* статус", "state", "status"]),
+    moment("state_since", &["Дата состояния", "дата статуса", "дата приостан*", "state since"]),
+    moment(
+        "deadline",
+        &[
+            "Срок",
+            "срок исполнения",
+            "срок оказания",
+            "план* дата",
+            "план* срок",
+            "контрольн* срок",
+            "контрольн* дата",
+            "deadline",
+        ],
+    ),
+    moment("suspended_until", &["Приостановлено до", "срок приостан*", "suspended until"]),
+    moment("keep_until", &["Хранить до", "срок хранения", "keep until"]),
+    text("reason", &["Причина", "основание", "reason"]),
+    text(
+        "officer",
+        &[
+            "Сотрудник",
+            "ответственный",
+            "исполнитель",
+            "специалист",
+            "фио сотрудника",
+            "фио специалиста",
+            "officer",
+        ],
+    ),
+    text(
+        "applicant",
+        &["Заявитель", "фио", "фио заявителя", "ф и о", "фамилия имя", "наименование заявителя", "applicant"],
+    ),
+    LAST_NAME,
+    FIRST_NAME,
+    MIDDLE_NAME,
+    text("applicant_kind", &["Вид заявителя", "тип заявителя", "applicant kind"]),
+    moment("birth_date", &["Дата рождения", "birth date"]),
+    text("snils", &["СНИЛС", "номер снилс", "snils"]),
+    text("identity_kind", &["Вид документа", "тип документа", "identity kind"]),
+    text(
+        "identity",
+        &["Серия и номер", "серия номер", "паспорт", "номер паспорта", "номер документа", "identity"],
+    ),
+    part("series", &["Серия", "series"]),
+    text("citizenship", &["Гражданство", "страна", "citizenship"]),
+    INN,
+    KPP,
+    OGRN,
+    PHONE,
+    EMAIL,
+    ADDRESS,
+    text("on_portal", &["Есть на Госуслугах", "on portal"]),
+    text("note", &["Примечание", "комментарий", "note"]),
+    text("new_number", &["Номер в Окне", "new number"]),
+    // Without this column, a row's ordinal could pass for the case's number.
+    part("ordinal", &["n п", "номер п", "номер пп", "номер порядку", "номер строки"]),
+];
+
+const BOOKINGS: &[Field] = &[
+    OFFICE,
+    moment("day", &["Дата", "дата приёма", "дата визита", "дата и время", "день", "day", "date"]),
+    moment("time", &["Время", "время приёма", "time"]),
+    SERVICE,
+    SERVICE_CODE,
+    text("purpose", &["Цель", "purpose"]),
+    text("code", &["Код записи", "код", "пин", "номер записи", "code"]),
+    text("reference", &["Посетитель", "заявитель", "фио", "ф и о", "фамилия", "reference"]),
+    text("category", &["Льготная категория", "category"]),
+];
+
+impl Table {
+    /// The tables in the order in which a region imports them.
+    pub const ALL: [Self; 4] = [Self::Offices, Self::Staff, Self::Cases, Self::Bookings];
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Offices => "offices",
+            Self::Staff => "staff",
+            Self::Cases => "cases",
+            Self::Bookings => "bookings",
+        }
+    }
+
+    pub fn parse(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|table| table.name() == name)
+    }
+
+    pub fn title(self) -> Message {
+        match self {
+            Self::Offices => Message::new("Офисы", "Offices"),
+            Self::Staff => Message::new("Сотрудники", "Staff"),
+            Self::Cases => Message::new("Открытые дела", "Open cases"),
+            Self::Bookings => Message::new("Предварительная запись", "Bookings"),
+        }
+    }
+
+    pub(super) const fn fields(self) -> &'static [Field] {
+        match self {
+            Self::Offices => OFFICES,
+            Self::Staff => STAFF,
+            Self::Cases => CASES,
+            Self::Bookings => BOOKINGS,
+        }
+    }
+
+    /// Returns the columns by which a sheet is recognised as this table.
+    pub(super) const fn required(self) -> &'static [&'static str] {
+        match self {
+            Self::Offices => &["code", "name"],
+            Self::Staff => &["id", "role"],
+            Self::Cases => &["old_number", "office", "accepted_on", "state"],
+            Self::Bookings => &["office", "day"],
+        }
+    }
+
+    /// Returns the title of the column that an API path such as `office.details.inn` belongs to.
+    pub(super) fn column(self, path: &str) -> Option<&'static str> {
+        let field = path.rsplit('.').find_map(|name| self.fields().iter().find(|field| field.name == name));
+        field.map(|field| field.headers[0])
+    }
+}

@@ -1,0 +1,173 @@
+//! Writes the cluster's data as the tables that an import reads. A template is an export without rows.
+
+use super::{
+    Known, Table, applicant, bookings, cases,
+    cells::Written,
+    columns::{Field, Kind},
+    directory,
+    known::PAGE_SIZE,
+};
+use crate::{Catalogue, Message, input::table_error};
+use okno_application::typed::DOCUMENT_KINDS;
+use okno_client::CallError;
+use okno_proto::v1;
+use okno_tables::write;
+
+/// The name of the sheet that explains the columns.
+pub(super) const HINTS: &str = "Подсказки";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FileFormat {
+    Xlsx,
+    Csv,
+}
+
+#[derive(Debug)]
+pub struct Export {
+    table: Table,
+    /// The header and the rows.
+    rows: Vec<Vec<String>>,
+    /// The number of cases that are left out because their personal data is blocked.
+    pub blocked: u32,
+    /// The number of cases whose representative or further applicants are left out.
+    pub more_parties: u32,
+}
+
+fn written_fields(table: Table) -> impl Iterator<Item = &'static Field> {
+    table.fields().iter().filter(|field| field.kind != Kind::Part)
+}
+
+fn hint(table: Table, field: &Field) -> String {
+    let text = match field.name {
+        "state" => return cases::STATES.labels(),
+        "role" => return directory::ROLES.labels(),
+        "purpose" => return bookings::PURPOSES.labels(),
+        "applicant_kind" => return applicant::KINDS.labels(),
+        "identity_kind" => return DOCUMENT_KINDS.map(|kind| kind.russian).join("; "),
+        "code" if table == Table::Bookings => {
+            "Шесть цифр, которые знает посетитель. Если пусто, код будет новым"
+        }
+        "code" | "id" => "Латинские буквы, цифры, точка, дефис",
+        "office" | "service" | "authority" => "Название или код в Окне",
+        "offices" => "Названия или коды через точку с запятой",
+        "officer" => "Логин, ФИО или фамилия с инициалами",
+        "region" => "42",
+        "time_zone" => "МСК+4 или Asia/Novokuznetsk",
+        "coordinates" => "55.7963, 49.1088",
+        "time" => "09:30 по времени офиса",
+        "state_since" => "День передачи, готовности или приостановления. Для приостановленных дел обязателен",
+        "deadline" => {
+            "Обещанный день готовности, без текущего приостановления. Если пусто, считается по каталогу"
+        }
+        "reason" => "Причина отказа, или основание приостановления как в каталоге",
+        "on_portal" => "«нет», если прежняя система не сообщала о деле на Госуслуги",
+        "new_number" => "Заполняется при выгрузке",
+        _ if field.kind == Kind::Moment => "31.01.2026",
+        _ => "",
+    };
+    text.to_owned()
+}
+
+impl Export {
+    pub fn template(table: Table) -> Self {
+        let header = written_fields(table).map(|field| field.headers[0].to_owned()).collect();
+        Self { table, rows: vec![header], blocked: 0, more_parties: 0 }
+    }
+
+    pub(super) fn add(&mut self, mut cells: Written) {
+        let cell = |field: &Field| {
+            cells
+                .iter_mut()
+                .find(|(name, _)| *name == field.name)
+                .map(|(_, text)| std::mem::take(text))
+                .unwrap_or_default()
+        };
+        self.rows.push(written_fields(self.table).map(cell).collect());
+    }
+
+    /// Returns the number of rows under the header.
+    pub fn count(&self) -> usize {
+        self.rows.len() - 1
+    }
+
+    pub fn to_bytes(&self, format: FileFormat) -> Result<Vec<u8>, Message> {
+        if format == FileFormat::Csv {
+            return Ok(write::csv(&self.rows));
+        }
+        let mut hints = vec![["Столбец", "Обязателен", "Что писать"].map(str::to_owned).to_vec()];
+        for field in written_fields(self.table) {
+            let is_needed = self.table.required().contains(&field.name)
+                || matches!(
+                    (self.table, field.name),
+                    (_, "name" | "applicant" | "time" | "time_zone") | (Table::Cases, "service")
+                );
+            let needed = if is_needed { "да" } else { "" };
+            hints.push(vec![field.headers[0].to_owned(), needed.to_owned(), hint(self.table, field)]);
+        }
+        let title = self.table.title();
+        write::xlsx(&[(title.of(false), self.rows.as_slice()), (HINTS, hints.as_slice())])
+            .map_err(|error| table_error(&error))
+    }
+}
+
+/// Reads a table of one office or of all. Cases are read page by page, so one that changes its state meanwhile may be
+/// missing or repeated.
+pub async fn export(
+    cluster: &impl Catalogue,
+    known: &Known,
+    table: Table,
+    office: Option<&str>,
+) -> Result<Export, CallError> {
+    let (mut export, offices) = (Export::template(table), known.offices(office));
+    match table {
+        Table::Offices => {
+            offices
+                .iter()
+                .filter_map(|code| known.offices.get(*code))
+                .for_each(|one| export.add(directory::write_office(one)));
+        }
+        Table::Staff => {
+            for person in known.people.values() {
+                if office.is_none() || person.offices.iter().any(|own| offices.contains(&own.as_str())) {
+                    export.add(directory::write_person(person));
+                }
+            }
+        }
+        Table::Cases | Table::Bookings => {
+            for office in offices {
+                let mut next = Some(String::new());
+                while let Some(token) = next {
+                    let token = add_page(cluster, known, &mut export, office.to_owned(), token).await?;
+                    next = Some(token).filter(|token| !token.is_empty());
+                }
+            }
+        }
+    }
+    Ok(export)
+}
+
+/// Adds a page of cases or bookings, and returns the next page's token.
+async fn add_page(
+    cluster: &impl Catalogue,
+    known: &Known,
+    export: &mut Export,
+    office: String,
+    page_token: String,
+) -> Result<String, CallError> {
+    if export.table == Table::Bookings {
+        let request =
+            v1::ListBookingsRequest { office, page_size: PAGE_SIZE, page_token, ..Default::default() };
+        let page = cluster.call(request).await?;
+        let expected =
+            page.bookings.into_iter().filter(|booking| booking.state() == v1::BookingState::Booked);
+        expected.for_each(|booking| export.add(bookings::write(booking, known)));
+        return Ok(page.next_page_token);
+    }
+    let page = cluster.call(v1::ExportCasesRequest { office, page_token, ..Default::default() }).await?;
+    export.blocked += page.blocked;
+    for case in page.cases {
+        export.more_parties += u32::from(case.more_parties);
+        export.add(cases::write(case, known));
+    }
+    Ok(page.next_page_token)
+}

@@ -1,0 +1,153 @@
+//! The offices, people, services and authorities that a row may name, by code or by name.
+
+use super::cells::Cells;
+use crate::{Catalogue, codes};
+use okno_client::CallError;
+use okno_proto::v1;
+use okno_tables::values::fold;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+pub(super) const PAGE_SIZE: u32 = 500;
+/// The number of namesakes that a message lists.
+const NAMESAKES_SHOWN: usize = 5;
+
+#[derive(Debug, Default)]
+pub(super) struct Names {
+    /// The main name of each code.
+    titles: BTreeMap<String, String>,
+    codes: HashMap<String, BTreeSet<String>>,
+}
+
+impl Names {
+    fn add(&mut self, code: &str, names: &[String]) {
+        self.titles.insert(code.to_owned(), names.first().cloned().unwrap_or_default());
+        for name in names.iter().map(String::as_str).chain([code]).filter(|name| !name.is_empty()) {
+            self.codes.entry(fold(name)).or_default().insert(code.to_owned());
+        }
+    }
+
+    pub fn title(&self, code: &str) -> String {
+        self.titles.get(code).map_or(code, String::as_str).to_owned()
+    }
+
+    /// Returns the codes that a text may mean.
+    pub fn find(&self, text: &str) -> Vec<&str> {
+        match self.titles.get_key_value(text) {
+            Some((code, _)) => vec![code.as_str()],
+            None => self.codes.get(&fold(text)).into_iter().flatten().map(String::as_str).collect(),
+        }
+    }
+
+    /// Returns the code that a cell names, or an empty text.
+    pub fn read(&self, cells: &mut Cells, name: &str) -> String {
+        let text = cells.text(name);
+        if text.is_empty() { text } else { only(&self.find(&text), cells, name) }
+    }
+}
+
+/// Returns the only code, or else records a fault of the cell.
+pub(super) fn only(codes: &[&str], cells: &mut Cells, name: &str) -> String {
+    match codes {
+        [code] => return (*code).to_owned(),
+        [] if name.starts_with("office") => cells.fault(name, "нет в справочнике", "not in the directory"),
+        [] => cells.fault(name, "нет в каталоге", "not in the catalogue"),
+        _ => {
+            let all = codes[..codes.len().min(NAMESAKES_SHOWN)].join(", ");
+            cells.fault(
+                name,
+                &format!("подходят несколько, укажите одно из: {all}"),
+                &format!("several match, write one of: {all}"),
+            );
+        }
+    }
+    String::new()
+}
+
+#[derive(Debug, Default)]
+pub struct Known {
+    pub(super) offices: BTreeMap<String, v1::Office>,
+    pub(super) people: BTreeMap<String, v1::OfficePerson>,
+    pub(super) office_names: Names,
+    pub(super) people_names: Names,
+    pub(super) services: Names,
+    pub(super) authorities: Names,
+    /// The directory's version before it was read.
+    pub(super) version: u64,
+}
+
+fn russian(text: Option<&v1::Text>) -> String {
+    text.map(|text| text.ru.clone()).unwrap_or_default()
+}
+
+impl Known {
+    pub async fn fetch(cluster: &impl Catalogue) -> Result<Self, CallError> {
+        let mut known = Self { version: u64::MAX, ..Self::default() };
+        let mut next = Some(String::new());
+        while let Some(page_token) = next {
+            let page =
+                cluster.call(v1::ListOfficesRequest { read: None, page_size: PAGE_SIZE, page_token }).await?;
+            known.version = known.version.min(page.version);
+            page.offices.into_iter().for_each(|office| known.add_office(office));
+            next = Some(page.next_page_token).filter(|token| !token.is_empty());
+        }
+        next = Some(String::new());
+        while let Some(page_token) = next {
+            let request = v1::ListPeopleRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };
+            let page = cluster.call(request).await?;
+            page.people.into_iter().for_each(|person| known.add_person(person));
+            next = Some(page.next_page_token).filter(|token| !token.is_empty());
+        }
+        for service in cluster.call(v1::ListServiceSummariesRequest::default()).await?.services {
+            known.add_service(&service);
+        }
+        for one in cluster.call(v1::ListAuthoritiesRequest::default()).await?.authorities {
+            known.authorities.add(&one.code, &[russian(one.name.as_ref()), russian(one.short_name.as_ref())]);
+        }
+        Ok(known)
+    }
+
+    /// Returns the codes of the offices that a code or name may mean, or of all offices.
+    pub fn offices(&self, text: Option<&str>) -> Vec<&str> {
+        text.map_or_else(
+            || self.offices.keys().map(String::as_str).collect(),
+            |text| self.office_names.find(text),
+        )
+    }
+
+    pub(super) fn add_office(&mut self, office: v1::Office) {
+        self.office_names.add(&office.code, std::slice::from_ref(&office.name));
+        self.offices.insert(office.code.clone(), office);
+    }
+
+    pub(super) fn add_person(&mut self, person: v1::OfficePerson) {
+        let (last, rest) = person.name.split_once(' ').unwrap_or_default();
+        let initials: String = rest.split(' ').flat_map(|word| word.chars().take(1).chain(['.'])).collect();
+        let names = [person.name.clone(), format!("{last} {initials}"), format!("{initials} {last}")];
+        self.people_names.add(&person.person_id, &names);
+        self.people.insert(person.person_id.clone(), person);
+    }
+
+    pub(super) fn add_service(&mut self, service: &v1::ServiceSummary) {
+        self.services
+            .add(&service.code, &[russian(service.name.as_ref()), russian(service.short_name.as_ref())]);
+    }
+
+    /// Returns a row's service. The name decides if the code is unknown, because it may be the other system's.
+    pub(super) fn service(&self, cells: &mut Cells) -> String {
+        let (code, name) = (cells.text("service_code"), cells.text("service"));
+        // The import of services derives the catalogue's code from the other system's in this way.
+        let coded = if code.is_empty() { Vec::new() } else { self.services.find(&codes::of_code(&code)) };
+        let [coded] = coded[..] else {
+            return self.services.read(cells, if name.is_empty() { "service_code" } else { "service" });
+        };
+        let named = self.services.find(&name);
+        if !named.is_empty() && !named.contains(&coded) {
+            cells.fault(
+                "service_code",
+                "это код другой услуги, чем названа в строке",
+                "the row names another service",
+            );
+        }
+        coded.to_owned()
+    }
+}

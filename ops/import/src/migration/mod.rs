@@ -1,0 +1,25 @@
+//! Moves offices, staff, open cases and bookings in from spreadsheets, and out again.
+//!
+//! [`Known::fetch`] reads the names that rows may use, [`Plan::new`] reads the sheets, and [`run`] sends each row in a
+//! call of its own. Every row appears in the [`Report`] exactly once.
+
+mod applicant;
+mod bookings;
+mod cases;
+mod cells;
+mod columns;
+mod directory;
+mod export;
+mod known;
+mod plan;
+mod report;
+mod send;
+#[cfg(test)]
+mod tests;
+
+pub use columns::Table;
+pub use export::{Export, FileFormat, export};
+pub use known::Known;
+pub use plan::Plan;
+pub use report::{Fate, Line, Report};
+pub use send::run;

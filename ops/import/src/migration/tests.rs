@@ -1,0 +1,126 @@
+//! Reads tables as people type them, without a cluster.
+
+use super::*;
+use okno_proto::v1::{self, applicant::Kind, check_import_row_request::Row};
+
+const HEADER: &str = "№ п/п;Статус;Рег. №;ФИО заявителя;Наименование услуги;МФЦ;Дата регистрации;Плановая дата;Исполнитель;Примечание\n";
+
+fn known() -> Known {
+    let mut known = Known::default();
+    known.add_office(v1::Office {
+        code: "42-01".into(),
+        name: "МФЦ № 1, Образцово".into(),
+        region: "42".into(),
+        time_zone: "Asia/Novokuznetsk".into(),
+        utc_offset_minutes: 420,
+        kiosks: vec!["kiosk-1".into()],
+        ..Default::default()
+    });
+    known.add_person(v1::OfficePerson {
+        person_id: "anna".into(),
+        name: "Образцова Анна Примеровна".into(),
+        role: "officer".into(),
+        offices: vec!["42-01".into()],
+        position: None,
+    });
+    for (code, name) in [("copy", "Выдача копии"), ("one", "Справка"), ("two", "Справка")]
+    {
+        let name = Some(v1::Text { ru: name.into(), en: String::new() });
+        known.add_service(&v1::ServiceSummary { code: code.into(), name, ..Default::default() });
+    }
+    known
+}
+
+fn plan(table: Table, bytes: impl AsRef<[u8]>) -> Plan {
+    Plan::new(table, &okno_tables::read(bytes.as_ref()).unwrap(), &known()).unwrap()
+}
+
+fn typed_case() -> v1::CaseRow {
+    let row = "1;ОТКАЗ готов к выдаче;007/26;Пробный Пётр Примерович;выдача  копии;мфц №1 Образцово;46083;16.03.26 0:00;Образцова А.П.;=1+\"1\"";
+    match plan(Table::Cases, format!("Открытые дела;;\n{HEADER}{row}")).rows.pop() {
+        Some((_, Row::OpenCase(case))) => case,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn a_case_is_read_from_another_systems_headers_and_names() {
+    let case = typed_case();
+    assert_eq!(
+        [&case.old_number, &case.office, &case.service, &case.officer],
+        ["007/26", "42-01", "copy", "anna"]
+    );
+    assert_eq!([&case.accepted_on, &case.deadline], ["2026-03-02", "2026-03-16"]);
+    assert_eq!((case.state(), case.refusal), (v1::CaseState::ReadyForIssue, true));
+    let Some(Kind::Person(person)) = case.applicant.unwrap().kind else { panic!("a person") };
+    assert_eq!(person.name.unwrap().first_name, "Пётр");
+}
+
+#[test]
+fn an_export_is_read_back_and_has_no_formula() {
+    let mut export = Export::template(Table::Cases);
+    export.add(cases::write(v1::ExportedCase { row: Some(typed_case()), ..Default::default() }, &known()));
+    for format in [FileFormat::Csv, FileFormat::Xlsx] {
+        assert_eq!(
+            plan(Table::Cases, export.to_bytes(format).unwrap()).rows,
+            [(0, Row::OpenCase(typed_case()))]
+        );
+    }
+    assert!(String::from_utf8(export.to_bytes(FileFormat::Csv).unwrap()).unwrap().contains(";\"=\"\"=1+"));
+    for table in Table::ALL {
+        assert_eq!(plan(table, Export::template(table).to_bytes(FileFormat::Xlsx).unwrap()).report.notes, []);
+    }
+}
+
+#[test]
+fn each_bad_row_gets_its_cause() {
+    let rows = [
+        ("принято;А-1;Пробный;copy;42-01;02.03.2026", "Срок: не указан"),
+        ("принято;А-1;Пробный;copy;42-01;02.03.2026", "Точный повтор: строка 2"),
+        ("принято;А-2;Пробный;copy;42-01;02.03.2026", "оставьте одну строку: строка 5"),
+        ("принято;a/2;Другой;copy;42-01;02.03.2026", "оставьте одну строку: строка 4"),
+        ("принято;А-3;Пробный;Полёт;42-01;02.03.2026", "Услуга «Полёт»: нет в каталоге"),
+        ("принято;А-4;Пробный;Справка;42-01;02.03.2026", "укажите одно из: one, two"),
+        ("принято;А-5;Пробный;copy;42-01;30.02.2026", "Дата приёма «30.02.2026»: такой даты нет"),
+        ("принято;А-6;Пробный;copy;42-01;02/03/2026", "где день, а где месяц"),
+        ("принято;4,20126E+15;Пробный;copy;42-01;02.03.2026", "исказил значение"),
+        ("Выдано;А-7;Пробный;copy;42-01;02.03.2026", "закрытые дела не переносятся"),
+        ("принято;А-8;;copy;42-01;02.03.2026", "Заявитель: не заполнено"),
+    ];
+    let text = rows.map(|(row, _)| format!(";{row}\n")).concat();
+    let plan = plan(Table::Cases, format!("{HEADER}{text}Итого: 12"));
+    for (line, (_, cause)) in plan.report.lines.iter().zip(rows) {
+        assert!(line.messages[0].ru.contains(cause), "{line:?}");
+    }
+    assert_eq!((plan.rows.len(), plan.report.count(Fate::Rejected)), (1, 10));
+    assert!(plan.report.notes.last().unwrap().en.contains("says 12, but 11"));
+}
+
+#[test]
+fn directory_rows_keep_what_the_table_lacks() {
+    let rows = plan(Table::Offices, "Наименование;Код офиса;Тел.\nНовое имя;42-01;8 900 000-00-00").rows;
+    let [(_, Row::Office(office))] = &rows[..] else { panic!("{rows:?}") };
+    assert_eq!((office.name.as_str(), office.utc_offset_minutes, office.kiosks.len()), ("Новое имя", 420, 1));
+    let staff = "Логин;Роль;Офис;ФИО\nANNA;Руководитель;МФЦ № 1, Образцово;\nhall;Администратор;42-01;Залова";
+    let rows = plan(Table::Staff, staff).rows;
+    let [(_, Row::Person(person))] = &rows[..] else { panic!("{rows:?}") };
+    assert_eq!(
+        [&person.person_id, &person.role, &person.name, &person.offices[0]],
+        ["anna", "head", "Образцова Анна Примеровна", "42-01"]
+    );
+}
+
+#[test]
+fn a_bookings_time_is_local_in_every_form() {
+    for moment in
+        ["02.03.2026;13:30", "2 марта 2026;13-30", "02.03.2026 13:30;", "46083,5625;", "46083;1:30:00 PM"]
+    {
+        let rows = plan(Table::Bookings, format!("Офис;Дата;Время;Код\n42-01;{moment};52916")).rows;
+        let [(_, Row::Booking(booking))] = &rows[..] else { panic!("{moment}") };
+        assert_eq!(
+            [&booking.slot.unwrap().to_string(), &booking.code],
+            ["2026-03-02T06:30:00Z", "052916"],
+            "{moment}"
+        );
+    }
+}
