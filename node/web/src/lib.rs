@@ -17,6 +17,7 @@
 //! - `live`: a page's WebSocket, which carries live updates and renews the workstation's lease.
 //! - `hall`: the queue state shared by all open pages of an office.
 //! - `office`: the status that an office server reports to its pages.
+//! - `service_search`: the search of services, their life situations, and icons.
 //! - `screens`: one module per screen.
 //!
 //! Invariants:
@@ -35,6 +36,7 @@ mod live;
 mod office;
 mod screens;
 mod server;
+mod service_search;
 mod site;
 mod tls;
 mod ui;
