@@ -14,8 +14,12 @@ const FILE_LINES_MAX: usize = 700;
 const ARCHITECTURE_BYTES_MAX: usize = 12_000;
 
 /// Crates that must stay free of I/O, clocks and the network: what they may not depend on, by name.
-const PURE: &[(&str, &[&str])] =
-    &[("okno-toml-errors", IMPURE), ("okno-application", IMPURE), ("okno-domain", IMPURE)];
+const PURE: &[(&str, &[&str])] = &[
+    ("okno-toml-errors", IMPURE),
+    ("okno-application", IMPURE),
+    ("okno-search", IMPURE),
+    ("okno-domain", IMPURE),
+];
 const IMPURE: &[&str] =
     &["tokio", "tonic", "rocksdb", "raft", "actix", "rand", "reqwest", "hyper", "tracing", "prometheus"];
 
