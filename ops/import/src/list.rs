@@ -10,6 +10,7 @@ use crate::{
     term::{is_in_months, parse_group, term_in},
 };
 use okno_proto::v1::{self, DayKind, ReceiverKind};
+use okno_search::Situation;
 use okno_tables::{
     Column, Record, Sheet, Skipped, Table,
     values::{clean, fold},
@@ -33,6 +34,7 @@ enum Key {
     Group,
     Fee,
     Synonyms,
+    Situations,
     RegistryIds,
     Documents,
     Receivers,
@@ -48,7 +50,7 @@ const SHORT: Column<Key> =
 const ROW_NUMBER: Column<Key> = column(Key::RowNumber, &["n", "no", "номер п", "n п", "пп"]);
 
 /// The headers of a list of services. docs/administrator/import.md lists the main ones.
-const SERVICES: [Column<Key>; 20] = [
+const SERVICES: [Column<Key>; 21] = [
     column(
         Key::Name,
         &[
@@ -130,6 +132,7 @@ const SERVICES: [Column<Key>; 20] = [
         ],
     ),
     column(Key::Synonyms, &["synonyms", "синонимы", "ключевые слова"]),
+    column(Key::Situations, &["situations", "life situations", "жизненная ситуация", "жизненные ситуации"]),
     column(
         Key::RegistryIds,
         &[
@@ -477,6 +480,18 @@ fn read_documents(draft: &mut Draft, text: &str, notes: &mut Notes) {
     }
 }
 
+/// Reads life situations by their names or codes, and returns the codes.
+fn situations(text: &str) -> Result<Vec<String>, Message> {
+    let code = |name: &String| Situation::named(name).map(|situation| situation.code.to_owned());
+    let codes: Option<Vec<String>> = items(text, &[';', ',', '\n']).iter().map(code).collect();
+    codes.ok_or_else(|| {
+        Message::new(
+            "такой жизненной ситуации нет: напишите её так, как она называется в редакторе услуг",
+            "there is no such life situation: write it as the editor of services names it",
+        )
+    })
+}
+
 /// Reads a cell whose value may be invalid.
 fn read_cell(draft: &mut Draft, key: Key, text: &str) -> Result<(), Message> {
     let service = &mut draft.service;
@@ -492,6 +507,7 @@ fn read_cell(draft: &mut Draft, key: Key, text: &str) -> Result<(), Message> {
         }
         Key::RegistryIds => service.registry_ids = items(text, &[';', ',', '\n', ' ']),
         Key::Receivers => service.receivers = receivers(text)?,
+        Key::Situations => service.situations = situations(text)?,
         _ => {}
     }
     Ok(())

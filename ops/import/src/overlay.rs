@@ -203,6 +203,7 @@ fn copy(service: &mut v1::Service, draft: &Draft) {
         service.receivers.clone_from(&source.receivers);
     }
     merge(&mut service.synonyms, &source.synonyms, |one| one, |_, _| {});
+    merge(&mut service.situations, &source.situations, |one| one, |_, _| {});
     merge(&mut service.registry_ids, &source.registry_ids, |one| one, |_, _| {});
     merge(
         &mut service.documents,

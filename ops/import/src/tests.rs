@@ -144,6 +144,15 @@ async fn a_list_is_read_in_any_order_and_a_second_import_changes_nothing() {
 }
 
 #[tokio::test]
+async fn life_situations_are_read_by_name_or_code() {
+    let memory = Memory::default();
+    let csv = "Код;Услуга;Жизненные ситуации\na;Справка;семья и дети, money\nb;Выписка;Отпуск\n";
+    let report = memory.list(csv).await;
+    assert_eq!(memory.named("Справка").situations, ["family", "money"]);
+    assert_eq!(places(&report, Severity::NotTaken).len(), 1);
+}
+
+#[tokio::test]
 async fn an_import_keeps_what_staff_have_added() {
     let memory = Memory::default();
     let csv = "Код;Услуга;Синонимы\na;Справка;бумага\nb;Выписка;\n";

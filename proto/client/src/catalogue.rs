@@ -249,6 +249,7 @@ pub fn of_definition(service: &v1::Service, form_json: &str) -> Record {
         ("short_name", text(service.short_name.as_ref())),
         ("parent", string_value(&service.parent)),
         ("synonyms", strings(&service.synonyms)),
+        ("situations", strings(&service.situations)),
         ("registry_ids", strings(&service.registry_ids)),
         ("offices", strings(&service.offices)),
         ("department", string_value(&service.department)),

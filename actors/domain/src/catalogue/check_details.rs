@@ -13,6 +13,7 @@ use crate::{
     validators::{self, Check},
 };
 use okno_application::Form;
+use okno_search::SITUATIONS;
 
 /// The largest fee, in kopecks: a hundred million roubles.
 pub const FEE_KOPECKS_MAX: u64 = 10_000_000_000;
@@ -38,6 +39,7 @@ pub(super) fn check(checker: &mut Checker, service: &Service, load: &Load, prese
             checker.text_of(&format!("{key}[{n}]"), item, length_max);
         }
     }
+    situations(checker, &details.situations);
     if !details.department.is_empty() {
         checker.text_of("department", &details.department, NAME_MAX);
     }
@@ -104,6 +106,15 @@ fn entries<'a>(
 
 fn grounds(checker: &mut Checker, key: &str, grounds: &[Ground]) {
     entries(checker, key, grounds.iter().map(|ground| (ground.code.as_str(), &ground.name)));
+}
+
+fn situations(checker: &mut Checker, codes: &[String]) {
+    checker.list_of("situations", codes.len(), SITUATIONS.len());
+    let known: Vec<&str> = SITUATIONS.iter().map(|situation| situation.code).collect();
+    for (n, code) in codes.iter().enumerate().filter(|(_, code)| !known.contains(&code.as_str())) {
+        let ru = format!("Жизненной ситуации {} нет в списке", quoted(code));
+        checker.fault(&format!("situations[{n}]"), ru, format!("one of {}", known.join(", ")), quoted(code));
+    }
 }
 
 fn roles(checker: &mut Checker, roles: &[PartyRole]) {

@@ -38,6 +38,9 @@ pub struct ServiceDetails {
     pub returned_documents: Vec<String>,
     /// The application form in JSON. It is a body of the catalogue, so it is not held in memory.
     pub form: Option<BodyRef>,
+    /// The codes of the life situations under which visitors find the service. If there are none, its wording
+    /// decides.
+    pub situations: Vec<String>,
 }
 
 /// The sequence of steps that a case follows.

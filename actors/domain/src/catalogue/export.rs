@@ -135,6 +135,7 @@ fn service_pairs(service: &Service) -> Pairs {
         ("short_name", text(&details.short_name)),
         ("parent", optional(&details.parent)),
         ("synonyms", strings(details.synonyms.iter().map(String::as_str))),
+        ("situations", strings(details.situations.iter().map(String::as_str))),
         ("registry_ids", strings(details.registry_ids.iter().map(String::as_str))),
         ("authority", string(&service.authority)),
         ("department", optional(&details.department)),

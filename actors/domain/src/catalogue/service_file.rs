@@ -171,6 +171,8 @@ pub(super) struct ServiceV1 {
     #[serde(default)]
     synonyms: Vec<String>,
     #[serde(default)]
+    situations: Vec<String>,
+    #[serde(default)]
     registry_ids: Vec<String>,
     #[serde(default)]
     offices: Vec<String>,
@@ -205,6 +207,7 @@ impl ServiceV1 {
             short_name: service.short_name.into(),
             parent: service.parent,
             synonyms: service.synonyms,
+            situations: service.situations,
             registry_ids: service.registry_ids,
             offices: service.offices,
             department: service.department,

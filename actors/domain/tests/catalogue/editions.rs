@@ -226,6 +226,16 @@ fn a_service_is_offered_only_from_its_day_and_in_its_offices() {
 }
 
 #[test]
+fn an_unknown_life_situation_is_refused() {
+    let mut region = Region::upgraded();
+    let service =
+        region.changed(|service| service.details.situations = vec!["family".into(), "famly".into()]);
+    let refusal = region.run(&Command::Publish(publication(service, &Form::default(), None))).unwrap_err();
+    let keys: Vec<_> = refusal.details.keys().collect();
+    assert!(matches!(keys[..], [key] if key.starts_with("fns.inn situations")), "{keys:?}");
+}
+
+#[test]
 fn an_author_does_not_overwrite_what_they_have_not_seen() {
     let mut region = Region::upgraded();
     region.publish(6, None).unwrap();

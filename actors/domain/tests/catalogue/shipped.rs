@@ -75,6 +75,7 @@ fn every_service_has_a_short_name_synonyms_and_a_form_that_can_be_filled() {
         let details = &service.details;
         assert!((1..=45).contains(&details.short_name.ru.chars().count()), "{}", service.code);
         assert!(!details.synonyms.is_empty() && !details.acceptance_grounds.is_empty(), "{}", service.code);
+        assert!(!details.situations.is_empty(), "{}", service.code);
         let json = &load.forms[&details.form.as_ref().expect("a form").sha256].0;
         let form = Form::parse(std::str::from_utf8(json).expect("JSON")).expect("valid");
         assert_eq!(validate(&form, &example(&form)).problems, [], "{}", service.code);

@@ -44,6 +44,7 @@ fn details() -> ServiceDetails {
         short_name: text("Продажа"),
         parent: "rights".into(),
         synonyms: vec!["сделка".into()],
+        situations: vec!["property".into()],
         registry_ids: vec!["100".into()],
         offices: vec!["tikhaya".into()],
         department: "Учебный отдел".into(),

@@ -220,6 +220,7 @@ fn show(service: &Service) -> String {
         ("short name", russian(&service.short_name)),
         ("variant of", service.parent.clone()),
         ("synonyms", service.synonyms.join(", ")),
+        ("life situations", service.situations.join(", ")),
         ("registry ids", service.registry_ids.join(", ")),
         ("edition", Some(service.edition).filter(|n| *n > 0).map(|n| n.to_string()).unwrap_or_default()),
         ("in force from", service.in_force_from.clone()),

@@ -237,6 +237,7 @@ impl Reader {
             short_name: text(service.short_name.as_ref()),
             parent: code(&service.parent),
             synonyms: distinct(&service.synonyms, line),
+            situations: distinct(&service.situations, code),
             registry_ids: distinct(&service.registry_ids, line),
             offices: distinct(&service.offices, code),
             department: line(&service.department),

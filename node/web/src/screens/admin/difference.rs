@@ -38,6 +38,7 @@ pub fn key_label(l: Language, key: &str) -> String {
         (_, "short_name") => Some("краткое название"),
         (_, "parent") => Some("основная услуга"),
         (_, "synonyms") => Some("синонимы"),
+        (_, "situations") => Some("жизненные ситуации"),
         (_, "registry_ids") => Some("номера в реестре"),
         (_, "offices") => Some("офисы"),
         (_, "department") => Some("подразделение"),

@@ -80,6 +80,7 @@ pub fn to_sheet(service: &v1::Service, form: Form) -> Sheet {
     values.put_text("name", service.name.as_ref());
     values.put_text("short_name", service.short_name.as_ref());
     values.set("synonyms", &service.synonyms.join("\n"));
+    values.set("situations", &service.situations.join("\n"));
     values.set("registry_ids", &service.registry_ids.join("\n"));
     values.set("parent", &service.parent);
     values.put_flag("active", service.active);
@@ -327,6 +328,7 @@ pub fn to_service(
         name: read.required_text("name"),
         short_name: Some(read.text("short_name")).filter(|short| *short != v1::Text::default()),
         synonyms: values.lines("synonyms"),
+        situations: values.lines("situations"),
         registry_ids: values.lines("registry_ids"),
         parent: read.line("parent").to_lowercase(),
         active: read.flag("active"),

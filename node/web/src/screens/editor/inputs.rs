@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     screens::admin::fields::Fields,
+    service_search::{SITUATIONS, situation_name},
     ui::{
         Language, labels,
         parts::{Field, field},
@@ -44,6 +45,9 @@ fn options(l: Language, kind: Kind, choices: &Choices) -> Vec<(String, String)> 
                 .chain(known)
                 .collect()
         }
+        Kind::Situations => {
+            SITUATIONS.iter().map(|one| (one.code.to_owned(), situation_name(l, one).to_owned())).collect()
+        }
         Kind::Offices => {
             choices.offices.iter().map(|office| (office.code.clone(), office.name.clone())).collect()
         }
@@ -67,7 +71,7 @@ pub fn read(groups: &'static [Group], posted: &Fields, values: &mut Values) {
         let typed: Vec<&str> = posted.all(&key).collect();
         // Boxes are posted in the page's order, and a list always posts its first option. Neither is a change.
         let unchanged = match property.kind {
-            Kind::Many(_) | Kind::Offices => {
+            Kind::Many(_) | Kind::Offices | Kind::Situations => {
                 let before = values.lines(&key);
                 before.len() == typed.len() && before.iter().all(|one| typed.contains(&one.as_str()))
             }
@@ -129,7 +133,7 @@ fn input(l: Language, property: &Property, key: &str, value: &str, choices: &Cho
                 @if !error.is_empty() { small.wrong { (error) } }
             }
         },
-        Kind::Many(_) | Kind::Offices => {
+        Kind::Many(_) | Kind::Offices | Kind::Situations => {
             // An office that was removed stays visible, so that saving the page does not drop it unnoticed.
             let gone: Vec<_> =
                 value.lines().filter(|one| options.iter().all(|(own, _)| own != one)).collect();

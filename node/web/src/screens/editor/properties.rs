@@ -20,6 +20,7 @@ pub enum Kind {
     Route,
     Authority,
     Offices,
+    Situations,
 }
 
 pub struct Property {
@@ -146,6 +147,10 @@ const NAMES: Section = Section {
                     "For lists and the kiosk. Empty: the full name",
                 ),
                 plain("synonyms", Kind::Lines, "Как услугу называют посетители", "What visitors call it"),
+                plain("situations", Kind::Situations, "Жизненные ситуации", "Life situations").hint(
+                    "Разделы сайта и терминала. Ничего не отмечено — по словам названия",
+                    "Sections of the site and the kiosk. Nothing ticked: by the words of the name",
+                ),
                 plain("registry_ids", Kind::Lines, "Номера в федеральном реестре", "Federal registry ids"),
                 line("parent", "Код основной услуги", "Code of the main service")
                     .hint("Только для варианта другой услуги", "Only for a variant of another service"),
