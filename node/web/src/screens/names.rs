@@ -2,19 +2,16 @@
 
 use crate::{
     error::PageResult,
-    screens::{
-        lists::every,
-        word_index::{Document, WordIndex},
-    },
+    screens::lists::every,
+    service_search::{Hit, ServiceIndex},
     ui::Language,
     visit::{Device, Visit},
 };
 use okno_client::v1::{self, ServiceSummary};
 use std::{
     borrow::Cow,
-    cmp::Reverse,
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 
 /// The number of characters of a service's name that a table cell or a button displays.
@@ -79,7 +76,8 @@ pub struct ServiceList {
     pub all: Arc<[ServiceSummary]>,
     /// The positions in `all` of the services that are variants of another.
     variants: Vec<usize>,
-    index: WordIndex,
+    /// It is built by the first search, because most pages need only the names.
+    index: OnceLock<ServiceIndex>,
     russian: Names,
     english: Names,
 }
@@ -95,32 +93,49 @@ impl ServiceList {
         Self {
             tag,
             variants: (0..services.len()).filter(|at| !services[*at].parent.is_empty()).collect(),
-            index: WordIndex::new(services.iter().map(document)),
+            index: OnceLock::new(),
             all: services.into(),
             russian,
             english,
         }
     }
 
-    /// Returns the services that have every word of the query in their names, synonyms, code or authority. Case,
-    /// «ё», Latin lookalikes and the endings of longer words are ignored. An empty query finds all.
+    /// Returns the index of `all`.
+    pub fn index(&self) -> &ServiceIndex {
+        self.index.get_or_init(|| ServiceIndex::of_summaries(&self.all))
+    }
+
+    /// Returns the services that match every word of the query, ordered by code. An empty query finds all.
     pub fn find(&self, query: &str) -> Vec<&ServiceSummary> {
-        self.index.find(query).into_iter().map(|(at, _)| &self.all[at]).collect()
+        let mut hits = self.complete_hits(query);
+        hits.sort_by_key(|hit| hit.position);
+        hits.iter().map(|hit| &self.all[hit.position]).collect()
     }
 
     /// Like [`Self::find`], but the best match comes first, and the other variants of the found services follow.
     pub fn ranked(&self, query: &str) -> Vec<&ServiceSummary> {
-        let found = self.index.find(query);
-        let is_found =
-            |code: &str| found.binary_search_by(|(at, _)| self.all[*at].code.as_str().cmp(code)).is_ok();
+        self.with_variants(&self.complete_hits(query))
+    }
+
+    fn complete_hits(&self, query: &str) -> Vec<Hit> {
+        let mut hits = self.index().search(query, |_| true);
+        hits.retain(|hit| hit.is_complete);
+        hits
+    }
+
+    /// Ranks the services that an office offers. A hit may lack some words of the query.
+    pub fn hits(&self, office: &str, query: &str) -> Vec<Hit> {
+        self.index().search(query, |at| is_offered(&self.all[at], office))
+    }
+
+    /// Returns the services of the hits, followed by their other variants.
+    pub fn with_variants(&self, hits: &[Hit]) -> Vec<&ServiceSummary> {
+        let found = hits.iter().map(|hit| &self.all[hit.position]);
+        let codes: BTreeSet<&str> = found.clone().map(|service| service.code.as_str()).collect();
         let variants = self.variants.iter().map(|at| &self.all[*at]);
-        let variants = variants.filter(|one| is_found(&one.parent) && !is_found(&one.code));
-        let mut ranks = BTreeMap::<_, Vec<_>>::new();
-        for (at, score) in &found {
-            let service = &self.all[*at];
-            ranks.entry((Reverse(*score), !service.parent.is_empty())).or_default().push(service);
-        }
-        ranks.into_values().flatten().chain(variants).collect()
+        let others =
+            variants.filter(|one| codes.contains(one.parent.as_str()) && !codes.contains(one.code.as_str()));
+        found.chain(others).collect()
     }
 }
 
@@ -196,18 +211,6 @@ pub fn clipped(text: &str, max: usize) -> Cow<'_, str> {
     let start = start.rsplit_once(' ').map_or(start.as_str(), |(words, _)| words);
     let end = end.split_once(' ').map_or(end.as_str(), |(_, words)| words);
     Cow::Owned(format!("{start} … {end}"))
-}
-
-fn document(service: &ServiceSummary) -> Document<'_> {
-    let names = [&service.name, &service.short_name, &service.authority_name].into_iter().flatten();
-    Document {
-        titles: service.synonyms.iter().map(String::as_str).chain([title(service, false)]).collect(),
-        others: names
-            .flat_map(|name| [&name.ru, &name.en])
-            .chain([&service.code])
-            .map(String::as_str)
-            .collect(),
-    }
 }
 
 #[cfg(test)]

@@ -1,8 +1,10 @@
 //! The search of services and their life situations, which the public site, the kiosk and the staff share. The
 //! engine is `okno_search`; this module gives it the catalogue's messages.
 
+mod demand;
 mod icons;
 
+pub use demand::{Counts, Demand};
 pub use icons::icon;
 pub use okno_search::{Hit, QUERY_CHARS_MAX, SITUATIONS, Situation};
 

@@ -35,6 +35,9 @@ async fn from_the_kiosk_to_handing_out() {
     hall.see(".tile", "Подать документы").await;
     hall.count_prints().await;
     hall.press("Подать документы").await;
+    hall.see(".frequent", "Паспорт гражданина России").await;
+    hall.press("Прописка и переезд").await;
+    hall.see(".tiles", "Временная регистрация").await;
     hall.press("Найти по слову").await;
     for letter in ["п", "р", "а", "в"] {
         hall.click(&format!("[data-type={letter}]")).await;

@@ -3,7 +3,10 @@
 
 use crate::{
     error::{PageError, PageResult},
-    screens::{names, reception::search::search},
+    screens::{
+        names,
+        reception::search::{only_match, search},
+    },
     ui::{Language, parts::empty_message},
     visit::SignedIn,
 };
@@ -66,9 +69,9 @@ pub async fn chosen(signed: &SignedIn, pressed: &str, typed: &str) -> PageResult
     }
     let l = signed.l;
     let list = names::service_list(&signed.visit).await?;
-    match search(&list, &signed.office()?.code, typed)[..] {
-        [only] => Ok(only.code.clone()),
-        _ => {
+    match only_match(&list, &signed.office()?.code, typed) {
+        Some(only) => Ok(only.code.clone()),
+        None => {
             let message = l.t("Выберите услугу из списка", "Choose a service from the list");
             Err(PageError::new(l, "").with_field("q", message))
         }

@@ -1,12 +1,12 @@
-//! The kiosk screens for choosing a service and a priority category. Each screen has few choices, so long
-//! lists get topics and a search.
+//! The kiosk screens for choosing a service and a priority category. A visitor picks a frequent service, opens a
+//! life situation, or searches. A button has a service's whole name, because any word of it may be the key one.
 
 use super::{KioskOffice, keys, screen, tile};
 use crate::{
     error::PageResult,
-    screens::names,
-    screens::word_index::folded,
+    screens::names::{self, ServiceList},
     server::App,
+    service_search::{Counts, SITUATIONS, Situation, icon, situation_name, too_long},
     ui::{Language, parts::request},
     visit::Device,
 };
@@ -14,15 +14,18 @@ use axum::{Router, extract::Query, routing::get};
 use maud::{Markup, html};
 use okno_client::v1::{self, VisitPurpose};
 use serde::Deserialize;
-use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
+use std::{borrow::Cow, cmp::Reverse, collections::BTreeSet, sync::Arc};
 
-/// The maximum number of choices on a screen. Visitors do not read more.
+/// The maximum number of services on a screen. Visitors do not read more.
 const CHOICES_MAX: usize = 8;
+/// The number of frequent services above the life situations.
+const FREQUENT_MAX: usize = 4;
+/// The number of tickets from which a service counts as frequent in its office.
+const FREQUENT_TICKETS_MIN: usize = 3;
 /// The maximum number of search results displayed beside the on-screen keyboard.
 const FOUND_MAX: usize = 4;
-/// The number of services that a topic's button names, and the number of characters for each.
-const EXAMPLES_MAX: usize = 4;
-const EXAMPLE_LENGTH_MAX: usize = 60;
+/// The number of characters beyond which a name is set in smaller type.
+const LARGE_NAME_MAX: usize = 90;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -35,60 +38,67 @@ pub fn routes() -> Router<Arc<App>> {
 #[derive(Deserialize, Default)]
 #[serde(default)]
 struct ChoiceQuery {
-    /// The selected topic. If it is empty, the top-level list is displayed.
+    /// The code of the selected life situation. Without a known one, the top-level list is displayed.
     topic: String,
     /// The number of choices already displayed on previous screens.
     after: usize,
     find: String,
 }
 
-/// Returns the services that a visitor chooses from. A variant is left out if the office offers its parent,
-/// because the officer selects the variant.
-fn offered<'a>(all: &'a [v1::ServiceSummary], office: &str) -> Vec<&'a v1::ServiceSummary> {
-    let here = || all.iter().filter(|service| names::is_offered(service, office));
-    let codes: BTreeSet<&str> = here().map(|service| service.code.as_str()).collect();
-    here().filter(|service| !codes.contains(service.parent.as_str())).collect()
+/// The services of an office, as its kiosks present them. A service is its position in the list.
+struct Offer<'a> {
+    list: &'a ServiceList,
+    /// The services that the office offers, the most frequent first.
+    services: Vec<usize>,
+}
+
+impl<'a> Offer<'a> {
+    fn new(list: &'a ServiceList, office: &str, tickets: &Counts) -> Self {
+        let mut services: Vec<usize> =
+            (0..list.all.len()).filter(|at| names::is_offered(&list.all[*at], office)).collect();
+        services.sort_by_cached_key(|&at| {
+            let service = &list.all[at];
+            let asked = tickets.get(&service.code).copied().filter(|count| *count >= FREQUENT_TICKETS_MIN);
+            let popularity = list.index().popularity(at).unwrap_or(usize::MAX);
+            (Reverse(asked), popularity, names::title(service, false).len())
+        });
+        Self { list, services }
+    }
+
+    /// Returns the services of a life situation, or all of them. A variant is left out if its parent is listed,
+    /// because the officer selects the variant.
+    fn listed(&self, situation: Option<&Situation>) -> Vec<usize> {
+        let (all, index) = (&self.list.all, self.list.index());
+        let fits = |at: &usize| situation.is_none_or(|wanted| index.situations(*at).contains(&wanted));
+        let mut listed: Vec<usize> = self.services.iter().copied().filter(fits).collect();
+        let codes: BTreeSet<&str> = listed.iter().map(|at| all[*at].code.as_str()).collect();
+        listed.retain(|at| !codes.contains(all[*at].parent.as_str()));
+        listed
+    }
+
+    /// Returns the life situations that have a service.
+    fn situations(&self) -> Vec<&'static Situation> {
+        let used: BTreeSet<&str> = self
+            .services
+            .iter()
+            .flat_map(|at| self.list.index().situations(*at))
+            .map(|one| one.code)
+            .collect();
+        SITUATIONS.iter().filter(|one| used.contains(one.code)).collect()
+    }
 }
 
 pub fn title(l: Language, service: &v1::ServiceSummary, max: usize) -> Cow<'_, str> {
     names::clipped(names::title(service, l == Language::English), max)
 }
 
-fn text(l: Language, text: Option<&v1::Text>) -> &str {
-    let Some(text) = text else { return "" };
-    if l == Language::English && !text.en.is_empty() { &text.en } else { &text.ru }
-}
-
-/// A named group of services, as presented to visitors.
-#[derive(Debug, PartialEq)]
-struct Topic<'a> {
-    name: &'a str,
-    services: Vec<&'a v1::ServiceSummary>,
-}
-
-/// Groups services into topics by the office's ticket groups. Services outside any group are grouped by their
-/// authority.
-fn topics<'a>(
-    l: Language,
-    services: &[&'a v1::ServiceSummary],
-    groups: &'a [v1::ServiceGroup],
-) -> Vec<Topic<'a>> {
-    let mut topics: Vec<Topic<'a>> =
-        groups.iter().map(|group| Topic { name: &group.name, services: Vec::new() }).collect();
-    for &service in services {
-        let place = groups.iter().position(|group| group.services.contains(&service.code));
-        let name = text(l, service.authority_name.as_ref());
-        match place.or_else(|| topics.iter().position(|topic| topic.name == name)) {
-            Some(place) => topics[place].services.push(service),
-            None => topics.push(Topic { name, services: vec![service] }),
-        }
-    }
-    topics.retain(|topic| !topic.services.is_empty());
-    topics
-}
-
-fn choice(l: Language, service: &v1::ServiceSummary) -> Markup {
-    html! { button.tile name="service" value=(service.code) { (tile(&title(l, service, names::TITLE_MAX), "")) } }
+/// Renders the button of the service at this position of the list.
+fn choice(l: Language, list: &ServiceList, at: usize) -> Markup {
+    let service = &list.all[at];
+    let name = names::title(service, l == Language::English);
+    let is_long = name.chars().count() > LARGE_NAME_MAX;
+    let picture = list.index().situations(at).first().map_or("", |situation| situation.code);
+    html! { button.tile.long[is_long] name="service" value=(service.code) { (icon(picture)) (tile(name, "")) } }
 }
 
 /// Renders the hidden "apply" purpose sent with every service. A visitor who finds no service gets a ticket
@@ -100,71 +110,63 @@ fn apply_purpose_field() -> Markup {
 async fn services(device: Device, Query(ask): Query<ChoiceQuery>) -> PageResult<Markup> {
     let l = device.l;
     let (place, list) = tokio::try_join!(KioskOffice::of(&device), names::device_service_list(&device))?;
-    let services = offered(&list.all, &place.office.code);
-    let topics = topics(l, &services, &place.settings.groups);
-    let topic = topics.iter().find(|topic| topic.name == ask.topic);
-    let tiles: Vec<Markup> = match topic {
-        Some(topic) => topic.services.iter().map(|service| choice(l, service)).collect(),
-        None if services.len() <= CHOICES_MAX => services.iter().map(|service| choice(l, service)).collect(),
-        None => topics.iter().map(|topic| topic_tile(l, topic)).collect(),
-    };
-    let more = tiles.len().saturating_sub(ask.after) > CHOICES_MAX;
+    let tickets = device.visit.app.demand.of(&device, &place.office.code).await;
+    let offer = Offer::new(&list, &place.office.code, &tickets);
+    let situation = Situation::named(&ask.topic);
+    let listed = offer.listed(situation);
     let address = |after: usize| {
-        let after = after.to_string();
-        let query = serde_urlencoded::to_string([("topic", ask.topic.as_str()), ("after", after.as_str())]);
-        format!("/kiosk/services?{}", query.unwrap_or_default())
+        format!("/kiosk/services?topic={}&after={after}", situation.map_or("", |one| one.code))
     };
-    let back = match (topic, ask.after) {
-        (_, 1..) => address(ask.after.saturating_sub(CHOICES_MAX)),
+    let back = match (situation, ask.after) {
+        (Some(_), 1..) => address(ask.after.saturating_sub(CHOICES_MAX)),
         (Some(_), 0) => "/kiosk/services".to_owned(),
-        (None, 0) => "/kiosk".to_owned(),
+        (None, _) => "/kiosk".to_owned(),
     };
+    let after = if situation.is_some() { ask.after } else { 0 };
     let content = place.form(html! {
         (apply_purpose_field())
-        div.tiles {
-            @for tile in tiles.into_iter().skip(ask.after).take(CHOICES_MAX) { (tile) }
-            @if more {
-                a.tile.second href=(address(ask.after + CHOICES_MAX)) { (tile(l.t("Показать ещё", "Show more"), "")) }
+        div.tiles.rest {
+            a.tile.second href="/kiosk/search" { (icon("search")) (tile(l.t("Найти по слову", "Find by a word"), "")) }
+            button.tile.second name="service" value="" { (icon("question")) (tile(l.t("Услуги нет в списке", "It is not in the list"), "")) }
+        }
+        @if situation.is_none() && listed.len() > CHOICES_MAX {
+            h2 { (l.t("Чаще всего выбирают", "Most often chosen")) }
+            div.tiles.frequent { @for at in listed.iter().take(FREQUENT_MAX) { (choice(l, &list, *at)) } }
+            h2 { (l.t("Жизненные ситуации", "Life situations")) }
+            div.tiles.situations {
+                @for one in offer.situations() {
+                    a.tile href={ "/kiosk/services?topic=" (one.code) } { (icon(one.code)) (tile(situation_name(l, one), "")) }
+                }
+            }
+        } @else {
+            div.tiles {
+                @for at in listed.iter().skip(after).take(CHOICES_MAX) { (choice(l, &list, *at)) }
+                @if listed.len().saturating_sub(after) > CHOICES_MAX {
+                    a.tile.second href=(address(after + CHOICES_MAX)) { (tile(l.t("Показать ещё", "Show more"), "")) }
+                }
             }
         }
-        div.tiles.rest {
-            a.tile.second href="/kiosk/search" { (tile(l.t("Найти по слову", "Find by a word"), "")) }
-            button.tile.second name="service" value="" { (tile(l.t("Услуги нет в списке", "It is not in the list"), "")) }
-        }
     });
-    let question = topic.map_or(l.t("Какая услуга нужна?", "Which service do you need?"), |topic| topic.name);
-    Ok(screen(l, question, &back, content))
+    Ok(screen(l, situation.map_or(question(l), |one| situation_name(l, one)), &back, content))
 }
 
-/// Renders a topic's button, which lists its services. A topic with a single service becomes that service's
-/// button.
-fn topic_tile(l: Language, topic: &Topic<'_>) -> Markup {
-    if let [service] = topic.services[..] {
-        return choice(l, service);
-    }
-    let examples = topic.services.iter().take(EXAMPLES_MAX);
-    let mut names: Vec<_> = examples.map(|service| title(l, service, EXAMPLE_LENGTH_MAX)).collect();
-    if topic.services.len() > EXAMPLES_MAX {
-        names.push(format!("{} {}", l.t("и ещё", "and another"), topic.services.len() - EXAMPLES_MAX).into());
-    }
-    let query = serde_urlencoded::to_string([("topic", topic.name)]).unwrap_or_default();
-    html! { a.tile href={ "/kiosk/services?" (query) } { (tile(topic.name, &names.join(" · "))) } }
+fn question(l: Language) -> &'static str {
+    l.t("Какая услуга вам нужна?", "Which service do you need?")
 }
 
 async fn search(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Markup> {
     let l = device.l;
     let place = KioskOffice::of(&device).await?;
-    let question = l.t("Какая услуга нужна?", "Which service do you need?");
     let content = html! {
         form.search action="/kiosk/search" {
-            label.unseen for="find" { (l.t("Слово из названия", "A word of its name")) }
-            input #find name="find" value=(query.find) placeholder=(l.t("Например: паспорт", "Such as: passport")) inputmode="none"
+            label.unseen for="find" { (l.t("Напишите своими словами", "Say it in your own words")) }
+            input #find name="find" value=(query.find) placeholder=(l.t("Например: прописка", "Such as: passport")) inputmode="none"
                 autocomplete="off" spellcheck="false" data-find="/kiosk/found" data-into="#found";
             (keys::letters(l))
         }
         (place.form(html! { (apply_purpose_field()) div #found.tiles aria-live="polite" { (matches(&device, &query.find).await?) } }))
     };
-    Ok(screen(l, question, "/kiosk/services", content))
+    Ok(screen(l, question(l), "/kiosk/services", content))
 }
 
 async fn found(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Markup> {
@@ -176,37 +178,20 @@ async fn matches(device: &Device, typed: &str) -> PageResult<Markup> {
     if typed.trim().is_empty() {
         return Ok(html! {});
     }
+    if let Some(refusal) = too_long(l, typed) {
+        return Ok(html! { p { (refusal) } });
+    }
     let (office, list) = (super::office(device)?, names::device_service_list(device).await?);
-    let mut found = list.find(typed);
-    found.retain(|service| names::is_offered(service, &office.code) && service_matches(l, service, typed));
-    // Main services with short names are the likeliest choices.
-    found.sort_by_key(|service| (!service.parent.is_empty(), names::title(service, false).len()));
-    let more = found.len() > FOUND_MAX;
-    found.truncate(FOUND_MAX);
+    let hits = list.hits(&office.code, typed);
     Ok(html! {
-        @for service in &found { (choice(l, service)) }
-        @if more { p { (l.t("Есть и другие услуги. Добавьте ещё слово.", "There are more services. Add another word.")) } }
-        @if found.is_empty() {
-            p { (l.t("Такого слова в названиях нет. Попробуйте другое.", "No service has this word in its name. Try another one.")) }
-            button.tile.second name="service" value="" { (tile(l.t("Взять талон без услуги", "A ticket without a service"), "")) }
+        @for hit in hits.iter().take(FOUND_MAX) { (choice(l, &list, hit.position)) }
+        @if hits.len() > FOUND_MAX {
+            p { (l.t("Есть и другие услуги. Если нужной нет, добавьте ещё слово.", "There are more services. If yours is missing, add another word.")) }
         }
-    })
-}
-
-/// Returns true if the typed words are in a service's names or everyday synonyms.
-fn service_matches(l: Language, service: &v1::ServiceSummary, typed: &str) -> bool {
-    let (short, full) = (text(l, service.short_name.as_ref()), text(l, service.name.as_ref()));
-    name_matches(&format!("{short} {full} {}", service.synonyms.join(" ")), typed)
-}
-
-/// Returns true if every typed word is a prefix of a word in `name`. The endings of longer words are ignored,
-/// so "справку" matches "Справка".
-fn name_matches(name: &str, typed: &str) -> bool {
-    let name = folded(name);
-    folded(typed).split_whitespace().all(|typed| {
-        let letters = typed.chars().count();
-        let stem: String = typed.chars().take(if letters > 5 { letters - 2 } else { letters }).collect();
-        name.split_whitespace().any(|word| word.starts_with(&stem))
+        @if hits.is_empty() {
+            p { (l.t("К сожалению, мы ничего не нашли. Попробуйте другое слово или возьмите талон: специалист поможет.", "Sorry, we found nothing. Try another word, or take a ticket, and an officer will help you.")) }
+            button.tile.second name="service" value="" { (icon("question")) (tile(l.t("Взять талон без услуги", "A ticket without a service"), "")) }
+        }
     })
 }
 
@@ -257,49 +242,51 @@ fn category_label(l: Language, code: &str) -> &str {
 mod tests {
     use super::*;
 
-    fn service(code: &str, authority: &str) -> v1::ServiceSummary {
-        let authority_name = Some(v1::Text { ru: authority.to_owned(), en: String::new() });
-        v1::ServiceSummary { code: code.to_owned(), authority_name, active: true, ..Default::default() }
+    fn service(code: &str, name: &str) -> v1::ServiceSummary {
+        let name = Some(v1::Text { ru: name.to_owned(), en: String::new() });
+        v1::ServiceSummary { code: code.to_owned(), name, active: true, ..Default::default() }
+    }
+
+    fn codes(offer: &Offer<'_>, situation: &str) -> Vec<String> {
+        offer.listed(Situation::named(situation)).iter().map(|at| offer.list.all[*at].code.clone()).collect()
     }
 
     #[test]
     fn a_kiosk_lists_the_main_services_of_its_own_office() {
-        let mut all = ["main", "variant", "elsewhere", "orphan", "ended"].map(|code| service(code, "МВД"));
+        let mut all = ["main", "variant", "elsewhere", "orphan", "ended"].map(|code| service(code, "Услуга"));
         all[1].parent = "main".to_owned();
         all[2].offices = vec!["north".to_owned()];
         all[3].parent = "elsewhere".to_owned();
         all[4].active = false;
-        let codes = |office| offered(&all, office).iter().map(|one| one.code.as_str()).collect::<Vec<_>>();
-        assert_eq!(codes("south"), ["main", "orphan"]);
-        assert_eq!(codes("north"), ["main", "elsewhere"]);
+        let list = ServiceList::new(String::new(), all.into());
+        assert_eq!(codes(&Offer::new(&list, "south", &Counts::new()), ""), ["main", "orphan"]);
+        assert_eq!(codes(&Offer::new(&list, "north", &Counts::new()), ""), ["elsewhere", "main"]);
     }
 
     #[test]
-    fn services_are_grouped_by_office_group_or_else_by_authority() {
-        let services = ["passport", "rights", "stay", "pension"]
-            .map(|code| service(code, if code == "pension" { "Фонд" } else { "МВД" }));
-        let group = |name: &str, codes: &[&str]| v1::ServiceGroup {
-            letter: "А".to_owned(),
-            name: name.to_owned(),
-            services: codes.iter().map(|code| (*code).to_owned()).collect(),
-        };
-        let groups = [group("Паспорта", &["passport"]), group("Пусто", &["gone"])];
-        let shown: Vec<(&str, usize)> = topics(Language::Russian, &services.each_ref(), &groups)
-            .iter()
-            .map(|topic| (topic.name, topic.services.len()))
-            .collect();
-        assert_eq!(shown, [("Паспорта", 1), ("МВД", 2), ("Фонд", 1)]);
+    fn services_are_offered_by_life_situation_and_by_frequent_use() {
+        let all = vec![
+            service("marriage", "Заключение брака"),
+            service("passport", "Замена паспорта гражданина"),
+            service("permit", "Разрешение"),
+            v1::ServiceSummary {
+                parent: "permit".to_owned(), ..service("taxi", "Разрешение на такси")
+            },
+        ];
+        let list = ServiceList::new(String::new(), all);
+        let offer = |tickets| Offer::new(&list, "own", &Counts::from([("marriage".to_owned(), tickets)]));
+        assert_eq!(codes(&offer(FREQUENT_TICKETS_MIN - 1), ""), ["passport", "permit", "marriage"]);
+        assert_eq!(codes(&offer(FREQUENT_TICKETS_MIN), ""), ["marriage", "passport", "permit"]);
+        let situations: Vec<_> = offer(0).situations().iter().map(|one| one.code).collect();
+        assert_eq!(situations, ["documents", "family", "transport", "business", "other"]);
+        assert_eq!(codes(&offer(0), "transport"), ["taxi"], "its parent is in another situation");
     }
 
     #[test]
-    fn services_are_found_by_beginnings_of_words_in_any_form() {
-        let name = "Справка о наличии (отсутствии) судимости ребёнка";
-        for typed in ["спр", "СПРАВКУ", "судимость справка", "ребенок", " "]
-        {
-            assert!(name_matches(name, typed), "{typed}");
-        }
-        for typed in ["паспорт", "справка паспорт", "правка"] {
-            assert!(!name_matches(name, typed), "{typed}");
-        }
+    fn a_button_has_an_icon_and_the_whole_name() {
+        let name = format!("{0}паспорта {0}", "очень длинного ".repeat(20));
+        let list = ServiceList::new(String::new(), vec![service("long", &name)]);
+        let button = choice(Language::Russian, &list, 0).into_string();
+        assert!(button.contains(&name) && button.contains("<svg"), "{button}");
     }
 }

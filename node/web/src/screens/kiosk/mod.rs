@@ -14,6 +14,7 @@ mod ticket;
 use crate::{
     error::{PageError, PageResult},
     server::App,
+    service_search::icon,
     ui::{Language, labels, page, parts::request, time},
     visit::Device,
 };
@@ -126,9 +127,9 @@ async fn begin(device: Device) -> PageResult<Markup> {
     if !hours::is_open(&place.open_days, time::now(place.office.utc_offset_minutes)) {
         return Ok(refusal::closed(l, &place));
     }
-    let purpose = |purpose: VisitPurpose, more: &str| {
+    let purpose = |purpose: VisitPurpose, picture: &str, more: &str| {
         html! {
-            button.tile name="purpose" value=(i32::from(purpose)) { (tile(labels::purpose(l, purpose), more)) }
+            button.tile name="purpose" value=(i32::from(purpose)) { (icon(picture)) (tile(labels::purpose(l, purpose), more)) }
         }
     };
     let content = html! {
@@ -139,20 +140,23 @@ async fn begin(device: Device) -> PageResult<Markup> {
                 button.second name="language" value=(l.other().tag()) lang=(l.other().tag()) { (l.t("English", "По-русски")) }
             }
         }
-        h1 { (l.t("Чем мы можем помочь?", "What brings you here?")) }
+        h1 { (l.t("Здравствуйте! Чем мы можем вам помочь?", "Welcome! How can we help you?")) }
         (place.form(html! {
             div.tiles data-back="/kiosk/over" data-after=(if l == Language::Russian { 300 } else { 60 }) {
                 a.tile.first href="/kiosk/services" {
+                    (icon("apply"))
                     (tile(labels::purpose(l, VisitPurpose::Apply), l.t("Паспорт, регистрация, пособия и другие услуги", "Passport, registration, benefits and other services")))
                 }
-                (purpose(VisitPurpose::CollectResult, l.t("Готовый документ или письмо", "A finished document or a letter")))
-                (purpose(VisitPurpose::AskStatus, l.t("Пригодится расписка", "Your receipt will help")))
-                (purpose(VisitPurpose::Other, l.t("Если не знаете, что выбрать, нажмите сюда", "If you do not know what to choose, tap here")))
+                (purpose(VisitPurpose::CollectResult, "collect", l.t("Готовый документ или письмо", "A finished document or a letter")))
+                (purpose(VisitPurpose::AskStatus, "status", l.t("Пригодится расписка", "Your receipt will help")))
+                (purpose(VisitPurpose::Other, "question", l.t("Если не знаете, что выбрать, нажмите сюда", "If you do not know what to choose, tap here")))
                 a.tile.booked href="/kiosk/booking" {
+                    (icon("booking"))
                     (tile(l.t("У меня запись", "I have an appointment"), l.t("Понадобится код из шести цифр", "You need its code of six digits")))
                 }
                 @if !device.visit.is_offline() {
                     a.tile.second.rate href=(rating::PATH) {
+                        (icon("rate"))
                         (tile(l.t("Оценить услугу", "Rate a service"), l.t("Понадобится расписка", "You need your receipt")))
                     }
                 }

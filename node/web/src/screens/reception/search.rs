@@ -1,20 +1,21 @@
-//! Searches an office's services by a few letters of their name, synonyms or authority, best match first.
+//! Searches an office's services for its staff, best match first.
 
 use crate::screens::names::{self, ServiceList};
-use okno_application::typed::russian_layout;
 use okno_client::v1::ServiceSummary;
 
-/// Returns the office's services that match all typed words, followed by their other variants. If none matches,
-/// it retries as if the text had been typed in the wrong keyboard layout.
+/// Returns the office's services that match the text, followed by their other variants.
 pub fn search<'a>(list: &'a ServiceList, office: &str, text: &str) -> Vec<&'a ServiceSummary> {
-    let found = matching(list, office, text);
-    if found.is_empty() { matching(list, office, &russian_layout(text)) } else { found }
-}
-
-fn matching<'a>(list: &'a ServiceList, office: &str, text: &str) -> Vec<&'a ServiceSummary> {
-    let mut found = list.ranked(text);
+    let mut found = list.with_variants(&list.hits(office, text));
     found.retain(|service| names::is_offered(service, office));
     found
+}
+
+/// Returns the service that Enter takes without showing a list: the only one found, if it matches every word.
+pub fn only_match<'a>(list: &'a ServiceList, office: &str, text: &str) -> Option<&'a ServiceSummary> {
+    match search(list, office, text)[..] {
+        [only] if list.hits(office, text).iter().all(|hit| hit.is_complete) => Some(only),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -56,7 +57,7 @@ mod tests {
         );
         let codes =
             |text| search(&list, "own", text).into_iter().map(|one| one.code.as_str()).collect::<Vec<_>>();
-        assert_eq!(codes("паспорт"), ["passport", "abroad"]);
+        assert_eq!(codes("паспорт"), ["passport", "abroad", "extract", "plot"], "then «кадастровый паспорт»");
         assert_eq!(codes("загран пасп"), ["abroad"]);
         assert_eq!(codes("движимости"), ["extract", "plot"], "within a word, and with its variant");
         assert_eq!(codes("егрн"), ["extract", "plot"], "by a synonym");
@@ -65,5 +66,8 @@ mod tests {
         assert_eq!(codes("gfcgjhn uhf;lfybyf"), ["passport"], "in the other layout");
         assert_eq!(codes("").len(), 5);
         assert_eq!(codes("баня"), [] as [&str; 0]);
+        assert_eq!(codes("права жирафа"), ["licence"], "by an everyday word");
+        let only = |text| only_match(&list, "own", text).map(|one| one.code.as_str());
+        assert_eq!([only("права"), only("права жирафа"), only("паспорт")], [Some("licence"), None, None]);
     }
 }

@@ -5,7 +5,7 @@
 use super::{
     draft::{self, Fields, Reception, StepForm},
     opening, parties, people,
-    search::search,
+    search::{only_match, search},
 };
 use crate::{
     error::{PageError, PageResult},
@@ -13,6 +13,7 @@ use crate::{
     screens::names::{self, ServiceList, TITLE_MAX},
     screens::registers::guides,
     screens::url_with,
+    service_search::too_long,
     ui::{
         Language, counted,
         parts::{empty_message, note},
@@ -224,10 +225,10 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
             small #q-hint {
                 @match chosen {
                     Some(service) => { (l.t("Enter — ", "Enter: ")) (names::clipped(text(l, service.name.as_ref()), TITLE_MAX)) }
-                    None => (l.t("Несколько букв названия или ведомства, затем Enter", "A few letters of the name or of the authority, then Enter")),
+                    None => (l.t("Слова посетителя или несколько букв названия, затем Enter", "The visitor's words or a few letters of the name, then Enter")),
                 }
             }
-            div #services { (hits(l, &list, &found, typed)) }
+            div #services { (hits(l, &list, &query.q, &found, typed)) }
             @if reception.has_services_level() {
                 p { (l.t("Посетитель вернулся после оплаты? ", "Is the visitor back from paying? ")) a href="/reception/parked" { (l.t("Отложенные приёмы", "Parked receptions")) } }
             }
@@ -244,14 +245,23 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
 pub async fn list(signed: SignedIn, Query(query): Query<ServiceQuery>) -> PageResult<Markup> {
     signed.require_role(&["officer", "head"])?;
     let list = names::service_list(&signed.visit).await?;
-    Ok(hits(signed.l, &list, &search(&list, &signed.office()?.code, &query.q), false))
+    Ok(hits(signed.l, &list, &query.q, &search(&list, &signed.office()?.code, &query.q), false))
 }
 
 fn summary<'a>(list: &'a ServiceList, code: &str) -> Option<&'a v1::ServiceSummary> {
     list.all.binary_search_by(|one| one.code.as_str().cmp(code)).ok().map(|at| &list.all[at])
 }
 
-fn hits(l: Language, list: &ServiceList, services: &[&v1::ServiceSummary], focus: bool) -> Markup {
+fn hits(
+    l: Language,
+    list: &ServiceList,
+    query: &str,
+    services: &[&v1::ServiceSummary],
+    focus: bool,
+) -> Markup {
+    if let Some(refusal) = too_long(l, query) {
+        return empty_message(refusal);
+    }
     if services.is_empty() {
         return empty_message(l.t(
             "Такой услуги в каталоге нет. Попробуйте другое слово.",
@@ -290,10 +300,8 @@ pub async fn choose(mut reception: Reception, Form(form): Form<StepForm>) -> Pag
     let list = names::service_list(&reception.signed.visit).await?;
     let code = match form.fields.get("service") {
         "" if typed.is_empty() => wanted(&reception).await?,
-        "" => match search(&list, &reception.office.code, typed)[..] {
-            [only] => only.code.clone(),
-            _ => String::new(),
-        },
+        "" => only_match(&list, &reception.office.code, typed)
+            .map_or_else(String::new, |only| only.code.clone()),
         chosen => chosen.to_owned(),
     };
     if !summary(&list, &code).is_some_and(|service| names::is_offered(service, &reception.office.code)) {
