@@ -45,6 +45,7 @@ pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
     for (id, role) in people {
         terminal.plain(&format!("  {id:<10} {role}"));
     }
+    terminal.plain(&format!("Сайт для посетителей, без входа: {home}/public"));
     terminal.plain(&format!("Открытые реестры, без входа: {home}/open"));
     terminal.plain("Устройства, каждое в своём окне браузера (ссылка действует один раз):");
     let devices = [

@@ -29,6 +29,8 @@ pub const CONTEXT_FILE: &str = "oknoctl.toml";
 /// The parent domain of the nodes' pages. Each node has its own host name, as in production, because browsers
 /// scope cookies by name and not by port. Browsers resolve all names under `localhost` to the local host.
 const PAGES_DOMAIN: &str = "okno.localhost";
+/// The made-up region's emblem, which lies beside each node's settings.
+const EMBLEM_FILE: &str = "emblem.svg";
 
 fn loopback(port: u16) -> SocketAddr {
     SocketAddr::from((Ipv4Addr::LOCALHOST, port))
@@ -166,6 +168,9 @@ pub fn prepare(
         });
     }
     for entry in &entries {
+        let emblem = entry.settings.with_file_name(EMBLEM_FILE);
+        std::fs::write(&emblem, include_str!("emblem.svg"))
+            .with_context(|| format!("writing {}", emblem.display()))?;
         write_settings(entry, &settings(entry, &entries, cluster_id, &clients_files, &peers_files))?;
     }
     for entry in &entries {
@@ -222,6 +227,17 @@ fn settings(
             "domain": PAGES_DOMAIN,
             // A person who tries the demo has no authenticator set up.
             "second_factor": [],
+            "site": {
+                "name": "МФЦ Вымышленной области",
+                "name_en": "Imaginary Region Service Centres",
+                "tagline": "Государственные и муниципальные услуги",
+                "emblem": node.settings.with_file_name(EMBLEM_FILE),
+                "colour": "#0b5c8a",
+                "accent": "#e0a526",
+                "phone": "+7 000 000-00-00",
+                "email": "help@mfc.example",
+                "address": "Вымышленск, пл. Примерная, 1",
+            },
         },
         "storage": { "block_cache": "64 MiB", "write_buffers": "64 MiB" },
         "log": { "format": "text" },

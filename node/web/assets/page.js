@@ -27,8 +27,9 @@ function show(html, path, push, search = null) {
   document.documentElement.lang = page.documentElement.lang;
   document.documentElement.toggleAttribute('data-figures', page.documentElement.hasAttribute('data-figures'));
   $('main').replaceWith(main);
-  const places = $('header nav', page);
-  if (places) $('header nav').replaceWith(places);
+  for (const part of $('.masthead', page) ? ['.masthead', '.colophon'] : ['header nav']) {
+    if ($(part, page)) $(part).replaceWith($(part, page));
+  }
   redraw();
   began(main);
   scrollTo(0, 0);

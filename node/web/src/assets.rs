@@ -39,13 +39,26 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/handover.css"),
     include_str!("../assets/style/kiosk.css"),
     include_str!("../assets/style/board.css"),
-    include_str!("../assets/style/applicant.css"),
     include_str!("../assets/style/head.css"),
     include_str!("../assets/style/public.css"),
     include_str!("../assets/style/reports.css"),
     include_str!("../assets/style/admin.css"),
     include_str!("../assets/style/registers.css"),
     include_str!("../assets/style/office.css"),
+);
+/// The styles and the script of the public site, which leave out what only the staff needs.
+const SITE_STYLES: &str = concat!(
+    include_str!("../assets/style/base.css"),
+    include_str!("../assets/style/head.css"),
+    include_str!("../assets/style/public.css"),
+    include_str!("../assets/style/registers.css"),
+    include_str!("../assets/style/site.css"),
+    include_str!("../assets/style/applicant.css"),
+);
+const SITE_SCRIPTS: &str = concat!(
+    include_str!("../assets/page.js"),
+    include_str!("../assets/tabs.js"),
+    include_str!("../assets/locate.js")
 );
 const SCRIPTS: &str = concat!(
     include_str!("../assets/page.js"),
@@ -62,6 +75,9 @@ const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 static STYLE: LazyLock<Asset> =
     LazyLock::new(|| Asset::new("style", "css", "text/css; charset=utf-8", STYLES));
 static PAGE: LazyLock<Asset> = LazyLock::new(|| Asset::new("page", "js", JAVASCRIPT, SCRIPTS));
+static SITE_STYLE: LazyLock<Asset> =
+    LazyLock::new(|| Asset::new("site", "css", "text/css; charset=utf-8", SITE_STYLES));
+static SITE: LazyLock<Asset> = LazyLock::new(|| Asset::new("site", "js", JAVASCRIPT, SITE_SCRIPTS));
 static BOARD: LazyLock<Asset> =
     LazyLock::new(|| Asset::new("board", "js", JAVASCRIPT, include_str!("../assets/board.js")));
 static ICON: LazyLock<Asset> =
@@ -71,6 +87,9 @@ static ICON: LazyLock<Asset> =
 /// form's inline styles, and images that are embedded or come from this server.
 const FRAME_POLICY: &str = "sandbox allow-same-origin allow-modals; default-src 'none'; style-src 'unsafe-inline'; \
     img-src 'self' data:; form-action 'none'; frame-ancestors 'self'; base-uri 'none'";
+
+/// The policy of the region's emblem, under which an SVG file that is opened by itself runs and loads nothing.
+const EMBLEM_POLICY: &str = "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:";
 
 /// The file name of the print frame. Browsers cache the policy header together with the document, so the name
 /// is derived from the policy's digest.
@@ -93,6 +112,14 @@ pub fn script() -> String {
     path(&PAGE)
 }
 
+pub fn site_style() -> String {
+    path(&SITE_STYLE)
+}
+
+pub fn site_script() -> String {
+    path(&SITE)
+}
+
 /// Returns the URL path of the script that only hall boards load.
 pub fn board_script() -> String {
     path(&BOARD)
@@ -102,7 +129,15 @@ pub fn icon() -> String {
     path(&ICON)
 }
 
-pub async fn serve(Path(name): Path<String>) -> Response {
+pub async fn serve(State(app): State<Arc<App>>, Path(name): Path<String>) -> Response {
+    if let Some(emblem) = app.identity.emblem.as_ref().filter(|emblem| emblem.name == name) {
+        let headers = [
+            (header::CONTENT_TYPE, emblem.content_type),
+            (header::CACHE_CONTROL, "public, max-age=31536000, immutable"),
+            (header::CONTENT_SECURITY_POLICY, EMBLEM_POLICY),
+        ];
+        return (headers, emblem.bytes.clone()).into_response();
+    }
     if name == *FRAME {
         let headers = [
             (header::CONTENT_TYPE, "text/html; charset=utf-8"),
@@ -111,7 +146,7 @@ pub async fn serve(Path(name): Path<String>) -> Response {
         ];
         return (headers, "<!DOCTYPE html>").into_response();
     }
-    let all: [&Asset; 4] = [&STYLE, &PAGE, &BOARD, &ICON];
+    let all: [&Asset; 6] = [&STYLE, &PAGE, &SITE_STYLE, &SITE, &BOARD, &ICON];
     match all.into_iter().find(|asset| asset.name == name) {
         Some(asset) => {
             let headers = [

@@ -7,7 +7,7 @@
 
 use crate::{
     server::App,
-    ui::{Language, page},
+    ui::{Language, page, site},
     visit::SignedIn,
 };
 use axum::{
@@ -137,7 +137,7 @@ impl IntoResponse for PageError {
 }
 
 /// Returns the first page of the part of the site that visitors or devices use, if the path belongs to one.
-fn visitors_home(path: &str) -> Option<&'static str> {
+pub fn visitors_home(path: &str) -> Option<&'static str> {
     match path.split('/').nth(1)? {
         "kiosk" => Some("/kiosk"),
         "board" => Some("/board"),
@@ -162,8 +162,10 @@ pub async fn add_way_out(State(app): State<Arc<App>>, request: Request, next: Ne
     let content = error.content(home.unwrap_or("/"), parts.method == Method::POST);
     let staff = home.is_none() && !app.settings.public && !error.status.is_server_error();
     let signed = if staff { SignedIn::from_request_parts(&mut parts, &app).await.ok() } else { None };
+    let on_site = app.settings.public || home.is_some_and(|home| !["/kiosk", "/board"].contains(&home));
     let page = match signed {
         Some(signed) => page::full(&signed, error.title(), content),
+        None if on_site => site::page(error.l, error.title(), "applicant", content),
         None => page::bare(error.l, error.title(), content),
     };
     response.headers_mut().remove(header::CONTENT_LENGTH);

@@ -10,6 +10,7 @@
 //! - `site`: the browser's address, host name and scheme behind proxies, and the origin check.
 //! - `browsers`: the oldest supported browsers.
 //! - `assets`: the script, the service worker and the style sheet.
+//! - `brand`, `look`: the region's name, emblem and colours, and how the layouts get them.
 //! - `visit`: identifies the person or device behind a request.
 //! - `error`: displays failed calls.
 //! - `forms`: request ids and secrets of forms.
@@ -27,12 +28,14 @@
 //! - Pages work without JavaScript. With it, they fail over to another node when theirs dies.
 
 mod assets;
+mod brand;
 mod browsers;
 mod error;
 mod forms;
 mod hall;
 mod listener;
 mod live;
+mod look;
 mod office;
 mod screens;
 mod server;
@@ -42,6 +45,7 @@ mod tls;
 mod ui;
 mod visit;
 
+pub use brand::{Brand, Colour, Emblem};
 pub use listener::{Limits, Listening, listen, network_of};
 pub use office::{OfficeClock, OfficeStatus};
 pub use okno_data_kinds::gar::Register as AddressRegister;

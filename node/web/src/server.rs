@@ -2,13 +2,14 @@
 //!
 //! A request passes through these layers in order: the browser's address and site behind a proxy →
 //! compression → security headers → CORS for the pages of other nodes → origin check for state-changing
-//! requests → the warning for outdated browsers → the screen.
+//! requests → the warning for outdated browsers → the region's look → the screen.
 
 use crate::{
     assets, browsers,
     hall::Halls,
     listener::{Limits, Listening, listen},
     live,
+    look::{self, Identity},
     office::OfficeStatus,
     screens,
     site::{self, Site},
@@ -67,6 +68,8 @@ pub struct Settings {
     pub address_register: Option<Arc<crate::AddressRegister>>,
     /// The folder with the region's own recordings for hall boards, if it has any.
     pub board_voice: Option<PathBuf>,
+    /// The region's name, emblem, colours and contacts.
+    pub brand: crate::Brand,
     /// The office server's status, if an office server serves the pages. They then display it and never fail
     /// over, regardless of `addresses`.
     pub office: Option<watch::Receiver<OfficeStatus>>,
@@ -92,9 +95,11 @@ pub struct App {
     pub settings: Settings,
     /// A cluster client without a session. `visit` derives a client for each browser from it.
     pub client: Client,
+    pub identity: Arc<Identity>,
     pub halls: Halls,
     pub scanners: screens::scanner::Scanners,
     pub services: crate::screens::names::ServiceCache,
+    pub demand: crate::service_search::Demand,
     /// The precomputed `Content-Security-Policy` header.
     policy: HeaderValue,
 }
@@ -112,11 +117,13 @@ pub async fn serve(
     let listening = settings.listening();
     let policy = policy(settings.failover_addresses());
     let app = Arc::new(App {
+        identity: Arc::new(Identity::load(settings.brand.clone())),
         settings,
         client,
         halls: Halls::default(),
         scanners: Default::default(),
         services: Default::default(),
+        demand: Default::default(),
         policy,
     });
     let (stopping, stopped) = tokio::sync::watch::channel(false);
@@ -156,6 +163,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .merge(pages.layer(middleware::from_fn_with_state(app.clone(), screens::office::offline_fallback)))
         .merge(live_routes)
         .route("/alive", get(alive))
+        .route(look::STYLE, get(look::style))
         .route("/assets/{name}", get(assets::serve))
         .route("/worker.js", get(assets::worker))
         .route(
@@ -166,6 +174,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         )
         .fallback(screens::not_found)
         .layer(middleware::from_fn_with_state(app.clone(), crate::error::add_way_out))
+        .layer(middleware::from_fn_with_state(app.clone(), look::attach))
         .layer(axum::Extension(live))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
         .layer(middleware::from_fn(browsers::warn_outdated))

@@ -17,7 +17,7 @@ const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 /// The first path segments of the forms that applicants submit.
-const PUBLIC_FORMS: [&str; 4] = ["status", "mark", "language", "open"];
+const PUBLIC_FORMS: [&str; 5] = ["status", "mark", "language", "open", "public"];
 
 /// The site that the browser sees.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

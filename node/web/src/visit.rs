@@ -23,6 +23,8 @@ const DEVICE: &str = "okno-device";
 /// The name of the cookie by which accounts recognise a browser in which their holder has signed in.
 const BROWSER: &str = "okno-browser";
 const LANGUAGE: &str = "okno-language";
+/// The name of the cookie that holds the choices of a reader with poor sight.
+pub const SIGHT: &str = "okno-sight";
 /// The name of the cookie that holds a device's setup, such as what a board shows or whether a kiosk prints.
 const SETUP: &str = "okno-setup";
 /// The name of the cookie that holds an ESIA sign-in in progress, followed by that cookie's lifetime.
@@ -125,6 +127,11 @@ impl Visit {
         self.set_cookie(response, LANGUAGE, language.tag(), Some(DEVICE_MAX_AGE));
     }
 
+    /// Stores the choices of a reader with poor sight. An empty `sight` removes the cookie.
+    pub fn set_sight_cookie(&self, response: &mut Response, sight: &str) {
+        self.set_cookie(response, SIGHT, sight, Some(DEVICE_MAX_AGE));
+    }
+
     /// Sets a cookie for the common domain, so that every node receives it, or else for the site's own host.
     /// An empty value removes the cookie.
     fn set_cookie(&self, response: &mut Response, name: &str, value: &str, age: Option<Duration>) {
@@ -143,7 +150,7 @@ impl Visit {
     }
 }
 
-fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+pub fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers
         .get_all(header::COOKIE)
         .iter()

@@ -1,6 +1,7 @@
 //! The settings of the browser pages and the checks of the files that they name. Nodes and office servers both serve pages.
 
 pub mod settings;
+pub mod site;
 
 use self::settings::WebSection;
 use okno_infra::tls::Finding;
@@ -12,7 +13,11 @@ pub fn check_files(web: &WebSection) -> Vec<Finding> {
         let text = format!("web.board_voice: {} {}", folder.display(), okno_web::check_voice(&folder)?);
         Some(Finding { fault: false, text })
     });
-    check_certificates(web).into_iter().chain(voice).collect()
+    let emblem = web.site.brand().emblem.and_then(|file| {
+        let detail = okno_web::Emblem::read(&file).err()?;
+        Some(Finding::fault(format!("web.site.emblem: {}: {detail}", file.display())))
+    });
+    check_certificates(web).into_iter().chain(voice).chain(emblem).collect()
 }
 
 /// Checks the certificate files that the settings name.
@@ -52,6 +57,7 @@ pub fn server_settings(web: &WebSection) -> okno_web::Settings {
         address_register: (!web.address_register.as_os_str().is_empty())
             .then(|| okno_web::AddressRegister::at(Some(web.address_register.clone())).into()),
         board_voice: (!web.board_voice.as_os_str().is_empty()).then(|| web.board_voice.clone()),
+        brand: web.site.brand(),
         office: None,
         public: false,
         limits: okno_web::Limits {

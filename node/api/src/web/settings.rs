@@ -19,8 +19,8 @@ section! {
         /// The maximum number of connections from one address or IPv6 /64 network, unless it is a trusted proxy.
         /// A whole office may share one address.
         connections_per_address_max: usize = 4_096, at_least(1);
-        /// A second address that serves only the pages that need no sign-in: case status, ratings, public data
-        /// and public registers. Expose it to the internet instead of `listen`. It uses the same certificate.
+        /// A second address that serves only the pages that need no sign-in: the public site, booking, case status,
+        /// ratings and public registers. Expose it to the internet instead of `listen`. It uses the same certificate.
         public_listen: Option<SocketAddr> = None;
         /// The URL at which applicants reach the public pages, directly or through a proxy, e.g.
         /// "https://status.mfc.example". Their forms are accepted from it, and receipts print it. If empty,
@@ -67,6 +67,7 @@ section! {
         /// The number of a person's last passwords that a new one must differ from. It always differs from the
         /// current one.
         password_history: usize = 0, between(0, 12);
+        site: super::site::SiteSection = super::site::SiteSection::default();
         esia: crate::features::accounts::esia::settings::EsiaSection = crate::features::accounts::esia::settings::EsiaSection::default();
     }
     check = sound;

@@ -36,9 +36,9 @@ mod registers;
 mod requests;
 pub mod scanner;
 mod scans;
+pub mod sight;
 mod sign_in;
 mod signing;
-mod word_index;
 mod work;
 
 use crate::{
@@ -80,7 +80,8 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(kiosk::routes())
         .merge(migration::routes())
         .merge(ratings::routes())
-        .merge(public::routes())
+        .merge(public::routes(false))
+        .merge(sight::routes())
         .merge(prints::routes())
         .merge(privacy::routes())
         .merge(requests::routes())
@@ -98,11 +99,11 @@ pub fn routes() -> Router<Arc<App>> {
 /// Returns the routes of the public listener: the pages that need no sign-in.
 pub fn public_routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/", get(async || Redirect::to("/status")))
         .route("/language", axum::routing::post(sign_in::language))
         .merge(applicant::routes())
         .merge(ratings::routes())
-        .merge(public::routes())
+        .merge(public::routes(true))
+        .merge(sight::routes())
         .merge(registers::public::routes())
 }
 

@@ -133,8 +133,8 @@ async fn begin(visit: Visit, Query(link): Query<Link>) -> Markup {
     let title = l.t("Оцените услугу", "Rate the service");
     let content = html! {
         h1 { (title) }
-        p { (l.t("Оба числа стоят на расписке, которую вам дали в МФЦ.", "Both numbers stand on the receipt that you were given at the centre.")) }
-        form method="post" action="/mark" {
+        p.lead { (l.t("Введите номер дела и код с расписки, которую вам выдали в МФЦ.", "Enter the case number and the code from the receipt that the centre gave you.")) }
+        form.panel method="post" action="/mark" {
             (field(Field {
                 name: "number", label: l.t("Номер дела", "Number of the case"), hint: l.t("11 цифр", "11 digits"),
                 value: &link.number, digits: true, required: true, ..Field::default()

@@ -7,6 +7,7 @@ use crate::{
     ui::{
         page,
         parts::{Field, field, request, seed},
+        site,
     },
     visit::{SignedIn, Visit},
 };
@@ -59,6 +60,7 @@ async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Markup {
             button { (l.t("Войти", "Sign in")) }
         }
         (super::esia::sign_in_button(&visit, &query.to))
+        p { a #to-site href=(site::link(l, "/public", &[])) { (l.t("Сайт для посетителей: услуги, офисы и запись на приём", "The visitors' site: services, offices and booking")) } }
         form.plain method="post" action="/language" {
             input type="hidden" name="to" value=(local_path(&query.to));
             button.plain name="language" value=(l.other().tag()) { (l.t("English", "По-русски")) }

@@ -1,10 +1,12 @@
 //! The components that pages are built from, in Russian and English.
 
 pub mod application;
+pub mod hours;
 pub mod labels;
 mod menu;
 pub mod page;
 pub mod parts;
+pub mod site;
 pub mod tabs;
 pub mod time;
 

@@ -1,24 +1,49 @@
 //! The layouts of all pages. On navigation the script replaces only `main`, so that the page's WebSocket
 //! stays open.
 
-use super::{Language, labels, menu};
-use crate::{assets, screens::office::banner::LinkBanner, visit::SignedIn};
+use super::{Language, labels, menu, site};
+use crate::{
+    assets,
+    look::{self, Look},
+    screens::office::banner::LinkBanner,
+    visit::SignedIn,
+};
 use maud::{DOCTYPE, Markup, html};
 
 const OFFICERS: &[&str] = &["officer", "head"];
 
-/// `figures` selects the styles of reports, which are denser and follow the device's dark mode.
-fn document(l: Language, title: &str, figures: bool, body: Markup) -> Markup {
+/// The styles and scripts that a page loads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Usual,
+    /// Reports are denser and follow the device's dark mode.
+    Figures,
+    /// The public site loads less, and follows the choices of a reader with poor sight.
+    Site,
+}
+
+fn document(l: Language, title: &str, kind: Kind, body: Markup) -> Markup {
+    let look = Look::current();
+    let (style, script, icon, owner) = match kind {
+        Kind::Site => (assets::site_style(), assets::site_script(), look.emblem(), look.name(l)),
+        Kind::Usual | Kind::Figures => (
+            assets::style(),
+            assets::script(),
+            assets::icon(),
+            look.own_name(l).unwrap_or(l.t("Окно", "Okno")),
+        ),
+    };
     html! {
         (DOCTYPE)
-        html lang=(l.tag()) data-figures[figures] {
+        html lang=(l.tag()) data-figures[kind == Kind::Figures] data-site[kind == Kind::Site] {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (title) " · " (l.t("Окно", "Okno")) }
-                link rel="stylesheet" href=(assets::style());
-                link rel="icon" href=(assets::icon());
-                script src=(assets::script()) defer {}
+                title { (title) " · " (owner) }
+                link rel="stylesheet" href=(style);
+                link rel="stylesheet" href=(look::STYLE);
+                link rel="icon" href=(icon);
+                script src=(script) defer {}
             }
             (body)
         }
@@ -27,12 +52,19 @@ fn document(l: Language, title: &str, figures: bool, body: Markup) -> Markup {
 
 /// Renders a page with no menu, for users who are not signed in.
 pub fn bare(l: Language, title: &str, content: Markup) -> Markup {
-    document(l, title, false, html! { body.bare { main #main tabindex="-1" { (content) } } })
+    let look = Look::current();
+    let body = html! {
+        body.bare { main #main tabindex="-1" {
+            @if look.own_name(l).is_some() { div.wordmark { (site::wordmark(l, &look)) } }
+            (content)
+        } }
+    };
+    document(l, title, Kind::Usual, body)
 }
 
-/// Renders a page for visitors: the kiosk, the board or a public page. `class` selects its styling, `live` is
-/// the URL of its WebSocket if it has one, and `lost` is the message displayed while the system is
-/// unreachable.
+/// Renders a page for visitors. `class` selects its styling: `kiosk` and `board` fill a device's screen, and any
+/// other page gets the site's header and footer. `live` is the URL of its WebSocket if it has one, and `lost` is the
+/// message displayed while the system is unreachable.
 pub fn visitors(
     l: Language,
     title: &str,
@@ -41,23 +73,27 @@ pub fn visitors(
     lost: &str,
     content: Markup,
 ) -> Markup {
+    let on_site = !class.split(' ').any(|one| one == "kiosk" || one == "board");
+    let look = Look::current();
     let body = html! {
-        body class=(class) data-live=[live] {
+        body class={ (class) @if on_site { " site" } } data-live=[live] {
+            @if on_site { (site::header(l, &look)) }
             main #main tabindex="-1" { (content) }
+            @if on_site { (site::footer(l, &look)) }
             p #offline hidden role="alert" { (lost) }
         }
     };
-    document(l, title, false, body)
+    document(l, title, if on_site { Kind::Site } else { Kind::Usual }, body)
 }
 
 /// Renders a page for a signed-in person, with the role's menu and, for officers and heads, the queue strip.
 pub fn full(signed: &SignedIn, title: &str, content: Markup) -> Markup {
-    document(signed.l, title, false, staff_body(signed, content))
+    document(signed.l, title, Kind::Usual, staff_body(signed, content))
 }
 
 /// Like [`full`], for a page of figures.
 pub fn figures(signed: &SignedIn, title: &str, content: Markup) -> Markup {
-    document(signed.l, title, true, staff_body(signed, content))
+    document(signed.l, title, Kind::Figures, staff_body(signed, content))
 }
 
 fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
@@ -66,7 +102,7 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
     // Hide the menu until the password and second factor have been set up.
     let working = !signed.me.password_due && !signed.me.second_factor_due;
     let officer = working && OFFICERS.contains(&signed.me.role.as_str());
-    let line = LinkBanner::of(signed);
+    let (line, look) = (LinkBanner::of(signed), Look::current());
     let (tasks, at_tasks) = (line.count(), path == "/tasks");
     html! {
         body data-live=[working.then_some("/live")] {
@@ -91,6 +127,7 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
             div #notices aria-live="polite" {}
             @if officer { section #strip aria-label=(l.t("Очередь", "Queue")) {} }
             main #main tabindex="-1" { (content) }
+            @if let Some(name) = look.own_name(l) { footer.owner { (name) } }
             p #offline hidden role="alert" { (l.t("Нет связи. Введённое сохранится, страница продолжит сама.", "No connection. What you typed is kept; the page goes on by itself.")) }
         }
     }

@@ -255,6 +255,10 @@ impl Renderer<'_> {
         server.add("/etc/okno-office/tls/ca.pem", self.issuer.ca(Side::Clients)?, Change::Reread);
         server.add("/etc/okno-office/tls/office-with-key.pem", pair, Change::Reread);
         server.add("/etc/okno-office/tls/pages-with-key.pem", pages, Change::Reread);
+        let emblem = settings::shipped_emblem(&self.plan.topology);
+        if let Some(content) = emblem.and_then(|path| self.plan.inputs.files.get(path)) {
+            server.add(settings::OFFICE_EMBLEM, content, Change::Restart);
+        }
         let text = settings::office(&self.plan.topology, office)?;
         let check = ["/usr/bin/okno-office", "check", "--config"];
         server.add_checked("/etc/okno-office/office.toml", text, Change::Restart, &check);

@@ -1,6 +1,6 @@
 //! Reads the operator's own files that a topology names: certificates for browsers, and folders for the hosts.
 
-use super::{pages, source::Source, topology::Topology};
+use super::{pages, settings::shipped_emblem, source::Source, topology::Topology};
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
@@ -39,6 +39,9 @@ impl Inputs {
             Some(Ok(files)) => inputs.files = files,
             Some(Err(detail)) => fail("files", detail),
             None => {}
+        }
+        if let Some(path) = shipped_emblem(topology).filter(|path| !inputs.files.contains_key(*path)) {
+            fail("settings.web.site.emblem", format!("expected {path} in the folder that `files` names"));
         }
         if let Some(signer) = &topology.signer {
             let path = signer.get("files").and_then(toml::Value::as_str);

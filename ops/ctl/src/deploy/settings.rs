@@ -17,6 +17,7 @@ use toml::{Table, Value};
 
 pub const SIGNER_SOCKET: &str = "/run/okno-signer/signer.sock";
 pub const STANDBY_KEY: &str = "/etc/okno/tls/standby.key";
+pub const OFFICE_EMBLEM: &str = "/etc/okno-office/emblem";
 const HEADER: &str =
     "# `oknoctl deploy render` made this file. Change the topology, because the playbooks overwrite it.\n";
 
@@ -142,7 +143,23 @@ pub fn office(topology: &Topology, office: &Office) -> Result<String> {
             made["web"][key] = serde_json::to_value(value)?;
         }
     }
+    if let Some(site) = site(topology) {
+        made["web"]["site"] = serde_json::to_value(site)?;
+        if shipped_emblem(topology).is_some() {
+            made["web"]["site"]["emblem"] = OFFICE_EMBLEM.into();
+        }
+    }
     text(&made, [&office.settings])
+}
+
+/// Returns the region's `[web.site]`, which office servers share with the nodes.
+fn site(topology: &Topology) -> Option<&Table> {
+    topology.settings.get("web")?.get("site")?.as_table()
+}
+
+/// Returns the path of the region's emblem within the topology's `files`, if the settings place it there.
+pub fn shipped_emblem(topology: &Topology) -> Option<&str> {
+    site(topology)?.get("emblem")?.as_str()?.strip_prefix("/etc/okno/")
 }
 
 /// Returns the path of a caller's certificate among the rendered files.

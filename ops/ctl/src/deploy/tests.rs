@@ -333,3 +333,22 @@ fn the_playbooks_use_only_builtin_modules_and_rendered_variables() {
         assert!(inventory.contains(&format!("\"{variable}\":")), "the inventory lacks {variable}");
     }
 }
+
+#[test]
+fn an_office_server_gets_the_site_of_the_region_with_its_emblem() {
+    let region = Region::new();
+    let site = "[settings.web.site]\nname = \"МФЦ\"\nemblem = \"/etc/okno/emblem.svg\"\n\n[pages]";
+    let refusal = region.edit(&[("[pages]", site)]).refusal();
+    assert!(refusal.contains("expected emblem.svg in the folder"), "{refusal}");
+    region.put("files/emblem.svg", "<svg/>");
+    region.edit(&[("[pages]", site), ("name = ", "files = \"files\"\nname = ")]).render();
+    let files = region.files();
+    let office = |end: &str| {
+        let (_, content) = files.iter().find(|(path, _)| path.ends_with(end)).expect(end);
+        String::from_utf8_lossy(content).into_owned()
+    };
+    assert_eq!(office("/etc/okno-office/emblem"), "<svg/>");
+    let settings: toml::Table = office("/etc/okno-office/office.toml").parse().expect("TOML");
+    assert_eq!(settings["web"]["site"]["name"].as_str(), Some("МФЦ"));
+    assert_eq!(settings["web"]["site"]["emblem"].as_str(), Some("/etc/okno-office/emblem"));
+}

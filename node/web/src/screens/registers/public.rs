@@ -4,7 +4,7 @@ use super::{ListQuery, listing, registers};
 use crate::{
     error::{PageError, PageResult},
     server::App,
-    ui::{Language, page},
+    ui::{Language, site},
     visit::Visit,
 };
 use axum::{Form, Router, extract::Path, routing::get};
@@ -28,8 +28,7 @@ fn local_read() -> Option<v1::ReadOptions> {
 }
 
 fn frame(l: Language, title: &str, content: Markup) -> Markup {
-    let lost = l.t("Нет связи. Страница продолжит сама.", "No connection. The page goes on by itself.");
-    page::visitors(l, title, "open", None, lost, content)
+    site::page(l, title, "open", content)
 }
 
 async fn all(visit: Visit) -> PageResult<Markup> {

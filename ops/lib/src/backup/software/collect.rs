@@ -27,6 +27,7 @@ const PUBLIC_KEYS: &[&str] = &[
     "cert",
     "certificate",
     "certificates",
+    "emblem",
     "modules",
     "revocation_lists",
     "schemas",
