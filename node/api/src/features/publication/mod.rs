@@ -67,6 +67,8 @@ fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
                 code: office.code.clone(),
                 name: office.name.clone(),
                 address: office.address.clone(),
+                phone: office.details.phone.clone(),
+                coordinates: office.details.coordinates.clone(),
                 utc_offset_minutes: office.utc_offset_minutes,
                 has_hours,
                 days: if has_hours { queue::settings::open_days(&timetable, today) } else { Vec::new() },

@@ -1,17 +1,18 @@
-//! A cache of the cluster's public data and of the responses rendered from it. The data is cached per
+//! A cache of the cluster's public data and of the files rendered from it. The data is cached per
 //! [`Part`]: the offices, the services, or one month's statistics.
 //!
 //! Invariant: the node is queried for a part at most once until that part expires, however many clients are
 //! reading and whether or not they wait for the response.
 
-use super::month_name;
+use super::{month_name, services::Catalogue};
+use crate::service_search::ServiceIndex;
 use axum::body::Bytes;
 use jiff::civil::Date;
 use okno_client::{Client, v1};
 use sha2::{Digest, Sha256};
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -36,10 +37,11 @@ pub enum Part {
 
 /// One cached response of the cluster, with the renderings made from it.
 pub struct Edition {
-    content: v1::GetPublicationResponse,
+    pub content: v1::GetPublicationResponse,
     until: Instant,
-    /// The renderings by name. The content bounds their number: a few formats, plus two per service.
-    renderings: Mutex<BTreeMap<String, Rendering>>,
+    /// The data files by name. Pages are short and depend on their query, so they are rendered for each request.
+    files: Mutex<BTreeMap<String, Rendering>>,
+    index: OnceLock<ServiceIndex>,
 }
 
 #[derive(Clone)]
@@ -49,23 +51,27 @@ pub struct Rendering {
     pub tag: String,
 }
 
+impl Rendering {
+    pub fn of(text: String) -> Self {
+        Self { tag: format!("\"{}\"", hex::encode(&Sha256::digest(&text)[..12])), bytes: text.into() }
+    }
+}
+
 impl Edition {
     pub fn fresh_for(&self) -> Duration {
         self.until.saturating_duration_since(Instant::now())
     }
 
-    pub fn rendering(
-        &self,
-        name: String,
-        write: impl FnOnce(&v1::GetPublicationResponse) -> Option<String>,
-    ) -> Option<Rendering> {
-        let mut renderings = self.renderings.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(rendering) = renderings.get(&name) {
-            return Some(rendering.clone());
-        }
-        let text = write(&self.content)?;
-        let tag = format!("\"{}\"", hex::encode(&Sha256::digest(&text)[..12]));
-        Some(renderings.entry(name).or_insert(Rendering { bytes: text.into(), tag }).clone())
+    /// Returns the services with their search index, which the first caller builds.
+    pub fn catalogue(&self) -> Catalogue<'_> {
+        let services = &self.content.services;
+        Catalogue { services, index: self.index.get_or_init(|| ServiceIndex::of_services(services)) }
+    }
+
+    /// Returns a data file, calling `write` to create it once. `name` must be one of a fixed few.
+    pub fn file(&self, name: &str, write: impl FnOnce(&v1::GetPublicationResponse) -> String) -> Rendering {
+        let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+        files.entry(name.to_owned()).or_insert_with(|| Rendering::of(write(&self.content))).clone()
     }
 }
 
@@ -107,7 +113,12 @@ impl Cache {
             let answer = answer.inspect_err(|error| tracing::warn!(%error, ?part, "nothing to publish")).ok();
             let until = Instant::now() + if answer.is_some() { ttl } else { FAILURE_TTL };
             let edition = answer.map(|answer| {
-                Arc::new(Edition { content: answer.response, until, renderings: Mutex::default() })
+                Arc::new(Edition {
+                    content: answer.response,
+                    until,
+                    files: Mutex::default(),
+                    index: OnceLock::new(),
+                })
             });
             *slot = Slot { edition: edition.clone(), until: Some(until) };
             edition

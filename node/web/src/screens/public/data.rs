@@ -1,6 +1,7 @@
-//! Renders the public data as JSON. Third-party programs read it, so fields may only be added.
+//! Renders the public data as JSON and GeoJSON. Third-party programs read it, so fields may only be added.
 
-use super::{cache::Part, month_name, pages::clock};
+use super::{cache::Part, geo::Point, month_name};
+use crate::ui::{hours::clock, time};
 use okno_client::v1;
 use serde_json::{Map, Value, json};
 
@@ -25,6 +26,16 @@ pub fn of(part: Part, all: &v1::GetPublicationResponse) -> Value {
     }
 }
 
+/// Renders the offices as a feature collection (RFC 7946). An office without coordinates has no geometry.
+pub fn map(offices: &[v1::PublishedOffice]) -> Value {
+    let feature = |one: &v1::PublishedOffice| {
+        let point =
+            |point: Point| json!({ "type": "Point", "coordinates": [point.longitude, point.latitude] });
+        json!({ "type": "Feature", "id": one.code, "geometry": Point::of(one).map(point), "properties": office(one) })
+    };
+    json!({ "type": "FeatureCollection", "features": offices.iter().map(feature).collect::<Value>() })
+}
+
 fn text(text: Option<&v1::Text>) -> Value {
     json!(text.map(|text| json!({ "ru": text.ru, "en": text.en })))
 }
@@ -44,6 +55,9 @@ fn term(term: Option<&v1::Term>) -> Value {
 
 fn office(office: &v1::PublishedOffice) -> Value {
     let day = |day: &v1::OpenDay| json!({ "day": day.day, "opens": clock(day.opens_minute), "closes": clock(day.closes_minute) });
+    let point = Point::of(office);
+    let slot =
+        time::millis(office.nearest_slot.as_ref()).and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     json!({
         "code": office.code,
         "name": office.name,
@@ -53,6 +67,11 @@ fn office(office: &v1::PublishedOffice) -> Value {
         "waiting": office.waiting,
         "longest_wait_minutes": office.longest_wait_minutes,
         "recent_wait_minutes": office.recent_wait_minutes,
+        "expected_wait_minutes": office.expected_wait_minutes,
+        "nearest_slot": slot.map(|slot| slot.to_string()),
+        "phone": (!office.phone.is_empty()).then_some(&office.phone),
+        "latitude": point.map(|point| point.latitude),
+        "longitude": point.map(|point| point.longitude),
     })
 }
 
@@ -74,8 +93,24 @@ fn service(service: &v1::Service) -> Value {
         "term_verified": service.term_verified,
         "act": service.source.as_ref().map(|source| &source.act),
         "receivers": service.receivers().map(|kind| enum_name(kind.as_str_name(), "RECEIVER_KIND_")).collect::<Value>(),
+        "variant_of": (!service.parent.is_empty()).then_some(&service.parent),
+        "fee_kopecks": service.fee.as_ref().map_or(0, |fee| fee.kopecks),
         "representative": service.representative,
         "documents": service.documents.iter().map(document).collect::<Value>(),
         "storage": term(service.storage.as_ref().and_then(|storage| storage.term.as_ref())),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn geojson_puts_the_longitude_first() {
+        let office =
+            |coordinates: &str| v1::PublishedOffice { coordinates: coordinates.into(), ..Default::default() };
+        let features = &map(&[office("55.1, 86.2"), office("")])["features"];
+        assert_eq!(features[0]["geometry"], json!({ "type": "Point", "coordinates": [86.2, 55.1] }));
+        assert_eq!(features[1].get("geometry"), Some(&Value::Null));
+    }
 }

@@ -1,35 +1,42 @@
-//! Public data (R-I15, `docs/administrator/publication.md`): offices, services and monthly statistics, as
-//! HTML pages and as JSON.
+//! The public site (R-I15, R-I20, `docs/administrator/site.md`): services, offices and monthly statistics, as
+//! HTML pages and as data files.
 //!
-//! `cache` caches the cluster's responses, `limit` is the rate limiter, and `pages` and `data` render the two
-//! formats.
+//! `cache` caches the cluster's responses, and `limit` is the rate limiter. `pages`, `services` and `offices` render
+//! the pages, `data` renders the files, and `geo` finds the nearest offices.
 //!
-//! A response depends only on its URL: no cookie is read or set, and the language is a query parameter. Any
-//! intermediate cache may therefore store it.
+//! The response to a GET depends only on its URL: no cookie is read or set, and the language is a query parameter.
+//! Any intermediate cache may therefore store it.
 
 mod cache;
 mod data;
+mod geo;
 mod limit;
+mod offices;
 mod pages;
+mod services;
 
 use crate::{
     error::{PageError, PageResult},
     server::{App, Remote},
+    service_search::{SITUATIONS, too_long},
     ui::{Language, time},
 };
 use axum::{
-    Extension, Router,
+    Extension, Form, Router,
     extract::{ConnectInfo, FromRequestParts, Path, Query},
     response::{IntoResponse, Response},
     routing::get,
 };
-use cache::{Cache, Part};
+use cache::{Cache, Edition, Part, Rendering};
 use http::{HeaderValue, StatusCode, header, request::Parts};
 use jiff::{ToSpan, civil::Date};
 use limit::RateLimiter;
-use okno_client::v1::GetPublicationResponse;
+use maud::Markup;
 use serde::Deserialize;
-use std::{sync::Arc, time::Instant};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 /// The number of months for which statistics are published, including the current one.
 const MONTHS: i32 = 24;
@@ -40,6 +47,7 @@ const EARLIEST_CLOCK: i32 = 12 * 60;
 const LATEST_CLOCK: i32 = 2 * 60;
 const HTML: &str = "text/html; charset=utf-8";
 const JSON: &str = "application/json; charset=utf-8";
+const GEOJSON: &str = "application/geo+json";
 
 #[derive(Default)]
 struct Shared {
@@ -47,10 +55,14 @@ struct Shared {
     limit: RateLimiter,
 }
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/public", get(offices))
-        .route("/public/services", get(services))
+/// Returns the site's routes. `at_root` also serves the first page at `/`, as the public listener does.
+pub fn routes(at_root: bool) -> Router<Arc<App>> {
+    let root = if at_root { Router::new().route("/", get(home)) } else { Router::new() };
+    root.route("/public", get(home))
+        .route("/public/", get(home))
+        .route(offices::PATH, get(office_list).post(nearby))
+        .route("/public/offices/{code}", get(office))
+        .route(services::PATH, get(service_list))
         .route("/public/services/{code}", get(service))
         .route("/public/figures", get(statistics))
         .route("/public/data/{name}", get(file))
@@ -62,6 +74,10 @@ pub fn routes() -> Router<Arc<App>> {
 struct PublicQuery {
     lang: String,
     month: String,
+    q: String,
+    situation: String,
+    office: String,
+    page: String,
 }
 
 /// An extractor for a public request that has passed the rate limit.
@@ -69,7 +85,7 @@ struct PublicRequest {
     app: Arc<App>,
     shared: Arc<Shared>,
     l: Language,
-    month: String,
+    query: PublicQuery,
     /// The value of the `If-None-Match` header.
     if_none_match: String,
 }
@@ -98,7 +114,7 @@ impl FromRequestParts<Arc<App>> for PublicRequest {
             app: app.clone(),
             shared,
             l: if query.lang == "en" { Language::English } else { Language::Russian },
-            month: query.month,
+            query,
             if_none_match: if_none_match.unwrap_or_default().to_owned(),
         })
     }
@@ -116,7 +132,7 @@ fn month_name(month: Date) -> String {
 
 impl PublicRequest {
     fn month(&self) -> PageResult<Date> {
-        if self.month.is_empty() {
+        if self.query.month.is_empty() {
             return Ok(time::today(LATEST_CLOCK).first_of_month());
         }
         let message = self.l.t(
@@ -124,30 +140,29 @@ impl PublicRequest {
             "Numbers are published for the last 24 months; a month is written as 2026-12",
         );
         let unknown = || PageError { status: StatusCode::NOT_FOUND, ..PageError::new(self.l, message) };
-        months().find(|month| month_name(*month) == self.month).ok_or_else(unknown)
+        months().find(|month| month_name(*month) == self.query.month).ok_or_else(unknown)
     }
 
-    /// Responds with a cached rendering of `part`, calling `write` to create it if needed. `name`
-    /// distinguishes this rendering from others of the same part. If `write` returns `None`, the response is
-    /// a 404 and nothing is cached.
-    async fn answer(
-        &self,
-        part: Part,
-        (name, kind): (&str, &'static str),
-        write: impl FnOnce(&GetPublicationResponse) -> Option<String>,
-    ) -> PageResult {
-        let edition = self.shared.cache.edition(&self.app.client, part).await;
-        let message =
-            self.l.t("Сведения сейчас недоступны, попробуйте позже", "Not available now: try again later");
+    async fn edition(&self, part: Part) -> PageResult<Arc<Edition>> {
+        let message = self.l.t(
+            "Сведения сейчас недоступны. Пожалуйста, попробуйте позже.",
+            "Not available now: please try again later.",
+        );
         let unavailable =
             || PageError { status: StatusCode::SERVICE_UNAVAILABLE, ..PageError::new(self.l, message) };
-        let edition = edition.ok_or_else(unavailable)?;
-        let rendering = edition.rendering(format!("{name} {}", self.l.tag()), write);
-        let rendering = rendering.ok_or_else(|| PageError::not_found(self.l))?;
+        self.shared.cache.edition(&self.app.client, part).await.ok_or_else(unavailable)
+    }
+
+    fn page(&self, page: Markup, fresh_for: Duration) -> Response {
+        self.answer(Rendering::of(page.into_string()), HTML, fresh_for)
+    }
+
+    /// Responds with a rendering that caches may keep for `fresh_for`.
+    fn answer(&self, rendering: Rendering, kind: &'static str, fresh_for: Duration) -> Response {
         // The ETag is weak because the same content is sent both compressed and uncompressed.
         let headers = [
             (header::ETAG, format!("W/{}", rendering.tag)),
-            (header::CACHE_CONTROL, format!("public, max-age={}", edition.fresh_for().as_secs())),
+            (header::CACHE_CONTROL, format!("public, max-age={}", fresh_for.as_secs())),
         ];
         let known = self
             .if_none_match
@@ -159,45 +174,107 @@ impl PublicRequest {
         } else {
             (headers, [(header::CONTENT_TYPE, kind)], rendering.bytes).into_response()
         };
-        if kind == JSON {
-            // Allow scripts on other sites to read the JSON, since it is public.
+        if kind != HTML {
+            // Allow scripts on other sites to read the data, since it is public.
             response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
         }
-        Ok(response)
+        response
     }
 }
 
-async fn offices(reader: PublicRequest) -> PageResult {
-    let page = |all: &GetPublicationResponse| Some(pages::offices(reader.l, &all.offices).into_string());
-    reader.answer(Part::Offices, ("page", HTML), page).await
+async fn home(reader: PublicRequest) -> PageResult {
+    let all = reader.edition(Part::Services).await?;
+    let places = reader.edition(Part::Offices).await?;
+    let page = pages::home(reader.l, all.catalogue(), &places.content.offices);
+    Ok(reader.page(page, all.fresh_for().min(places.fresh_for())))
 }
 
-async fn services(reader: PublicRequest) -> PageResult {
-    let page = |all: &GetPublicationResponse| Some(pages::services(reader.l, &all.services).into_string());
-    reader.answer(Part::Services, ("page", HTML), page).await
+async fn office_list(reader: PublicRequest) -> PageResult {
+    let places = reader.edition(Part::Offices).await?;
+    Ok(reader.page(offices::list(reader.l, &places.content.offices, &reader.query.page), places.fresh_for()))
+}
+
+/// Where a visitor is. It is used for one response, and never stored or logged.
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct Whereabouts {
+    place: String,
+    /// The latitude and longitude that the script has read from the phone.
+    position: String,
+}
+
+async fn nearby(reader: PublicRequest, Form(asked): Form<Whereabouts>) -> PageResult<Markup> {
+    let (l, place) = (reader.l, asked.place.trim());
+    if [place, asked.position.as_str()].iter().any(|text| text.chars().count() > offices::PLACE_CHARS_MAX) {
+        let message =
+            l.t("Пожалуйста, укажите только город или улицу.", "Please give only a town or a street.");
+        return Err(PageError::new(l, message));
+    }
+    let places = reader.edition(Part::Offices).await?;
+    let position = geo::Point::parse(&asked.position).or_else(|| geo::Point::parse(place));
+    Ok(match position {
+        None if place.is_empty() => offices::list(l, &places.content.offices, ""),
+        _ => offices::nearby(l, &places.content.offices, place, position),
+    })
+}
+
+async fn office(reader: PublicRequest, Path(code): Path<String>) -> PageResult {
+    let places = reader.edition(Part::Offices).await?;
+    let office = places.content.offices.iter().find(|office| office.code == code);
+    let office = office.ok_or_else(|| PageError::not_found(reader.l))?;
+    Ok(reader.page(offices::one(reader.l, office), places.fresh_for()))
+}
+
+/// Returns the offices if the request names one, so that other requests do not wait for them.
+async fn offices_if_named(reader: &PublicRequest) -> PageResult<Option<Arc<Edition>>> {
+    if reader.query.office.is_empty() { Ok(None) } else { reader.edition(Part::Offices).await.map(Some) }
+}
+
+async fn service_list(reader: PublicRequest) -> PageResult {
+    let (l, asked) = (reader.l, &reader.query);
+    if let Some(message) = too_long(l, &asked.q) {
+        return Err(PageError::new(l, message));
+    }
+    let all = reader.edition(Part::Services).await?;
+    let places = offices_if_named(&reader).await?;
+    let filter = services::Filter {
+        query: asked.q.trim(),
+        situation: SITUATIONS.iter().find(|one| one.code == asked.situation),
+        office: places.iter().flat_map(|all| &all.content.offices).find(|one| one.code == asked.office),
+    };
+    Ok(reader.page(services::list(l, all.catalogue(), filter, &asked.page), all.fresh_for()))
 }
 
 async fn service(reader: PublicRequest, Path(code): Path<String>) -> PageResult {
-    let page = |all: &GetPublicationResponse| {
-        let service = all.services.iter().find(|service| service.code == code)?;
-        Some(pages::service(reader.l, service).into_string())
-    };
-    reader.answer(Part::Services, (&format!("page/{code}"), HTML), page).await
+    let all = reader.edition(Part::Services).await?;
+    let places = offices_if_named(&reader).await?;
+    let service = all.content.services.iter().find(|service| service.code == code);
+    let service = service.ok_or_else(|| PageError::not_found(reader.l))?;
+    let office =
+        places.iter().flat_map(|all| &all.content.offices).find(|one| one.code == reader.query.office);
+    let office = office.map_or("", |office| office.code.as_str());
+    Ok(reader.page(services::one(reader.l, &all.content.services, service, office), all.fresh_for()))
 }
 
 async fn statistics(reader: PublicRequest) -> PageResult {
     let month = reader.month()?;
-    let page =
-        |all: &GetPublicationResponse| Some(pages::statistics(reader.l, month, &all.figures).into_string());
-    reader.answer(Part::Statistics(month), ("page", HTML), page).await
+    let all = reader.edition(Part::Statistics(month)).await?;
+    let page = pages::statistics(reader.l, month, &all.content.figures, &reader.query.page);
+    Ok(reader.page(page, all.fresh_for()))
 }
 
 async fn file(reader: PublicRequest, Path(name): Path<String>) -> PageResult {
-    let part = match name.as_str() {
-        "offices.json" => Part::Offices,
-        "services.json" => Part::Services,
-        "figures.json" => Part::Statistics(reader.month()?),
+    let (part, kind) = match name.as_str() {
+        "offices.json" => (Part::Offices, JSON),
+        "offices.geojson" => (Part::Offices, GEOJSON),
+        "services.json" => (Part::Services, JSON),
+        "figures.json" => (Part::Statistics(reader.month()?), JSON),
         _ => return Err(PageError::not_found(reader.l)),
     };
-    reader.answer(part, ("data", JSON), |all| Some(data::of(part, all).to_string())).await
+    let edition = reader.edition(part).await?;
+    let rendering = edition.file(&name, |all| {
+        let value = if kind == GEOJSON { data::map(&all.offices) } else { data::of(part, all) };
+        value.to_string()
+    });
+    Ok(reader.answer(rendering, kind, edition.fresh_for()))
 }

@@ -1,202 +1,100 @@
-//! Renders the public data as HTML pages, designed primarily for phones.
+//! The site's first page and its statistics, and what its pages share.
 
-use super::{month_name, months};
+use super::{
+    month_name, months, offices,
+    services::{self, Catalogue, Filter},
+};
 use crate::{
-    screens::url_with,
+    service_search::icon,
     ui::{
-        Language, counted, page,
-        parts::{choice, empty_message},
-        time,
+        Language,
+        parts::choice,
+        site::{self, Paged, language_field, link},
     },
 };
-use jiff::{ToSpan, civil::Date};
+use jiff::civil::Date;
 use maud::{Markup, html};
-use okno_client::v1::{self, DayKind, DocumentNeed, DocumentPresentation};
+use okno_client::v1;
 
-/// The number of days for which an office's opening hours are displayed.
-const DAYS: i32 = 7;
+/// The numbers of services and offices that the first page names.
+const HOME_SERVICES: usize = 4;
+const HOME_OFFICES: usize = 3;
+/// The number of offices on one page of statistics.
+const ROWS_PER_PAGE: usize = 40;
 
-/// Formats minutes since midnight as `09:30`.
-pub fn clock(minute: u32) -> String {
-    format!("{:02}:{:02}", minute / 60, minute % 60)
-}
-
-fn link(l: Language, path: &str, month: &str) -> String {
-    url_with(path, &[("month", month), ("lang", l.t("", "en"))]).trim_end_matches('?').to_owned()
-}
-
-fn text(l: Language, text: Option<&v1::Text>) -> &str {
+pub fn text(l: Language, text: Option<&v1::Text>) -> &str {
     text.map_or("", |text| if l == Language::English && !text.en.is_empty() { &text.en } else { &text.ru })
 }
 
-/// Wraps content in the layout of the public pages. `(path, month)` is the page's own address, and `file`
-/// names the JSON file with the same data.
-fn frame(l: Language, (path, month): (&str, &str), title: &str, file: &str, content: Markup) -> Markup {
-    let places = [
-        ("/public", l.t("Офисы", "Offices")),
-        ("/public/services", l.t("Услуги", "Services")),
-        ("/public/figures", l.t("Цифры", "Numbers")),
-    ];
-    let content = html! {
-        nav.tabs aria-label=(l.t("Разделы", "Sections")) {
-            @for (own, words) in places { a href=(link(l, own, "")) aria-current=[(own == path).then_some("page")] { (words) } }
-            a href="/status" { (l.t("Моё дело", "My case")) }
-            a href=(link(l.other(), path, month)) lang=(l.other().tag()) { (l.t("English", "По-русски")) }
-        }
-        h1 { (title) }
-        (content)
-        p.data { a href=(link(Language::Russian, &format!("/public/data/{file}"), month)) target="_blank" { (l.t("Эти сведения для программ (JSON)", "The same for programs (JSON)")) } }
-    };
-    let lost = l.t("Нет связи. Страница продолжит сама.", "No connection. The page goes on by itself.");
-    page::visitors(l, title, "public", None, lost, content)
+pub fn frame(l: Language, title: &str, content: Markup) -> Markup {
+    site::page(l, title, "public", content)
 }
 
-pub fn offices(l: Language, offices: &[v1::PublishedOffice]) -> Markup {
-    let content = html! {
-        @if offices.is_empty() { (empty_message(l.t("Офисов пока нет", "There are no offices yet"))) }
-        div.offices { @for one in offices { (office(l, one)) } }
-    };
-    frame(
-        l,
-        ("/public", ""),
-        l.t("Офисы МФЦ: часы работы и очереди", "Offices: hours and queues"),
-        "offices.json",
-        content,
-    )
+/// Renders the link to the JSON file with a page's data.
+pub fn data_link(l: Language, file: &str, month: &str) -> Markup {
+    let address = link(Language::Russian, &format!("/public/data/{file}"), &[("month", month)]);
+    html! { p.data { a href=(address) target="_blank" { (l.t("Эти сведения для программ (JSON)", "The same for programs (JSON)")) } } }
 }
 
-fn office(l: Language, office: &v1::PublishedOffice) -> Markup {
-    let now = time::now(office.utc_offset_minutes);
-    let hours = |day: Date| office.days.iter().find(|open| open.day == day.to_string());
-    let minute = u32::from(now.hour().unsigned_abs()) * 60 + u32::from(now.minute().unsigned_abs());
-    let open = |day: &v1::OpenDay| (day.opens_minute..day.closes_minute).contains(&minute);
-    let closed = office.has_hours && !hours(now.date()).is_some_and(open);
-    let minutes = l.t(" мин", " min");
-    html! {
-        section.panel data-office=(office.code) {
-            h2 { (office.name) }
-            p { (office.address) }
-            p.waits {
-                @if office.waiting == 0 { (if closed { l.t("Закрыто", "Closed") } else { l.t("Никто не ждёт", "Nobody waits") }) } @else {
-                    (l.t("В очереди: ", "In the queue: ")) (office.waiting)
-                    (l.t(", дольше всех ждут ", "; the longest wait is ")) (office.longest_wait_minutes) (minutes)
-                }
-                " " small { (l.t("на ", "at ")) (now.strftime("%H:%M")) }
-            }
-            @if let Some(recent) = office.recent_wait_minutes {
-                p { (l.t("За последний час ждали в среднем ", "In the last hour the mean wait was ")) (recent) (minutes) }
-            }
-            @if office.has_hours {
-                dl { @for day in (0..DAYS).map(|ahead| now.date().saturating_add(ahead.days())) {
-                    dt { (time::long_day(day, l)) }
-                    dd { @match hours(day) {
-                        Some(open) => { (clock(open.opens_minute)) "–" (clock(open.closes_minute)) }
-                        None => (l.t("закрыто", "closed")),
-                    } }
-                } }
-            } @else { p { small { (l.t("Часы работы не указаны", "Its hours are not stated")) } } }
-        }
-    }
-}
-
-fn days(l: Language, term: &v1::Term) -> String {
-    match (l, term.kind() == DayKind::Working) {
-        (Language::Russian, true) => {
-            counted(term.days.into(), ["рабочий день", "рабочих дня", "рабочих дней"])
-        }
-        (Language::Russian, false) => counted(term.days.into(), ["день", "дня", "дней"]),
-        (Language::English, working) => {
-            format!(
-                "{}{} day{}",
-                term.days,
-                if working { " working" } else { "" },
-                if term.days == 1 { "" } else { "s" }
-            )
-        }
-    }
-}
-
-fn term(l: Language, service: &v1::Service) -> Markup {
-    html! {
-        @if let Some(execution) = &service.execution {
-            @if execution.days == 0 { (l.t("в день обращения", "on the same day")) } @else { (days(l, execution)) }
-        }
-        @if let Some(delivery) = service.delivery.as_ref().filter(|delivery| delivery.days > 0) {
-            (l.t(" и ", " and ")) (days(l, delivery)) (l.t(" на доставку", " for delivery"))
-        }
-        @if !service.term_verified { " " small { (l.t("(уточните в офисе)", "(ask at the office)")) } }
-    }
-}
-
-pub fn services(l: Language, services: &[v1::Service]) -> Markup {
-    let mut services: Vec<_> = services.iter().collect();
-    services.sort_by_key(|service| text(l, service.name.as_ref()));
-    let content = html! {
-        div.field {
-            label for="narrow" { (l.t("Найти услугу", "Find a service")) }
-            input #narrow type="search" data-narrow="#services" autocomplete="off";
-        }
-        table {
-            thead { tr { th { (l.t("Услуга", "Service")) } th { (l.t("Срок", "Term")) } } }
-            tbody #services { @for service in services { tr {
-                td { a href=(link(l, &format!("/public/services/{}", service.code), "")) { (text(l, service.name.as_ref())) } }
-                td { (term(l, service)) }
-            } } }
-        }
-    };
-    frame(l, ("/public/services", ""), l.t("Услуги МФЦ", "Services"), "services.json", content)
-}
-
-pub fn service(l: Language, service: &v1::Service) -> Markup {
-    let needs = [
-        (DocumentNeed::Required, l.t("Возьмите с собой", "Bring")),
-        (DocumentNeed::WhenApplies, l.t("Если относится к вам", "If it applies to you")),
+pub fn home(l: Language, catalogue: Catalogue<'_>, all: &[v1::PublishedOffice]) -> Markup {
+    let title = l.t("Все документы — в\u{a0}одном окне", "All your documents at one window");
+    let shortcuts = [
         (
-            DocumentNeed::Interagency,
-            l.t("Можно не приносить: мы запросим сами", "You need not bring: we ask for it"),
+            link(l, services::PATH, &[]),
+            "booking",
+            l.t("Записаться на приём", "Book a visit"),
+            l.t("Выберите услугу и время", "Choose a service and a time"),
+        ),
+        (
+            "/status".to_owned(),
+            "status",
+            l.t("Проверить готовность", "Check your case"),
+            l.t("По номеру и коду с расписки", "By the receipt's number and code"),
+        ),
+        (
+            link(l, offices::PATH, &[]),
+            "place",
+            l.t("Найти ближайший офис", "Find the nearest office"),
+            l.t("Адреса, часы работы, очереди", "Addresses, hours and queues"),
         ),
     ];
-    let form = |document: &v1::DocumentKind| match document.presentation() {
-        DocumentPresentation::Original => l.t("оригинал", "original"),
-        DocumentPresentation::Copy => l.t("копия", "copy"),
-        DocumentPresentation::OriginalAndCopy => l.t("оригинал и копия", "original and copy"),
-        DocumentPresentation::Any | DocumentPresentation::Unspecified => {
-            l.t("оригинал или копия", "original or copy")
-        }
-    };
     let content = html! {
-        dl.panel.terms {
-            dt { (l.t("Срок", "Term")) } dd { (term(l, service)) }
-            dt { (l.t("Решает", "Decided by")) } dd { (text(l, service.authority.as_ref().and_then(|one| one.name.as_ref()))) }
-            @if let Some(kept) = service.storage.as_ref().and_then(|storage| storage.term.as_ref()) {
-                dt { (l.t("Храним результат", "The result is kept")) } dd { (days(l, kept)) }
-            }
-            @if let Some(source) = &service.source { dt { (l.t("Основание", "Act")) } dd lang="ru" { (source.act) } }
+        section.hero {
+            h1 { (title) }
+            p.lead { (l.t("Узнайте, что взять с собой, и запишитесь на удобное время.", "Learn what to bring, and book a time that suits you.")) }
+            (services::finder(l, Filter::default()))
+            (services::popular(l, catalogue, HOME_SERVICES))
         }
-        @for (need, words) in needs {
-            @let own: Vec<_> = service.documents.iter().filter(|document| document.need() == need).collect();
-            @if !own.is_empty() {
-                section.panel {
-                    h2 { (words) }
-                    ul { @for document in own { li { (text(l, document.name.as_ref())) " " small { "(" (form(document)) ")" } } } }
-                }
-            }
+        ul.shortcuts { @for (address, picture, words, more) in shortcuts {
+            li { a href=(address) { (icon(picture)) span { (words) " " small { (more) } } } }
+        } }
+        @if !catalogue.services.is_empty() {
+            h2 { (l.t("Жизненные ситуации", "Life situations")) }
+            (catalogue.situations(l))
+        }
+        h2 { (l.t("Наши офисы", "Our offices")) }
+        @if all.len() > HOME_OFFICES { (offices::finder(l, "")) }
+        (offices::cards(l, all.iter().take(HOME_OFFICES).map(|office| (office, None))))
+        @if all.len() > HOME_OFFICES {
+            p.data { a href=(link(l, offices::PATH, &[])) { (l.t("Все офисы: ", "All offices: ")) (all.len()) } }
         }
     };
-    let path = format!("/public/services/{}", service.code);
-    frame(l, (&path, ""), text(l, service.name.as_ref()), "services.json", content)
+    frame(l, title, content)
 }
 
-pub fn statistics(l: Language, month: Date, rows: &[v1::PublishedFigures]) -> Markup {
+pub fn statistics(l: Language, month: Date, rows: &[v1::PublishedFigures], page: &str) -> Markup {
     let month_label = |month: Date| month.strftime("%m.%Y").to_string();
     let all: Vec<_> = months().map(|month| (month_name(month), month_label(month))).collect();
     let value = |figure: &v1::PublishedFigure| {
         figure.value.map_or("—".to_owned(), |value| value.to_string().replace('.', l.t(",", ".")))
     };
     let (name, region) = (month_name(month), rows.first().map_or(&[][..], |row| &row.figures));
+    let paged = Paged::of(rows.get(1..).unwrap_or_default(), ROWS_PER_PAGE, page);
+    let title = format!("{} {}", l.t("МФЦ в цифрах за", "The centres in numbers,"), month_label(month));
     let content = html! {
+        h1 { (title) }
         form.inline method="get" action="/public/figures" {
-            @if l == Language::English { input type="hidden" name="lang" value="en"; }
+            (language_field(l))
             (choice("month", l.t("Месяц", "Month"), &name, all.iter().map(|(name, words)| (name.as_str(), words.as_str()))))
             button.second { (l.t("Показать", "Show")) }
         }
@@ -204,11 +102,64 @@ pub fn statistics(l: Language, month: Date, rows: &[v1::PublishedFigures]) -> Ma
         h2 #by-office { (l.t("По офисам", "By office")) }
         div.wide tabindex="0" role="region" aria-labelledby="by-office" { table.figures {
             thead { tr { th { (l.t("Офис", "Office")) } @for figure in region { th.number { (text(l, figure.name.as_ref())) } } } }
-            tbody { @for row in rows.iter().skip(1) { tr {
+            tbody { @for row in paged.items { tr {
                 th scope="row" { (row.name) } @for figure in &row.figures { td.number { (value(figure)) } }
             } } }
         } }
+        (paged.links(l, "/public/figures", &[("month", name.as_str())]))
+        (data_link(l, "figures.json", &name))
     };
-    let title = format!("{} {}", l.t("МФЦ в цифрах за", "The centres in numbers,"), month_label(month));
-    frame(l, ("/public/figures", &name), &title, "figures.json", content)
+    frame(l, &title, content)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::service_search::ServiceIndex;
+
+    /// The limit of a page's own markup before compression.
+    const PAGE_BYTES_MAX: usize = 50_000;
+
+    #[test]
+    fn pages_of_a_large_region_stay_small() {
+        let l = Language::Russian;
+        let words = |count: usize| {
+            Some(v1::Text { ru: "выдача справки ".repeat(count), en: String::new() })
+        };
+        let service = |n: u32| v1::Service {
+            code: format!("authority.service-{n}"),
+            name: words(60),
+            parent: if n == 0 { String::new() } else { "authority.service-0".to_owned() },
+            ..Default::default()
+        };
+        let office = |n: u32| v1::PublishedOffice {
+            code: format!("office-{n}"),
+            name: format!("Отдел № {n} многофункционального центра Вымышленного городского округа"),
+            address: format!("Вымышленная область, г. Вымышленск, ул. Примерная, {n}"),
+            phone: "+7 000 000-00-00".into(),
+            coordinates: format!("55.{n}, 86.{n}"),
+            nearest_slot: Some(prost_types::Timestamp::default()),
+            ..Default::default()
+        };
+        let figure = v1::PublishedFigure { value: Some(12_345.6), ..Default::default() };
+        let row =
+            v1::PublishedFigures { name: office(0).name, figures: vec![figure; 8], ..Default::default() };
+        let (all, places): (Vec<_>, Vec<_>) =
+            ((0..1_000).map(service).collect(), (0..200).map(office).collect());
+        let index = ServiceIndex::of_services(&all);
+        let catalogue = Catalogue { services: &all, index: &index };
+        let last = services::list(l, catalogue, Filter::default(), "40");
+        assert!(last.0.contains("/public/book?service=authority.service-999"));
+        for page in [
+            last,
+            home(l, catalogue, &places),
+            services::list(l, catalogue, Filter { query: "справка", ..Filter::default() }, ""),
+            services::one(l, &all, &all[0], ""),
+            offices::list(l, &places, "9"),
+            offices::nearby(l, &places, "Вымышленск", None),
+            statistics(l, jiff::civil::date(2026, 12, 1), &vec![row; 201], ""),
+        ] {
+            assert!(page.0.len() <= PAGE_BYTES_MAX, "{} bytes: {}", page.0.len(), page.0);
+        }
+    }
 }

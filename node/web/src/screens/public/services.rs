@@ -1,0 +1,304 @@
+//! The pages of services: the search with its results, and one service with what to bring.
+
+use super::pages::{data_link, frame, text};
+use crate::{
+    service_search::{QUERY_CHARS_MAX, SITUATIONS, ServiceIndex, Situation, icon, situation_name},
+    ui::{
+        Language, counted, labels,
+        site::{Paged, language_field, link},
+    },
+};
+use maud::{Markup, html};
+use okno_client::v1::{self, DayKind, DocumentNeed, DocumentPresentation, Route};
+
+pub const PATH: &str = "/public/services";
+/// The number of services on one page.
+const PAGE_SIZE: usize = 25;
+/// The maximum length of a name in a list. Official names can fill a phone's screen.
+const NAME_CHARS_MAX: usize = 160;
+/// The maximum number of variants that a service's page lists. The search finds the others.
+const VARIANTS_MAX: usize = 30;
+
+/// The published services with their search index.
+#[derive(Clone, Copy)]
+pub struct Catalogue<'a> {
+    pub services: &'a [v1::Service],
+    pub index: &'a ServiceIndex,
+}
+
+/// What a visitor has asked for. An empty field does not narrow the list.
+#[derive(Clone, Copy, Default)]
+pub struct Filter<'a> {
+    pub query: &'a str,
+    pub situation: Option<&'static Situation>,
+    /// The office that the visitor has chosen, which the links pass on to booking.
+    pub office: Option<&'a v1::PublishedOffice>,
+}
+
+impl Filter<'_> {
+    fn office_code(&self) -> &str {
+        self.office.map_or("", |office| office.code.as_str())
+    }
+}
+
+impl<'a> Catalogue<'a> {
+    /// Returns the matching services: by relevance, or without a query the most wanted first and then by name.
+    pub fn find(self, l: Language, filter: Filter<'_>) -> Vec<&'a v1::Service> {
+        let is_wanted = |at: usize| {
+            let offices = &self.services[at].offices;
+            filter.situation.is_none_or(|situation| self.index.situations(at).contains(&situation))
+                && filter.office.is_none_or(|office| offices.is_empty() || offices.contains(&office.code))
+        };
+        let mut found: Vec<usize> =
+            self.index.search(filter.query, is_wanted).iter().map(|hit| hit.position).collect();
+        if filter.query.is_empty() {
+            found.sort_by_key(|at| {
+                (self.index.popularity(*at).unwrap_or(usize::MAX), title(l, &self.services[*at]))
+            });
+        }
+        found.into_iter().map(|at| &self.services[at]).collect()
+    }
+
+    /// Renders a tile for each life situation that has services.
+    pub fn situations(self, l: Language) -> Markup {
+        let has_services = |situation: &&'static Situation| {
+            (0..self.services.len()).any(|at| self.index.situations(at).contains(situation))
+        };
+        html! {
+            ul.topics { @for situation in SITUATIONS.iter().filter(has_services) {
+                li { a href=(link(l, PATH, &[("situation", situation.code)])) { (icon(situation.code)) (situation_name(l, situation)) } }
+            } }
+        }
+    }
+}
+
+/// Renders the search form.
+pub fn finder(l: Language, filter: Filter<'_>) -> Markup {
+    html! {
+        form.finder role="search" method="get" action=(PATH) {
+            label for="q" { (l.t("Какая услуга вам нужна?", "Which service do you need?")) }
+            input #q name="q" type="search" value=(filter.query) maxlength=(QUERY_CHARS_MAX) autocomplete="off"
+                placeholder=(l.t("Например, прописка", "For example, passport"));
+            @if filter.office.is_some() { input type="hidden" name="office" value=(filter.office_code()); }
+            (language_field(l))
+            button { (l.t("Найти", "Find")) }
+        }
+    }
+}
+
+fn title(l: Language, service: &v1::Service) -> &str {
+    let short = text(l, service.short_name.as_ref());
+    if short.is_empty() { text(l, service.name.as_ref()) } else { short }
+}
+
+fn shortened(name: &str) -> String {
+    name.char_indices()
+        .nth(NAME_CHARS_MAX)
+        .map_or_else(|| name.to_owned(), |(end, _)| format!("{}…", &name[..end]))
+}
+
+fn address(l: Language, service: &v1::Service, office: &str) -> String {
+    link(l, &format!("{PATH}/{}", service.code), &[("office", office)])
+}
+
+fn booking(l: Language, service: &v1::Service, office: &str) -> String {
+    link(l, "/public/book", &[("service", service.code.as_str()), ("office", office)])
+}
+
+pub fn list(l: Language, catalogue: Catalogue<'_>, filter: Filter<'_>, page: &str) -> Markup {
+    let found = catalogue.find(l, filter);
+    let (paged, office) = (Paged::of(&found, PAGE_SIZE, page), filter.office_code());
+    let params =
+        [("q", filter.query), ("situation", filter.situation.map_or("", |one| one.code)), ("office", office)];
+    let heading =
+        filter.situation.map_or(l.t("Услуги МФЦ", "Services"), |one| situation_name(l, one));
+    let content = html! {
+        @if filter.situation.is_some() { a.back href=(link(l, "/public", &[])) { "← " (l.t("На главную", "To the first page")) } }
+        h1 { (heading) }
+        @if let Some(office) = filter.office {
+            p.lead { (l.t("Выберите услугу для записи. Офис: ", "Choose the service to book. Office: ")) (office.name) }
+        }
+        (finder(l, filter))
+        @if found.is_empty() {
+            section #nothing-found.panel {
+                h2 { (l.t("Мы не нашли такую услугу", "We found no such service")) }
+                p { (l.t("Попробуйте написать короче или другими словами либо выберите жизненную ситуацию.", "Try fewer or other words, or choose a life situation.")) }
+            }
+            (catalogue.situations(l))
+        } @else {
+            p { small { (l.t("Найдено услуг: ", "Services found: ")) (found.len()) } }
+            ul #services.entries { @for service in paged.items {
+                li.entry data-service=(service.code) {
+                    div {
+                        h2 { a href=(address(l, service, office)) { (shortened(title(l, service))) } }
+                        span.pill { (l.t("Срок: ", "Term: ")) (term(l, service)) }
+                        span.pill { (price(l, service)) }
+                    }
+                    a.button href=(booking(l, service, office)) { (l.t("Записаться", "Book a visit")) }
+                }
+            } }
+            (paged.links(l, PATH, &params))
+        }
+        (data_link(l, "services.json", ""))
+    };
+    frame(l, heading, content)
+}
+
+/// Renders links to the services that people ask for most.
+pub fn popular(l: Language, catalogue: Catalogue<'_>, count: usize) -> Markup {
+    let all = catalogue.find(l, Filter::default());
+    html! {
+        @if !all.is_empty() {
+            ul.chips aria-label=(l.t("Частые услуги", "Common services")) {
+                @for service in all.iter().filter(|service| service.parent.is_empty()).take(count) {
+                    li { a href=(address(l, service, "")) { (shortened(title(l, service))) } }
+                }
+            }
+        }
+    }
+}
+
+fn days(l: Language, term: &v1::Term) -> String {
+    match (l, term.kind() == DayKind::Working) {
+        (Language::Russian, true) => {
+            counted(term.days.into(), ["рабочий день", "рабочих дня", "рабочих дней"])
+        }
+        (Language::Russian, false) => counted(term.days.into(), ["день", "дня", "дней"]),
+        (Language::English, working) => {
+            format!(
+                "{}{} day{}",
+                term.days,
+                if working { " working" } else { "" },
+                if term.days == 1 { "" } else { "s" }
+            )
+        }
+    }
+}
+
+fn term(l: Language, service: &v1::Service) -> Markup {
+    let execution = service.execution.as_ref().filter(|execution| execution.days > 0);
+    let delivery = service.delivery.as_ref().filter(|delivery| delivery.days > 0);
+    html! {
+        @if let Some(execution) = execution { (days(l, execution)) } @else { (l.t("в день обращения", "on the same day")) }
+        @if let Some(delivery) = delivery { (l.t(" и ", " and ")) (days(l, delivery)) (l.t(" на доставку", " for delivery")) }
+        @if !service.term_verified { " " (l.t("(ориентировочно)", "(an estimate)")) }
+    }
+}
+
+fn sum(l: Language, kopecks: u64) -> String {
+    match kopecks {
+        0 => l.t("Бесплатно", "Free").to_owned(),
+        _ => format!("{}\u{a0}₽", labels::typed_sum(kopecks)),
+    }
+}
+
+fn price(l: Language, service: &v1::Service) -> String {
+    sum(l, service.fee.as_ref().map_or(0, |fee| fee.kopecks))
+}
+
+fn presentation(l: Language, document: &v1::DocumentKind) -> &'static str {
+    match document.presentation() {
+        _ if document.returned => {
+            l.t("Достаточно показать: документ останется у вас", "You only show it and keep it")
+        }
+        DocumentPresentation::Original => l.t("Оригинал", "Original"),
+        DocumentPresentation::Copy => l.t("Копия", "Copy"),
+        DocumentPresentation::OriginalAndCopy => l.t("Оригинал и копия", "Original and copy"),
+        DocumentPresentation::Any | DocumentPresentation::Unspecified => {
+            l.t("Оригинал или копия", "Original or copy")
+        }
+    }
+}
+
+/// Renders the links between a service and its variants, each of which has its own documents, fee and term.
+fn variants(l: Language, all: &[v1::Service], service: &v1::Service, office: &str) -> Markup {
+    let main = if service.parent.is_empty() { &service.code } else { &service.parent };
+    let mut family: Vec<_> = all.iter().filter(|one| one.code == *main || one.parent == *main).collect();
+    family.sort_by_key(|one| !one.parent.is_empty());
+    html! {
+        @if family.len() > 1 {
+            section #variants.panel {
+                h2 { (l.t("Выберите ваш случай", "Choose your case")) }
+                p { (l.t("От него зависят документы, стоимость и срок.", "The documents, the fee and the term depend on it.")) }
+                ul.variants { @for one in family.iter().take(VARIANTS_MAX) {
+                    li { a href=(address(l, one, office)) aria-current=[(one.code == service.code).then_some("page")] { (shortened(title(l, one))) } }
+                } }
+                @if family.len() > VARIANTS_MAX {
+                    p { a href=(link(l, PATH, &[])) { (l.t("Найти другие случаи", "Search for other cases")) } }
+                }
+            }
+        }
+    }
+}
+
+fn facts(l: Language, service: &v1::Service) -> Markup {
+    let authority = text(l, service.authority.as_ref().and_then(|one| one.name.as_ref()));
+    html! {
+        dl.facts {
+            dt { (l.t("Срок", "Term")) } dd { strong { (term(l, service)) } }
+            dt { (l.t("Стоимость", "Fee")) }
+            dd {
+                strong { (price(l, service)) }
+                @if let Some(fee) = &service.fee {
+                    small { (text(l, fee.name.as_ref())) }
+                    @if let Some(kopecks) = fee.legal_entity_kopecks { small { (l.t("Для организаций: ", "For companies: ")) (sum(l, kopecks)) } }
+                }
+            }
+            @if !authority.is_empty() { dt { (l.t("Кто принимает решение", "Who decides")) } dd { (authority) } }
+            @if service.route() == Route::IssuedByAuthority {
+                dt { (l.t("Где получить результат", "Where to collect")) } dd { (l.t("В ведомстве", "At the authority")) }
+            } @else if let Some(kept) = service.storage.as_ref().and_then(|storage| storage.term.as_ref()) {
+                dt { (l.t("Результат хранится в офисе", "The office keeps the result")) } dd { (days(l, kept)) }
+            }
+        }
+    }
+}
+
+/// Renders a service's page. `office` is the code of the office that the visitor has chosen, or empty.
+pub fn one(l: Language, all: &[v1::Service], service: &v1::Service, office: &str) -> Markup {
+    let needs = [
+        (DocumentNeed::Required, l.t("Возьмите с собой", "Bring")),
+        (DocumentNeed::WhenApplies, l.t("Если относится к вам", "If it applies to you")),
+        (
+            DocumentNeed::Interagency,
+            l.t("Можно не приносить: мы запросим сами", "You need not bring: we ask for it"),
+        ),
+    ];
+    let (heading, official) = (title(l, service), text(l, service.name.as_ref()));
+    let exemptions = service.fee.as_ref().map_or(&[][..], |fee| &fee.exemptions[..]);
+    let content = html! {
+        a.back href=(link(l, PATH, &[("office", office)])) { "← " (l.t("Все услуги", "All services")) }
+        h1 { (heading) }
+        @if official != heading { p.lead { (official) } }
+        div.split {
+            div.panel {
+                (facts(l, service))
+                a #book.button href=(booking(l, service, office)) { (l.t("Записаться на приём", "Book a visit")) }
+                @if !service.offices.is_empty() { p { small { (l.t("Услугу оказывают не все офисы.", "Not every office offers this service.")) } } }
+            }
+            div {
+                (variants(l, all, service, office))
+                @for (need, words) in needs {
+                    @let own: Vec<_> = service.documents.iter().filter(|document| document.need() == need).collect();
+                    @if !own.is_empty() {
+                        section.panel {
+                            h2 { (words) }
+                            ul.checklist { @for document in own { li { (text(l, document.name.as_ref())) " " small { (presentation(l, document)) } } } }
+                        }
+                    }
+                }
+                @if !exemptions.is_empty() {
+                    section.panel {
+                        h2 { (l.t("Льготы по оплате", "Reduced fees")) }
+                        dl { @for one in exemptions { dt { (text(l, one.name.as_ref())) } dd { (sum(l, one.kopecks)) } } }
+                    }
+                }
+                @if service.representative {
+                    p { (l.t("Документы может подать представитель. Ему понадобится документ о полномочиях, например доверенность.", "A representative may apply, with proof of authority such as a power of attorney.")) }
+                }
+                @if let Some(source) = &service.source { p { small { (l.t("Основание: ", "Act: ")) span lang="ru" { (source.act) } } } }
+            }
+        }
+    };
+    frame(l, heading, content)
+}
