@@ -74,6 +74,6 @@ async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
     clerk.go(&format!("{home}/status")).await;
     clerk.fill("number", &case.number).await;
     clerk.fill("code", &format!("{}{}", case.receipt_code, key::ENTER)).await;
-    clerk.see("main", &format!(", {} ", due.day())).await;
+    clerk.see("#due", &due.strftime("%d.%m.%Y").to_string()).await;
     clerk.see("main", "Документы у нас").await;
 }

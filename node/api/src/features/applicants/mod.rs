@@ -15,6 +15,7 @@ use crate::{
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
+    sessions::now_ms,
     wire::{date, timestamp},
 };
 use okno_domain::{
@@ -22,6 +23,7 @@ use okno_domain::{
     entity::{Entity, Principal, RefusalClass},
     number::CaseNumber,
     queue::{BookingState, Command, Purpose, Queue, Subset},
+    time::local_date,
     typed,
 };
 use okno_proto::v1::{self};
@@ -143,6 +145,18 @@ pub fn routes(routes: &mut Routes, limiters: ReceiptLimiters) {
         .unary(cancel_visit);
 }
 
+/// Lists the states that a case has entered. A result that waits in another office is not yet ready for its applicant.
+fn history(case: &Case) -> Vec<v1::ProgressEntry> {
+    let elsewhere = case.applicant_state() != case.state();
+    case.steps()
+        .filter(|step| step.from != step.to && !(elsewhere && step.to == State::ReadyForIssue))
+        .map(|step| v1::ProgressEntry {
+            state: cases::convert::state(step.to).into(),
+            at: timestamp(step.stamp.at_ms),
+        })
+        .collect()
+}
+
 async fn get_progress(
     (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
     context: CallContext,
@@ -157,7 +171,16 @@ async fn get_progress(
     let office = world.directory.office(case.applicant_office()).cloned().unwrap_or_default();
     let issuer = world.directory.office(case.issuing_office());
     let issuer = issuer.filter(|issuer| case.is_open() && issuer.code != office.code);
+    let office_days = if world.directory.queue_settings(&office.code).hours.is_empty() {
+        Vec::new()
+    } else {
+        let timetable = world.directory.timetable(&office.code, &world.catalogue, backend.platform.level());
+        queue::settings::open_days(&timetable, local_date(now_ms(), office.utc_offset_minutes))
+    };
     Ok(v1::GetProgressResponse {
+        term_unverified: displayed.term_unverified,
+        history: history(&case),
+        office_days,
         meta,
         number: number.to_string(),
         service_name: displayed.service_name,

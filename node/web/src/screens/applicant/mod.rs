@@ -5,15 +5,17 @@
 //! browsers store URLs and show them to others. The forms therefore respond with a page rather than a
 //! redirect, and each one is idempotent.
 
-mod progress;
+pub(super) mod progress;
 mod visits;
+mod wording;
 
 use crate::{
     error::{PageError, PageResult},
     server::App,
     ui::{
-        Language, page,
+        Language,
         parts::{Field, field},
+        site,
     },
     visit::Visit,
 };
@@ -64,20 +66,16 @@ impl ReceiptForm {
 }
 
 pub(super) fn frame(l: Language, title: &str, content: Markup) -> Markup {
-    let lost = l.t(
-        "Нет связи. Проверьте интернет: страница продолжит сама.",
-        "No connection. Check the internet: the page goes on by itself.",
-    );
-    page::visitors(l, title, "applicant", None, lost, content)
+    site::page(l, title, "applicant", content)
 }
 
 async fn begin(visit: Visit) -> Markup {
     let l = visit.l;
-    let title = l.t("Как идёт моё дело", "How my case is getting on");
+    let title = l.t("Готовы ли мои документы?", "Are my documents ready?");
     let content = html! {
         h1 { (title) }
-        p { (l.t("Оба числа стоят на расписке, которую вам дали в МФЦ.", "Both numbers stand on the receipt that you were given at the centre.")) }
-        form method="post" action="/status" {
+        p.lead { (l.t("Введите номер дела и код с расписки, которую вам выдали в МФЦ.", "Enter the case number and the code from the receipt that the centre gave you.")) }
+        form.panel method="post" action="/status" {
             (field(Field {
                 name: "number", label: l.t("Номер дела", "Number of the case"), hint: l.t("11 цифр", "11 digits"),
                 autocomplete: "on", digits: true, required: true, ..Field::default()
@@ -87,10 +85,6 @@ async fn begin(visit: Visit) -> Markup {
                 digits: true, required: true, ..Field::default()
             }))
             button { (l.t("Узнать", "Show")) }
-        }
-        form.language method="post" action="/language" {
-            input type="hidden" name="to" value="/status";
-            button.plain name="language" value=(l.other().tag()) lang=(l.other().tag()) { (l.t("English", "По-русски")) }
         }
     };
     frame(l, title, content)
