@@ -6,7 +6,7 @@ mod driver;
 
 pub use driver::is_firefox;
 
-use self::driver::{Driver, Mouse};
+use self::driver::{DevTools, Driver, Mouse};
 use crate::{cluster::Cluster, eventually};
 use fantoccini::{Client, ClientBuilder, Locator, elements::Element};
 use serde_json::{Value, json};
@@ -64,6 +64,16 @@ impl Browser {
 
     pub async fn go(&self, address: &str) {
         self.client.goto(address).await.unwrap_or_else(|error| panic!("{address}: {error}"));
+    }
+
+    /// Keeps Chromium from loading script files. Pages have no inline scripts, so they then run none, while the
+    /// test's own scripts and `axe-core` still work.
+    pub async fn block_scripts(&self) {
+        for (name, parameters) in
+            [("Network.enable", json!({})), ("Network.setBlockedURLs", json!({ "urls": ["*.js"] }))]
+        {
+            self.client.issue_cmd(DevTools(name, parameters)).await.expect("Chromium's DevTools");
+        }
     }
 
     /// The path the browser is at.

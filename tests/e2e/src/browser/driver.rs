@@ -132,3 +132,17 @@ impl WebDriverCompatibleCommand for Mouse {
         (http::Method::POST, Some(json!({ "actions": [mouse] }).to_string()))
     }
 }
+
+/// A command of Chromium's DevTools protocol, with its parameters.
+#[derive(Debug)]
+pub(super) struct DevTools(pub &'static str, pub Value);
+
+impl WebDriverCompatibleCommand for DevTools {
+    fn endpoint(&self, base: &url::Url, session: Option<&str>) -> Result<url::Url, url::ParseError> {
+        base.join(&format!("session/{}/goog/cdp/execute", session.unwrap_or_default()))
+    }
+
+    fn method_and_body(&self, _: &url::Url) -> (http::Method, Option<String>) {
+        (http::Method::POST, Some(json!({ "cmd": self.0, "params": self.1 }).to_string()))
+    }
+}

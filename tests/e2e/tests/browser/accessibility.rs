@@ -126,6 +126,9 @@ fn kind(path: &str) -> String {
             *id = "*";
         }
     }
+    if let ["", "public", "services" | "offices", code] = parts.as_mut_slice() {
+        *code = "*";
+    }
     let path = parts.into_iter().map(|part| if part.len() == 36 { "*" } else { part });
     let params = query.split('&').map(|param| param.split('=').next().unwrap_or_default());
     format!("{}?{}", path.collect::<Vec<_>>().join("/"), params.collect::<Vec<_>>().join("&"))

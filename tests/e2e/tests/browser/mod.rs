@@ -36,6 +36,7 @@ mod scanner;
 mod scans;
 mod secrets;
 mod signing;
+mod site;
 mod work;
 
 use okno_e2e::{accounts, browser::Browser, cluster::Cluster, people};

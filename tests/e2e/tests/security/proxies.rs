@@ -237,6 +237,12 @@ async fn applicants_check_a_case_through_the_public_proxy(cluster: &Cluster, cas
         let language = cookie(&chosen, "okno-language=en");
         assert!(language.contains("; secure") && !language.contains("domain"), "{language}");
         assert!(applicant.send("GET /sign-in", "", b"").await.starts_with("404"));
+        let choices = [("size", "1"), ("scheme", "2"), ("spacing", "0"), ("images", "0")];
+        let chosen = applicant.post("/public/sight", &origin, &choices).await;
+        assert!(!cookie(&chosen, "okno-sight=1.2.0.0").contains("domain"), "{chosen}");
+        for request in ["GET /", "GET /assets/look.css", "GET /public/data/offices.geojson"] {
+            assert!(applicant.send(request, "", b"").await.starts_with("200"), "{request}");
+        }
     }
 }
 
