@@ -35,6 +35,8 @@ pub const INTAKE: u32 = 9;
 pub const LIFE_CYCLE: u32 = 9;
 /// The level at which a restored cluster asks external systems again for answers that it may have lost.
 pub const RECOVERY: u32 = 9;
+/// The level that adds booking on the public pages, and slots that follow the windows.
+pub const VISITORS: u32 = 9;
 /// The level that adds the canary records of live drills.
 pub const DRILLS: u32 = 9;
 

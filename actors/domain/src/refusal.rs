@@ -4,7 +4,10 @@
 //! `docs/client-developer/reasons.md` is generated from [`ALL`] and the catalogue's own list. Refusals are
 //! built only from listed reasons, so the list is complete.
 
-use crate::entity::{Refusal, RefusalClass};
+mod build;
+
+use crate::entity::RefusalClass;
+pub use build::{all, markdown, refuse};
 
 /// A refusal's reason code, with its error class and messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -417,6 +420,15 @@ reasons! {
     BOOKINGS_LIMIT FailedPrecondition
         "Достигнут предел записей на приём"
         "The queue has reached its limit of bookings; details give the limit";
+    BOOKING_QUOTA FailedPrecondition
+        "Записаться сейчас нельзя: достигнут предел"
+        "A bound on booking from the public pages was reached; details name it";
+    PHONE_CODE_VOID FailedPrecondition
+        "Код больше не действует: запросите новый"
+        "The telephone number has no valid confirmation code";
+    PHONE_CODE_WRONG FailedPrecondition
+        "Код не подходит: проверьте его по сообщению"
+        "The confirmation code is wrong; details give the guesses that are left";
     SLOT_PAST FailedPrecondition
         "Это время уже прошло"
         "The slot is in the past";
@@ -678,49 +690,4 @@ reasons! {
     OFFICE_TASK_UNKNOWN NotFound
         "Такого расхождения нет, или его уже разобрали"
         "The office has no open task with this number";
-}
-
-/// The maximum length of a refusal detail, in characters. It is enough for any code or list of codes.
-const DETAIL_MAX: usize = 300;
-
-/// Creates a refusal with the reason's standard messages and no details.
-pub fn refuse(reason: Reason) -> Refusal {
-    Refusal {
-        class: reason.class,
-        reason: reason.code.to_owned(),
-        text_ru: reason.text_ru.to_owned(),
-        text_en: reason.text_en.to_owned(),
-        details: Default::default(),
-    }
-}
-
-impl Refusal {
-    /// Adds a detail. A long value is truncated, because it may be the caller's own text and refusals are
-    /// stored as remembered replies.
-    #[must_use]
-    pub fn with(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
-        let mut value = value.into();
-        if let Some((end, _)) = value.char_indices().nth(DETAIL_MAX) {
-            value.truncate(end);
-            value.push('…');
-        }
-        self.details.insert(key.into(), value);
-        self
-    }
-}
-
-/// Returns all reasons of the domain, including the catalogue's, sorted by code.
-pub fn all() -> impl Iterator<Item = &'static Reason> {
-    let mut all: Vec<_> = ALL.iter().chain(crate::catalogue::REASONS).collect();
-    all.sort_by_key(|reason| reason.code);
-    all.into_iter()
-}
-
-/// Renders all reasons as a Markdown table, for `docs/client-developer/reasons.md`.
-pub fn markdown() -> String {
-    let mut text = String::from("| Reason | Class | Meaning | User message |\n|---|---|---|---|\n");
-    for Reason { code, class, text_ru, text_en } in all() {
-        text.push_str(&format!("| `{code}` | {class:?} | {text_en} | {text_ru} |\n"));
-    }
-    text
 }

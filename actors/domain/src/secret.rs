@@ -3,6 +3,7 @@
 //! A node draws the key once, at feature level [`crate::level::ACCESS`]. The directory stores it, so every
 //! node, backup and office server has the same one. No method returns it, and it is never printed.
 
+use crate::{exchange::sha256, queue::TicketRef};
 use hmac::{Hmac, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
@@ -70,6 +71,54 @@ impl ClusterKey {
         format!("{:032x}", u128::from_be_bytes(self.derive("search", term)))
     }
 
+    /// Returns the hash under which a queue counts a visitor's network address or telephone number.
+    pub fn visitor_hash(&self, text: &str) -> u64 {
+        u128::from_be_bytes(self.derive("visitor", text.as_bytes())) as u64
+    }
+
+    /// Returns the six digits that confirm a telephone number, given its hash and the time of sending.
+    pub fn phone_code(&self, office: &str, phone: u64, sent_ms: i64) -> String {
+        let data = format!("{office} {phone} {sent_ms}");
+        format!("{:06}", u128::from_be_bytes(self.derive("phone", data.as_bytes())) % 1_000_000)
+    }
+
+    /// Returns the secret by which a visitor opens a booking.
+    pub fn booking_link(&self, office: &str, id: u64) -> String {
+        self.link("booking", &format!("{office}.{id:x}"))
+    }
+
+    /// Returns the office and the id that a booking's link names, unless the link is forged.
+    pub fn open_booking_link<'a>(&self, link: &'a str) -> Option<(&'a str, u64)> {
+        let (office, id) = self.open_link("booking", link)?.rsplit_once('.')?;
+        Some((office, u64::from_str_radix(id, 16).ok()?))
+    }
+
+    /// Returns the secret by which a visitor sees a ticket's place in the queue.
+    pub fn place_link(&self, office: &str, ticket: &TicketRef) -> String {
+        let mut number = ticket.number.chars();
+        let prefix = number.next().map_or(0, u32::from);
+        self.link("place", &format!("{office}.{}.{prefix}.{}", ticket.day, number.as_str()))
+    }
+
+    /// Returns the office and the ticket that a place's link names, unless the link is forged.
+    pub fn open_place_link<'a>(&self, link: &'a str) -> Option<(&'a str, TicketRef)> {
+        let mut parts = self.open_link("place", link)?.rsplitn(4, '.');
+        let (digits, prefix) = (parts.next()?, char::from_u32(parts.next()?.parse().ok()?)?);
+        let ticket = TicketRef { day: parts.next()?.parse().ok()?, number: format!("{prefix}{digits}") };
+        Some((parts.next()?, ticket))
+    }
+
+    /// Appends a tag of 96 bits to a name, which is short enough for a text message.
+    fn link(&self, purpose: &str, name: &str) -> String {
+        format!("{name}.{:024x}", u128::from_be_bytes(self.derive(purpose, name.as_bytes())) >> 32)
+    }
+
+    fn open_link<'a>(&self, purpose: &str, link: &'a str) -> Option<&'a str> {
+        let (name, _) = link.rsplit_once('.')?;
+        // Comparing digests takes the same time however much of the tag is right.
+        (sha256(self.link(purpose, name).as_bytes()) == sha256(link.as_bytes())).then_some(name)
+    }
+
     /// Returns the first half of the HMAC-SHA-256 of `data`. Each purpose gets unrelated values.
     fn derive(&self, purpose: &str, data: &[u8]) -> [u8; 16] {
         let mac = Hmac::<Sha256>::new_from_slice(&self.bytes.0).expect("HMAC takes a key of any length");
@@ -103,6 +152,18 @@ mod tests {
     fn a_message_from_before_the_key_keeps_its_id() {
         assert_eq!(key(7).case_alias(CASE, 999), None);
         assert_eq!(key(7).case_alias("", 1_000), None);
+    }
+
+    #[test]
+    fn a_link_opens_only_unchanged_and_for_its_own_purpose() {
+        let ticket = TicketRef { day: jiff::civil::date(2026, 3, 2), number: "А015".into() };
+        let (booking, place) = (key(7).booking_link("mfc.1", 77), key(7).place_link("mfc.1", &ticket));
+        assert_eq!(key(7).open_booking_link(&booking), Some(("mfc.1", 77)));
+        assert_eq!(key(7).open_place_link(&place), Some(("mfc.1", ticket)));
+        assert_eq!(key(8).open_booking_link(&booking), None);
+        assert_eq!(key(7).open_booking_link(&place), None);
+        assert_eq!(key(7).open_place_link(&place.replace(".015.", ".016.")), None);
+        assert_eq!(key(7).open_booking_link(""), None);
     }
 
     #[test]

@@ -47,6 +47,10 @@ pub struct Ticket {
     pub taken_at: String,
     /// A phrase that says how many visitors are ahead, or where this one is expected.
     pub ahead: String,
+    /// A phrase that says how long the visitor is expected to wait. Empty if that is unknown.
+    pub wait: String,
+    /// The address of the page with the ticket's place in the queue, for the `qr` filter. It may be empty.
+    pub place_url: String,
     /// True if the visitor chose English.
     pub english: bool,
 }

@@ -52,6 +52,8 @@ pub fn ticket() -> Ticket {
         service: service().name,
         taken_at: "02.03.2026 09:41".into(),
         ahead: "Перед вами 3 человека".into(),
+        wait: "Ожидание: около 10 мин".into(),
+        place_url: "https://mfc.example/public/place/example".into(),
         english: false,
     }
 }

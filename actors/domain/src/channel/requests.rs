@@ -29,8 +29,12 @@ impl Channel {
             (Message::ChannelRequest(request), Kind::Case | Kind::Channel) => {
                 self.accept(source, request, context)
             }
-            (Message::ChannelRequest(request), Kind::Mark) => self.accept(source, request, context),
-            (Message::ForgetBodies { numbers }, Kind::Mark) => self.forget(source, numbers, context),
+            (Message::ChannelRequest(request), Kind::Mark | Kind::Queue) => {
+                self.accept(source, request, context)
+            }
+            (Message::ForgetBodies { numbers }, Kind::Mark | Kind::Queue) => {
+                self.forget(source, numbers, context)
+            }
             (Message::RequestWithdrawn { id }, Kind::Case | Kind::Channel | Kind::Mark) => {
                 self.withdraw(source, id, context)
             }

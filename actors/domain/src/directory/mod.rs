@@ -26,8 +26,8 @@ pub use absences::{Absence, Absences};
 pub use details::{OfficeDetails, Position};
 pub use opening::{OpeningHours, Timetable};
 pub use queue_settings::{
-    BookingSettings, CLOSED_DAYS_MAX, DayHours, ExternalSystem, PriorityCategory, QueueSettings,
-    SERVICES_MAX, ServiceGroup, ServiceSlots,
+    BookingSettings, CLOSED_DAYS_MAX, Capacity, DayHours, ExternalSystem, PlannedBreak, PriorityCategory,
+    QueueSettings, SERVICES_MAX, ServiceGroup, ServiceSlots,
 };
 pub use scanner::Scanner;
 
@@ -464,6 +464,9 @@ impl Entity for Directory {
                 level::LIFE_CYCLE
             }
             Event::QueueSettingsPut(settings) if settings.rating_needs_code => level::ACCESS,
+            Event::QueueSettingsPut(settings) if settings.booking.capacity != Capacity::default() => {
+                level::VISITORS
+            }
             Event::GrantPut(_) | Event::ModeSet { .. } | Event::StartedStrict => level::ACCESS,
             Event::WindowPut(window) if window.scanner.is_some() => level::INTAKE,
             Event::AbsencesPut(_) => level::SERVICES,

@@ -24,6 +24,8 @@ pub const EXTERNAL_SYSTEMS_MAX: usize = 8;
 pub const EXTERNAL_CONNECTORS_MAX: usize = 8;
 /// The maximum number of an office's extra closed days, and of its special days.
 pub const CLOSED_DAYS_MAX: usize = 64;
+/// The maximum number of planned breaks per office.
+const BREAKS_MAX: usize = 600;
 /// The number of minutes in a day.
 const DAY_MINUTES: u16 = 24 * 60;
 /// The permitted range of `fairness_minutes`. The ranges of the other numeric settings follow.
@@ -40,6 +42,7 @@ const STEP_MINUTES: RangeInclusive<u16> = 1..=480;
 const HORIZON_DAYS: RangeInclusive<u16> = 1..=365;
 const EARLY_MINUTES: RangeInclusive<u16> = 0..=480;
 const LATE_MINUTES: RangeInclusive<u16> = 0..=240;
+const WALK_IN_PERCENT: RangeInclusive<u8> = 0..=90;
 const WEIGHT: RangeInclusive<u8> = 1..=100;
 
 /// A group of services whose tickets share a prefix and wait in the same queue.
@@ -84,8 +87,34 @@ pub struct ExternalSystem {
     pub connectors: Vec<String>,
 }
 
-/// The settings for appointments. A slot holds one visitor and is identified by a service and a time. Slots
-/// follow a fixed grid that starts when the office opens.
+/// A break that a window takes at the same time every day.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct PlannedBreak {
+    /// The window's number. If it is empty, all windows take the break.
+    pub window: String,
+    /// The start, in minutes from local midnight.
+    pub from_minute: u16,
+    pub until_minute: u16,
+}
+
+/// How many visitors a slot holds.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Capacity {
+    /// If true, a slot holds as many visitors as the windows have room for. Otherwise it holds one for each service.
+    pub by_windows: bool,
+    /// The share of the windows' time that is kept for visitors without a booking, if `by_windows` is set.
+    pub walk_in_percent: u8,
+    pub breaks: Vec<PlannedBreak>,
+}
+
+impl Default for Capacity {
+    fn default() -> Self {
+        // An office keeps the rule of earlier releases until it switches.
+        Self { by_windows: false, walk_in_percent: 50, breaks: Vec::new() }
+    }
+}
+
+/// The settings for appointments. A service's slots follow a fixed grid that starts when the office opens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BookingSettings {
     pub enabled: bool,
@@ -105,6 +134,8 @@ pub struct BookingSettings {
     pub weight: u8,
     /// How long before the slot a booking can still be cancelled.
     pub cancel_minutes: u16,
+    #[serde(with = "Since::<9>")]
+    pub capacity: Capacity,
 }
 
 impl Default for BookingSettings {
@@ -123,6 +154,7 @@ impl Default for BookingSettings {
             // Some regions promise a booked visitor a wait of at most five minutes.
             weight: 100,
             cancel_minutes: 0,
+            capacity: Capacity::default(),
         }
     }
 }
@@ -326,6 +358,12 @@ fn booking(
         expect_code("settings.booking.services", &slots.service, 64)?;
         once("settings.booking.services", services.insert(&slots.service))?;
         within("settings.booking.services.step_minutes", slots.step_minutes, &STEP_MINUTES)?;
+    }
+    within("settings.booking.walk_in_percent", booking.capacity.walk_in_percent, &WALK_IN_PERCENT)?;
+    at_most("settings.booking.breaks", booking.capacity.breaks.len(), BREAKS_MAX)?;
+    for one in &booking.capacity.breaks {
+        expect_len("settings.booking.breaks", &one.window, 16)?;
+        within_day("settings.booking.breaks", one.from_minute, one.until_minute)?;
     }
     within("settings.booking.horizon_days", booking.horizon_days, &HORIZON_DAYS)?;
     within("settings.booking.early_minutes", booking.early_minutes, &EARLY_MINUTES)?;

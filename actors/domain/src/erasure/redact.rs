@@ -312,7 +312,8 @@ pub(crate) fn ticket(ticket: &Ticket) -> Arc<Ticket> {
 }
 
 pub(crate) fn booking(booking: &Booking) -> Arc<Booking> {
-    Arc::new(Booking { reference: String::new(), ..booking.clone() })
+    let guest = booking.guest.map(|guest| queue::Guest { address: 0, phone: None, ..guest });
+    Arc::new(Booking { reference: String::new(), guest, ..booking.clone() })
 }
 
 pub(crate) fn consultation(consultation: &Consultation) -> Arc<Consultation> {
@@ -324,6 +325,8 @@ fn queue_event(event: &queue::Event) -> queue::Event {
     match &mut event {
         queue::Event::Moved(moved) => moved.ticket = ticket(&moved.ticket),
         queue::Event::BookingChanged(one) => *one = booking(one),
+        queue::Event::CodeChanged(code) => (code.phone, code.address) = (0, 0),
+        queue::Event::Texted(texted) => Arc::make_mut(&mut texted.text).body.sha256 = [0; 32],
         queue::Event::Consulted { consultation: one, .. } => *one = consultation(one),
         _ => {}
     }
@@ -336,7 +339,13 @@ fn queue_reply(reply: &mut queue::Reply) {
         R::Given { ticket: one, .. } | R::Shown(one) | R::Outside(Some(one)) => *one = ticket(one),
         R::Booking(one) => *one = booking(one),
         R::Consultation(one) => *one = consultation(one),
-        R::None | R::Taken { .. } | R::Ticket(_) | R::Window(_) | R::DayClosed { .. } | R::Outside(None) => {}
+        R::None
+        | R::Taken { .. }
+        | R::Ticket(_)
+        | R::Window(_)
+        | R::DayClosed { .. }
+        | R::CodeWrong { .. }
+        | R::Outside(None) => {}
     }
 }
 

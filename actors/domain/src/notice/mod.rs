@@ -68,10 +68,18 @@ pub enum Occasion {
     Extended,
     /// The step that the last notice reported was revoked.
     Corrected,
+    /// A visitor who books on the public pages must confirm their number. This and the following occasions belong
+    /// to a booking, not to a case, and are sent only by SMS.
+    BookingCode,
+    /// A visit was booked or moved.
+    Booked,
+    BookingReminder,
+    /// A booked visit cannot take place, for example because its day was closed.
+    BookingHindered,
 }
 
 impl Occasion {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 17] = [
         Self::PapersWanted,
         Self::Declined,
         Self::Accepted,
@@ -85,7 +93,25 @@ impl Occasion {
         Self::Withdrawn,
         Self::Extended,
         Self::Corrected,
+        Self::BookingCode,
+        Self::Booked,
+        Self::BookingReminder,
+        Self::BookingHindered,
     ];
+
+    /// Returns true if the occasion belongs to a booking rather than to a case.
+    pub const fn is_of_booking(self) -> bool {
+        matches!(self, Self::BookingCode | Self::Booked | Self::BookingReminder | Self::BookingHindered)
+    }
+
+    /// Returns the names of the values that this occasion's template for a method may use.
+    pub fn facts(self, way: Method) -> Vec<&'static str> {
+        match self {
+            Self::BookingCode => vec!["office", "address", "code"],
+            _ if self.is_of_booking() => vec!["office", "address", "code", "day", "time", "link"],
+            _ => way.facts().collect(),
+        }
+    }
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -102,6 +128,10 @@ impl Occasion {
             Self::Declined => "declined",
             Self::Extended => "extended",
             Self::Corrected => "corrected",
+            Self::BookingCode => "booking-code",
+            Self::Booked => "booked",
+            Self::BookingReminder => "booking-reminder",
+            Self::BookingHindered => "booking-hindered",
         }
     }
 }
@@ -116,7 +146,7 @@ pub struct Order<'a> {
     /// The subject template, which is empty for an SMS. For a call, `text` is empty too.
     pub subject: &'a str,
     pub text: &'a str,
-    /// The values for all names in [`Method::facts`]. Unknown values are empty.
+    /// The values for all names in [`Occasion::facts`]. Unknown values are empty.
     pub facts: BTreeMap<&'static str, String>,
 }
 

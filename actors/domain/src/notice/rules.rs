@@ -161,15 +161,17 @@ impl Rules {
 
     /// Returns the lowest feature level at which these rules may be stored.
     pub fn level(&self) -> u32 {
-        if self.templates.iter().any(|one| matches!(one.occasion, Occasion::Extended | Occasion::Corrected)) {
+        if self.templates.iter().any(|one| one.occasion >= Occasion::Extended) {
             return crate::level::SERVICES;
         }
         if self.routes.contains_key(&Method::Call) { crate::level::STATE } else { crate::level::DOCUMENTS }
     }
 
-    /// Returns the methods that have a route and at least one template.
+    /// Returns the methods that have a route and at least one template about cases.
     pub fn methods(&self) -> impl Iterator<Item = Method> {
-        self.routes.keys().copied().filter(|way| self.templates.iter().any(|one| one.way == *way))
+        let is_used =
+            |way: &Method| self.templates.iter().any(|one| one.way == *way && !one.occasion.is_of_booking());
+        self.routes.keys().copied().filter(is_used)
     }
 }
 
@@ -206,6 +208,9 @@ fn templates(name: &str, texts: TextsV1, errors: &mut FieldErrors) -> Vec<Templa
         errors.insert(key, format!("one of {}", Occasion::ALL.map(Occasion::name).join(", ")));
         return Vec::new();
     };
+    if occasion.is_of_booking() && (texts.mail.is_some() || texts.call) {
+        errors.insert(format!("on.{name}"), "only sms: a booking has no other address".into());
+    }
     if texts.subject.is_some() != texts.mail.is_some() {
         errors.insert(format!("on.{name}"), "subject and mail stand together".into());
     }

@@ -1,31 +1,34 @@
 //! Appointments (R-Q1): slots, booking, cancelling, checking in, and late or absent visitors.
 //!
-//! A slot holds one visitor and is identified by a service and a time on a grid that starts when the office
-//! opens. A booking is identified by its day and a six-digit code, which the visitor types at the kiosk. A
+//! A slot is a time on a service's grid, which starts when the office opens. It holds as many visitors as the
+//! windows have room for (`capacity`), or one for each service in an office that does not count its windows.
+//!
+//! A booking is identified by its day and a six-digit code, which the visitor types at the kiosk. A
 //! visitor who has not arrived some minutes after the slot starts loses it, but may still get an ordinary
 //! ticket that day if the office allows it. [`super::hindrances`] covers bookings that can no longer take
 //! place.
 
 use super::{
-    Due, Event, Hindrance, Purpose, Queue, Reply, TicketRef,
+    Due, Event, Guest, Hindrance, Purpose, Queue, Reply, TicketRef,
     builder::{Builder, QueueContext},
     day, restored,
     tickets::Visitor,
 };
 use crate::{
     directory::OpeningHours,
-    entity::{Decision, Principal, Refusal},
+    entity::{Context, Decision, Principal, Refusal},
     refusal::{
         BOOKING_EARLY, BOOKING_LATE, BOOKING_OFF, BOOKING_STATE, BOOKING_UNKNOWN, BOOKINGS_LIMIT,
         FIELD_INVALID, IMPORT_CONFLICT, OFFICE_CLOSED, SLOT_PAST, SLOT_TAKEN, SLOT_TOO_FAR, SLOT_UNKNOWN,
         refuse,
     },
+    since::Since,
     time::{MINUTE_MS, local_date, plus_days},
     validators::expect_len,
 };
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// The maximum number of stored bookings per office, which bounds memory. It allows for more than 14 days of
 /// 1,000.
@@ -103,6 +106,9 @@ pub struct Booking {
     pub booked_ms: i64,
     pub booked_by: Principal,
     pub state: BookingState,
+    /// Set if the visitor booked on the public pages.
+    #[serde(with = "Since::<9>")]
+    pub guest: Option<Guest>,
 }
 
 /// A booking as another system describes it.
@@ -125,6 +131,12 @@ impl Queue {
     /// Returns all bookings, ordered by day and code.
     pub fn bookings(&self) -> impl Iterator<Item = &Booking> {
         self.bookings.values().map(Arc::as_ref)
+    }
+
+    /// Returns one day's bookings, ordered by code.
+    pub(super) fn bookings_of(&self, day: Date) -> impl Iterator<Item = &Booking> {
+        let from = self.bookings.range(BookingRef { day, code: String::new() }..);
+        from.take_while(move |(name, _)| name.day == day).map(|(_, booking)| booking.as_ref())
     }
 
     /// Returns true if a service's slot at this time is booked.
@@ -171,19 +183,43 @@ impl Queue {
         reference: &str,
         at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
+        let visit = (purpose, service, category);
+        let name = self.admit_booking(visit, slot_ms, reference, at)?;
+        self.add_booking(Arc::new(self.new_booking(name, visit, slot_ms, reference, at)), self.draft(at))
+    }
+
+    /// Checks that the caller may book this slot, and returns the new booking's name.
+    pub(super) fn admit_booking(
+        &self,
+        (purpose, service, category): (Purpose, &str, &str),
+        slot_ms: i64,
+        reference: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<BookingRef, Refusal> {
         let settings = &at.settings.booking;
         if !settings.enabled {
             return Err(refuse(BOOKING_OFF));
         }
-        self.group(purpose, service, local_date(slot_ms, at.offset_minutes), at)?;
+        let group = self.group(purpose, service, local_date(slot_ms, at.offset_minutes), at)?;
         self.weight(category, at)?;
         expect_len("reference", reference, REFERENCE_MAX)?;
         let day = self.slot(service, slot_ms, at)?;
-        if self.slot_taken(service, slot_ms) {
+        let step = at.settings.step_minutes(service);
+        let taken = if settings.capacity.by_windows {
+            let (plan, visit) =
+                (self.day_plan(group, day, at), (slot_ms, slot_ms + i64::from(step) * MINUTE_MS));
+            if !plan.is_staffed(visit) {
+                return Err(refuse(SLOT_UNKNOWN).with("step_minutes", step.to_string()));
+            }
+            !plan.has_room(visit)
+        } else {
+            self.slot_taken(service, slot_ms)
+        };
+        if taken {
             return Err(refuse(SLOT_TAKEN).with("slot_ms", slot_ms.to_string()));
         }
         self.expect_booking_quota((service, day), reference, at)?;
-        self.add_booking(self.free_name(day, at)?, (purpose, service, category), slot_ms, reference, at)
+        self.free_name(day, at)
     }
 
     /// Imports a booking, or replies with the one that an earlier import made. The time was promised to the visitor,
@@ -219,24 +255,25 @@ impl Queue {
             6 if old.code.bytes().all(|byte| byte.is_ascii_digit()) => name,
             _ => return Err(refuse(FIELD_INVALID).with("code", "six digits")),
         };
-        self.add_booking(name, (old.purpose, &old.service, &old.category), old.slot_ms, &old.reference, at)
+        let booking = self.new_booking(
+            name,
+            (old.purpose, &old.service, &old.category),
+            old.slot_ms,
+            &old.reference,
+            at,
+        );
+        self.add_booking(Arc::new(booking), self.draft(at))
     }
 
-    fn add_booking(
+    pub(super) fn new_booking(
         &self,
         name: BookingRef,
         (purpose, service, category): (Purpose, &str, &str),
         slot_ms: i64,
         reference: &str,
         at: &QueueContext<'_>,
-    ) -> Result<Decision<Self>, Refusal> {
-        // Cancelled bookings do not count towards the limit: the oldest is removed to make room.
-        let full = self.bookings.len() >= BOOKINGS_MAX;
-        let oldest = full.then(|| self.oldest_cancelled()).flatten();
-        if full && oldest.is_none() {
-            return Err(refuse(BOOKINGS_LIMIT).with("bookings", format!("at most {BOOKINGS_MAX}")));
-        }
-        let booking = Arc::new(Booking {
+    ) -> Booking {
+        Booking {
             booking: name,
             purpose,
             service: service.to_owned(),
@@ -247,8 +284,21 @@ impl Queue {
             booked_ms: at.now_ms,
             booked_by: at.context.origin.principal.clone(),
             state: BookingState::Booked,
-        });
-        let mut draft = self.draft(at);
+            guest: None,
+        }
+    }
+
+    pub(super) fn add_booking(
+        &self,
+        booking: Arc<Booking>,
+        mut draft: Builder<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        // Cancelled bookings do not count towards the limit: the oldest is removed to make room.
+        let full = self.bookings.len() >= BOOKINGS_MAX;
+        let oldest = full.then(|| self.oldest_cancelled()).flatten();
+        if full && oldest.is_none() {
+            return Err(refuse(BOOKINGS_LIMIT).with("bookings", format!("at most {BOOKINGS_MAX}")));
+        }
         draft.due(booking.lapses_ms);
         if let Some(oldest) = oldest {
             draft.events.push(Event::Cleared { parts: vec![oldest.part_name()] });
@@ -295,10 +345,22 @@ impl Queue {
         Ok(day)
     }
 
-    /// Returns the start times of a service's slots on a day that can be booked now.
-    pub fn free_slots(&self, service: &str, day: Date, context: &crate::entity::Context<'_>) -> Vec<i64> {
+    /// Returns the start times of a service's slots on a day that can be booked now, to apply for it.
+    pub fn free_slots(&self, service: &str, day: Date, context: &Context<'_>) -> Vec<i64> {
+        self.free_slots_for((Purpose::Apply, service), day, usize::MAX, context)
+    }
+
+    /// Returns the start times of the first `most` slots on a day that can be booked now for a visit.
+    pub fn free_slots_for(
+        &self,
+        (purpose, service): (Purpose, &str),
+        day: Date,
+        most: usize,
+        context: &Context<'_>,
+    ) -> Vec<i64> {
         let Ok(at) = self.at(context) else { return Vec::new() };
-        if context.catalogue.service_on(service, day).is_some_and(|known| !known.is_offered_in(&self.id)) {
+        let edition = context.catalogue.service_on(service, day);
+        if purpose == Purpose::Apply && edition.is_some_and(|known| !known.is_offered_in(&self.id)) {
             return Vec::new();
         }
         let settings = at.settings;
@@ -307,11 +369,36 @@ impl Queue {
         };
         let step_ms = i64::from(settings.step_minutes(service)) * MINUTE_MS;
         let steps = (closes_ms - opens_ms).max(0) / step_ms.max(1);
+        let by_windows = settings.booking.capacity.by_windows;
+        let plan = by_windows.then(|| self.day_plan(self.prefix(purpose, service, day, &at), day, &at));
         (0..steps)
             .map(|step| opens_ms + step * step_ms)
             .filter(|slot_ms| settings.booking.enabled && self.slot(service, *slot_ms, &at).is_ok())
-            .filter(|slot_ms| !self.slot_taken(service, *slot_ms))
+            .filter(|slot_ms| match &plan {
+                Some(plan) => plan.has_room((*slot_ms, slot_ms + step_ms)),
+                None => !self.slot_taken(service, *slot_ms),
+            })
+            .take(most)
             .collect()
+    }
+
+    /// Returns the earliest slot on a day that can be booked now to apply for any service.
+    pub fn first_free_slot(&self, day: Date, context: &Context<'_>) -> Option<i64> {
+        let at = self.at(context).ok()?;
+        // Services of one group and slot length have the same room, so one of each is enough.
+        let mut kinds = BTreeMap::new();
+        for service in
+            context.catalogue.services_on(day).filter(|one| one.active && one.is_offered_in(&self.id))
+        {
+            let code = service.code.as_str();
+            kinds
+                .entry((self.prefix(Purpose::Apply, code, day, &at), at.settings.step_minutes(code)))
+                .or_insert(code);
+        }
+        kinds
+            .into_values()
+            .flat_map(|code| self.free_slots_for((Purpose::Apply, code), day, 1, context))
+            .min()
     }
 
     /// Returns a six-digit code that no other booking of the day has. It is derived from the request id.
@@ -332,20 +419,28 @@ impl Queue {
         name: &BookingRef,
         at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let booking = self.known_booking(name)?;
+        let cancelled = self.cancelled(self.known_booking(name)?, at)?;
+        let mut draft = self.draft(at);
+        draft.events.push(Event::BookingChanged(Arc::clone(&cancelled)));
+        Ok(draft.done(Reply::Booking(cancelled)))
+    }
+
+    /// Returns a booking as cancelled, or refuses if it can no longer be cancelled.
+    pub(super) fn cancelled(
+        &self,
+        booking: &Booking,
+        at: &QueueContext<'_>,
+    ) -> Result<Arc<Booking>, Refusal> {
         if booking.state != BookingState::Booked {
             return Err(wrong_state(booking));
         }
         let latest_ms = booking.slot_ms - i64::from(at.settings.booking.cancel_minutes) * MINUTE_MS;
-        if at.now_ms > latest_ms {
+        // A visitor whom the office cannot serve may choose another time until the last moment.
+        let is_hindered = || booking.guest.is_some() && self.hindrance_at(booking, at).is_some();
+        if at.now_ms > latest_ms && !is_hindered() {
             return Err(refuse(BOOKING_LATE).with("until_ms", latest_ms.to_string()));
         }
-        let mut cancelled = booking.clone();
-        cancelled.state = BookingState::Cancelled { at_ms: at.now_ms };
-        let cancelled = Arc::new(cancelled);
-        let mut draft = self.draft(at);
-        draft.events.push(Event::BookingChanged(Arc::clone(&cancelled)));
-        Ok(draft.done(Reply::Booking(cancelled)))
+        Ok(Arc::new(Booking { state: BookingState::Cancelled { at_ms: at.now_ms }, ..booking.clone() }))
     }
 
     pub(super) fn check_in(

@@ -1,12 +1,12 @@
 //! A queue's timers, the end of its day, and the nightly cleanup.
 //!
-//! There are only three timers, because setting one rewrites the list of all. `due` handles the next due
+//! The hall has only three timers, because setting one rewrites the list of all. `due` handles the next due
 //! item: a deferred ticket's return, the end of a grace period, or a lapsed booking. `close` ends the day,
 //! and `sweep` cleans up at night. Each does a bounded amount of work per commit and fires again soon while
-//! more remains.
+//! more remains. A fourth timer, in [`super::texts`], is set only while text messages are held.
 
 use super::{
-    Due, Event, Move, Queue, Reply, SWEEP_TICKETS_MAX, Ticket, TicketRef, TicketState,
+    Due, Event, Move, Queue, Reply, SWEEP_TICKETS_MAX, TEXTS_TIMER, Ticket, TicketRef, TicketState,
     builder::{Builder, QueueContext},
     external,
     statistics::{RETENTION_DAYS, RETENTION_MONTHS},
@@ -66,6 +66,8 @@ impl Queue {
             && self.seen.is_empty()
             && self.ends.is_empty()
             && self.consultations.is_empty()
+            && self.codes.is_empty()
+            && self.texts.is_empty()
     }
 
     /// Refuses a ticket outside the office's hours, or after the head has ended the day.
@@ -90,6 +92,7 @@ impl Queue {
         match timer {
             // The timers are set again when the office is back online.
             SWEEP_TIMER | CLOSE_TIMER | DUE_TIMER if self.root.alone => Ok(self.draft(&at).done(Reply::None)),
+            TEXTS_TIMER => Ok(self.text_round(&at)),
             SWEEP_TIMER => Ok(self.sweep(&at)),
             CLOSE_TIMER => Ok(self.close(&at)),
             DUE_TIMER => Ok(self.with_calls_by_load(self.dues(&at), &at)),
@@ -165,15 +168,19 @@ impl Queue {
         draft.done(Reply::None)
     }
 
-    /// Returns the parts to remove: bookings and day ends of past days, and external events from before
+    /// Returns the parts to remove: bookings, codes, texts and day ends of past days, and external events from before
     /// yesterday. Yesterday's events may still be resent.
     fn parts_of_the_past(&self, at: &QueueContext<'_>) -> Vec<String> {
         let bookings = self.bookings.keys().take_while(|booking| booking.day < at.day);
         let yesterday = external::seen_prefix(plus_days(at.day, -1));
         let seen = self.seen.keys().take_while(|name| **name < yesterday);
         let ends = self.ends.values().take_while(|end| end.day < at.day);
+        let codes = self.codes.values().filter(|code| code.day < at.day);
+        let texts = self.texts.values().take_while(|text| text.day < at.day);
         bookings
             .map(|booking| booking.part_name())
+            .chain(codes.map(|code| code.part_name()))
+            .chain(texts.map(|text| text.part_name()))
             .chain(seen.cloned())
             .chain(ends.map(|end| end.part_name()))
             .take(SWEEP_PARTS_MAX)

@@ -6,6 +6,8 @@
 //! - `tickets`: issuing and moving tickets. `order`: who is called next. `windows`: windows, workstations and
 //!   automatic calls.
 //! - [`bookings`], [`hindrances`]: appointments. [`board`], [`spoken`]: the hall display and announcements.
+//! - `capacity`: the windows' room for bookings. [`guests`], [`texts`]: booking on the public pages, and its text
+//!   messages. `forecast`: expected waits.
 //! - [`statistics`], [`consultations`]: counts. [`external`]: external queue systems. [`officers`]: assigning
 //!   cases.
 //! - `day`: timers, the end of the day and cleanup. `restored`: avoiding reuse of numbers after a restore.
@@ -30,21 +32,26 @@
 pub mod board;
 pub mod bookings;
 mod builder;
+mod capacity;
 pub mod consultations;
 mod day;
 mod erase;
 pub mod external;
+mod forecast;
+pub mod guests;
 pub mod hindrances;
 pub mod numbers;
 pub mod officers;
 mod offline;
 mod order;
+mod purpose;
 mod quotas;
 mod replay;
 mod restored;
 pub mod spoken;
 pub mod statistics;
 mod subset;
+pub mod texts;
 mod tickets;
 pub mod types;
 pub mod v1;
@@ -56,11 +63,14 @@ pub use consultations::{CONSULTATIONS_PER_DAY_MAX, Consultation};
 pub use day::DayEnd;
 pub use erase::NotesErased;
 pub use external::{EXTERNAL_EVENTS_PER_DAY_MAX, ExternalEvent, ExternalEventKind, ExternalName, SeenEvent};
+pub use forecast::Forecast;
+pub use guests::{Guest, GuestBooking, GuestCommand, PhoneCode};
 pub use hindrances::Hindrance;
 pub use numbers::Numbers;
 pub use officers::{CaseAssignment, WORK_MAX};
 pub use statistics::{Consulted, Counted, Ending, Histogram, Statistics, Tally};
 pub use subset::Subset;
+pub use texts::{Recipient, TEXTS_TIMER, Text, TextState, Texted};
 pub use types::{
     CALLS_MAX, CASES_PER_TICKET_MAX, Closing, Command, Destination, Event, Move, Moved, Part, Purpose,
     REDIRECTS_MAX, Reply, Root, SWEEP_TICKETS_MAX, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef, TicketState,
@@ -71,7 +81,10 @@ pub use windows::{Unattended, WindowRecord, WindowState};
 
 use crate::{
     access,
-    entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
+    entity::{
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
+    },
+    grant::RECEIPT_PORTAL,
     level,
     message::Message,
     office_sync::{Replay, SyncedEntry},
@@ -114,6 +127,10 @@ pub struct Queue {
     ends: BTreeMap<Date, Arc<DayEnd>>,
     /// The consultations, keyed by day and number.
     consultations: BTreeMap<(Date, u32), Arc<Consultation>>,
+    /// The confirmation codes, keyed by the hash of the telephone number.
+    codes: BTreeMap<u64, PhoneCode>,
+    /// The text messages to visitors, keyed by day and body number.
+    texts: BTreeMap<(Date, u64), Arc<Text>>,
     // The remaining fields are indexes derived from those above.
     waiting: BTreeMap<Lane, BTreeSet<Rank>>,
     /// The ticket that each window holds, keyed by day and window.
@@ -272,6 +289,16 @@ impl Queue {
                     self.take_booking_out(&name);
                 }
             }
+            Some(("code", phone)) => {
+                if let Ok(phone) = phone.parse::<u64>() {
+                    self.codes.remove(&phone);
+                }
+            }
+            Some(("text", name)) => {
+                if let Some(name) = texts::parse(name, ':') {
+                    self.texts.remove(&name);
+                }
+            }
             Some(("day", day)) => {
                 if let Ok(day) = day.parse() {
                     self.ends.remove(&day);
@@ -308,6 +335,8 @@ impl Entity for Queue {
             work: BTreeMap::new(),
             ends: BTreeMap::new(),
             consultations: BTreeMap::new(),
+            codes: BTreeMap::new(),
+            texts: BTreeMap::new(),
             waiting: BTreeMap::new(),
             windows: BTreeMap::new(),
             open: BTreeSet::new(),
@@ -326,12 +355,18 @@ impl Entity for Queue {
             || !self.ends.is_empty()
             || !self.seen.is_empty()
             || !self.consultations.is_empty()
+            || !self.codes.is_empty()
+            || !self.texts.is_empty()
             || self.numbers().series > 0
             || self.numbers().asked
             || self.root.alone
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        if matches!(command, Command::ReviewBookings) {
+            // The change may have been the removal of the office.
+            return Ok(self.text_round(&self.at_office(context.directory.office(&self.id), context)));
+        }
         let at = self.at(context)?;
         if self.root.alone {
             return self.command_offline(command, &at);
@@ -388,6 +423,10 @@ impl Entity for Queue {
                 }
             }
             Event::Woke => {}
+            Event::CodeChanged(code) => {
+                self.codes.insert(code.phone, *code);
+            }
+            Event::Texted(texted) => self.put_text(Arc::clone(&texted.text)),
             Event::NotesErased(erased) => self.apply_erasure(erased),
             Event::Alone(alone) => self.root.alone = *alone,
             Event::HallLost(day) => self.root.skip_numbers(*day),
@@ -425,6 +464,8 @@ impl Entity for Queue {
             }
             Event::Cleared { parts } => parts.clone(),
             Event::NotesErased(erased) => erased.parts(),
+            Event::CodeChanged(code) => vec![code.part_name()],
+            Event::Texted(texted) => vec![texted.text.part_name()],
             Event::Woke | Event::NumbersChanged(_) | Event::Alone(_) | Event::HallLost(_) => Vec::new(),
             Event::Consulted { consultation, tallies } => {
                 tallies.iter().cloned().chain([consultation.part_name()]).collect()
@@ -453,6 +494,8 @@ impl Entity for Queue {
             "consultation" => {
                 self.consultations.get(&consultations::parse(key)?).cloned().map(Part::Consultation)
             }
+            "code" => self.codes.get(&key.parse::<u64>().ok()?).copied().map(Part::Code),
+            "text" => self.texts.get(&texts::parse(key, ':')?).cloned().map(Part::Text),
             "day" => self.ends.get(&key.parse().ok()?).cloned().map(Part::Day),
             _ => None,
         }
@@ -478,6 +521,10 @@ impl Entity for Queue {
                     queue.ends.insert(end.day, end);
                 }
                 Part::Consultation(consultation) => queue.put_consultation(consultation),
+                Part::Code(code) => {
+                    queue.codes.insert(code.phone, code);
+                }
+                Part::Text(text) => queue.put_text(text),
             }
         }
         queue
@@ -488,12 +535,18 @@ impl Entity for Queue {
         Vec::new()
     }
 
+    fn body_writes<'a>(&self, _input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
+        texts::body_writes(events)
+    }
+
     fn level(event: &Event) -> u32 {
         match event {
             Event::Moved(moved) => moved.what.level(),
             Event::NumbersChanged(_) | Event::Consulted { .. } => level::NUMBERS,
             Event::Alone(_) | Event::HallLost(_) => level::OFFICES,
             Event::NotesErased(_) => level::LIFE_CYCLE,
+            Event::CodeChanged(_) | Event::Texted(_) => level::VISITORS,
+            Event::BookingChanged(booking) if booking.guest.is_some() => level::VISITORS,
             _ => level::BASE,
         }
     }
@@ -512,6 +565,9 @@ impl Entity for Queue {
         let office = &self.id;
         match (context.origin.principal.kind.as_str(), command) {
             (_, Command::ImportBooking(_)) => access::administrator(context),
+            (_, Command::Guest(_)) if context.origin.principal.id != RECEIPT_PORTAL => {
+                Err(access::denied(context))
+            }
             ("operator", Command::CloseDay) => access::head_of(context, office),
             ("operator", Command::Book { .. } | Command::CancelBooking { .. }) => {
                 access::books_for(context, office)

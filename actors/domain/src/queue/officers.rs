@@ -62,7 +62,7 @@ impl Queue {
         }
     }
 
-    /// Decides a message from a case, the directory or the office sync entity.
+    /// Decides a message from a case, a channel, the directory or the office sync entity.
     pub(super) fn take_message(
         &self,
         source: &EntityRef,
@@ -76,6 +76,7 @@ impl Queue {
         };
         match source.kind {
             Kind::Case => {}
+            Kind::Channel => return Ok(self.take_text_answer(message, draft)),
             Kind::Directory => return self.take_block(source, message, draft),
             Kind::Outpost if source.id == self.id => {
                 let offline = match message {

@@ -25,9 +25,10 @@ impl Queue {
         at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match command {
-            Command::Book { .. } | Command::CancelBooking { .. } | Command::Attended { .. } => {
-                self.command(command, at)
-            }
+            Command::Book { .. }
+            | Command::CancelBooking { .. }
+            | Command::Guest(_)
+            | Command::Attended { .. } => self.command(command, at),
             // While the link is down, every workstation looks lost from the cluster. Accept the report but
             // start no grace period. If it were refused, the leader would keep repeating it.
             Command::Unattended { window, term } => {

@@ -1,7 +1,7 @@
 //! Applies a portal's or connector's grant to its commands in a queue: its offices and services, and its share of
 //! the bookings.
 
-use super::{Booking, BookingState, Command, Queue, builder::QueueContext};
+use super::{Booking, BookingState, Command, GuestCommand, Queue, builder::QueueContext};
 use crate::{
     access,
     directory::OpeningHours,
@@ -17,6 +17,7 @@ impl Queue {
     pub(super) fn expect_granted(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         let covers = |grant: &Grant| match command {
             Command::Book { service, .. } => grant.covers(&self.id, service),
+            Command::Guest(GuestCommand::Book(request)) => grant.covers(&self.id, &request.service),
             _ => grant.covers_office(&self.id),
         };
         if access::rights(context).is_none_or(covers) { Ok(()) } else { Err(access::not_granted(context)) }
@@ -32,7 +33,7 @@ impl Queue {
     ) -> Result<(), Refusal> {
         let by = &at.context.origin.principal;
         let Some(grant) = access::rights(at.context) else { return Ok(()) };
-        // Applicants who book with their receipts share one identity, and each of them has one booking at most.
+        // Visitors who book for themselves share one identity, and have their own bounds.
         if grant.kind == Grantee::Portal && by.id == RECEIPT_PORTAL && grant.id.is_empty() {
             return Ok(());
         }

@@ -116,6 +116,8 @@ impl Replayer<'_> {
             | Event::OutsideTaken(_)
             | Event::HallLost(_)
             | Event::NotesErased(_)
+            | Event::CodeChanged(_)
+            | Event::Texted(_)
             | Event::Alone(_) => return Err(invalid_entry("events")),
         };
         self.draft.events.extend(new.then(|| event.clone()));
@@ -334,7 +336,8 @@ impl Replayer<'_> {
                 .with("by", format!("{}/{}", other.booked_by.kind, other.booked_by.id))
                 .with("reference", other.reference.as_str())
         };
-        let mut booking = synced.clone();
+        // Only the cluster takes bookings from the public pages.
+        let mut booking = Booking { guest: None, ..synced.clone() };
         if let Some(other) = queue.booking(&synced.booking) {
             booking.booking = queue.free_name(synced.booking.day, self.draft.at)?;
             self.warning =

@@ -15,7 +15,7 @@ pub enum Subset {
     Hall,
     /// Supports [`super::Queue::board`], [`super::Queue::board_since`] and [`super::Queue::ticket`].
     Board,
-    /// Supports [`super::Queue::bookings`] and [`super::Queue::hindered`], for one day or all.
+    /// Supports [`super::Queue::bookings`], [`super::Queue::hindered`] and free slots, for one day or all.
     Bookings(Option<Date>),
     /// Supports [`super::Queue::free_slots`], and the booking queries for all days.
     Slots,
@@ -23,6 +23,10 @@ pub enum Subset {
     Statistics(Date, Date),
     /// Supports [`super::Queue::consultations`] for this day.
     Consultations(Date),
+    /// Supports [`super::Queue::forecast`] on this day, and all that `Hall` does.
+    Forecast(Date),
+    /// Supports [`super::Queue::text_of`] for this day.
+    Texts(Date),
 }
 
 impl Subset {
@@ -39,6 +43,8 @@ impl Subset {
             Self::Bookings(Some(day)) => vec![of(&format!("booking:{day}")), of("day")],
             Self::Slots => vec![of("booking"), of("day")],
             Self::Consultations(day) => vec![of(&format!("consultation:{day}"))],
+            Self::Forecast(day) => [Self::Hall.ranges(root), Self::Bookings(Some(day)).ranges(root)].concat(),
+            Self::Texts(day) => vec![of(&format!("text:{day}"))],
             Self::Statistics(from, to) if to < from => Vec::new(),
             Self::Statistics(from, to) => statistics::name_ranges(from, to).into(),
         }

@@ -80,6 +80,8 @@ impl Queue {
                 self.book(*purpose, service, category, *slot_ms, reference, at)
             }
             Command::ImportBooking(old) => self.import_booking(old, at),
+            Command::Guest(command) => self.guest_command(command, at),
+            Command::ReviewBookings => Ok(self.text_round(at)),
             Command::CancelBooking { booking } => self.cancel_booking(booking, at),
             Command::CheckIn { booking } => self.check_in(booking, at),
             Command::CloseDay => self.close_day(at),

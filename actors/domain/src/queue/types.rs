@@ -5,15 +5,19 @@
 //! same index, as do the window and booking variants, so a commit stores a part's bytes once, within its
 //! event.
 
+pub use super::purpose::Purpose;
+
 use super::{
     board::BoardEntry,
     bookings::{Booking, BookingRef},
     consultations::Consultation,
     day::DayEnd,
     external::{ExternalEvent, ExternalEventKind, ExternalName, SeenEvent},
+    guests::{GuestCommand, PhoneCode},
     numbers::Numbers,
     officers::CaseAssignment,
     statistics::{Counted, Tally},
+    texts::{Text, Texted},
     v1::TicketV1,
     windows::WindowRecord,
 };
@@ -52,47 +56,6 @@ impl TicketRef {
     /// Returns the name of the ticket's part.
     pub fn part_name(&self) -> String {
         format!("ticket:{}:{}", self.day, self.number)
-    }
-}
-
-/// The purpose of a visit (R-Q2).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Purpose {
-    Apply,
-    AskStatus,
-    CollectResult,
-    Other,
-}
-
-impl Purpose {
-    pub const ALL: [Self; 4] = [Self::Apply, Self::AskStatus, Self::CollectResult, Self::Other];
-
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Apply => "apply",
-            Self::AskStatus => "ask-status",
-            Self::CollectResult => "collect-result",
-            Self::Other => "other",
-        }
-    }
-
-    /// Returns the prefix of a ticket without a service. All prefixes are Russian letters.
-    pub const fn prefix(self) -> char {
-        match self {
-            Self::Apply => 'У',
-            Self::AskStatus => 'С',
-            Self::CollectResult => 'Р',
-            Self::Other => 'П',
-        }
-    }
-
-    /// The validation message for a service group that uses a purpose's prefix.
-    pub const OTHER_PREFIXES: &str = "another letter than У, С, Р, П: tickets without a service have these";
-
-    /// Returns true if the prefix is reserved for a purpose. A service may not use it, or its visitors and
-    /// the purpose's would be called to each other's windows.
-    pub fn has_prefix(prefix: char) -> bool {
-        Self::ALL.iter().any(|purpose| purpose.prefix() == prefix)
     }
 }
 
@@ -215,9 +178,17 @@ pub enum Command {
         note: String,
     },
     ImportBooking(Box<super::bookings::OldBooking>),
+    /// A visitor books, moves or cancels on the public pages.
+    Guest(GuestCommand),
+    /// A node reports a change that may hinder booked visits, so that their visitors are warned.
+    ReviewBookings,
 }
 
 rows! { Command {
+    // A node sends these as the portal `RECEIPT_PORTAL`, for the callers of `AppointmentService`.
+    Self::Guest(GuestCommand::Cancel { .. }) => completes(&[], &["portal"]).since(level::VISITORS),
+    Self::Guest(_) => begins(&[], &["portal"]).since(level::VISITORS),
+    Self::ReviewBookings => completes(&[], NODE).since(level::VISITORS),
     Self::ImportBooking(_) =>
         begins(&["/okno.v1.MigrationService/ImportBooking"], crate::command::ADMINS).since(level::SERVICES),
     Self::TakeTicket { .. } => begins(&["/okno.v1.QueueService/TakeTicket"], HALL),
@@ -275,6 +246,8 @@ impl Command {
             | Self::Attended { .. }
             | Self::Book { .. }
             | Self::ImportBooking(_)
+            | Self::Guest(_)
+            | Self::ReviewBookings
             | Self::CancelBooking { .. }
             | Self::CheckIn { .. }
             | Self::CloseDay
@@ -584,6 +557,8 @@ pub enum Event {
     /// Visitors may hold tickets of this day that were never synced to the cluster.
     HallLost(Date),
     NotesErased(Box<super::NotesErased>),
+    CodeChanged(PhoneCode),
+    Texted(Texted),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -614,6 +589,10 @@ pub enum Reply {
     /// The reply to an external event, with the ticket that it concerned.
     Outside(Option<Arc<Ticket>>),
     Consultation(Arc<Consultation>),
+    /// The confirmation code was wrong, and nothing was booked.
+    CodeWrong {
+        guesses_left: u8,
+    },
 }
 
 impl Reply {
@@ -627,6 +606,7 @@ impl Reply {
             | Self::Window(_)
             | Self::Booking(_)
             | Self::DayClosed { .. }
+            | Self::CodeWrong { .. }
             | Self::Consultation(_) => None,
         }
     }
@@ -644,6 +624,7 @@ impl Reply {
             | Self::Booking(_)
             | Self::DayClosed { .. }
             | Self::Outside(_)
+            | Self::CodeWrong { .. }
             | Self::Consultation(_) => None,
         }
     }
@@ -684,6 +665,8 @@ pub struct Root {
 /// | `work:<case>` | a case's assignment to an officer |
 /// | `day:2026-11-21` | the end of a day |
 /// | `consultation:2026-11-21:0007` | a consultation |
+/// | `code:<hash>` | a telephone number's confirmation code |
+/// | `text:2026-11-21:<body>` | a text message to a visitor |
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Ticket(Arc<TicketV1>),
@@ -696,4 +679,6 @@ pub enum Part {
     Window(Arc<WindowRecord>),
     Booking(Arc<Booking>),
     Consultation(Arc<Consultation>),
+    Code(PhoneCode),
+    Text(Arc<Text>),
 }

@@ -139,6 +139,7 @@ fn a_new_booking_evicts_the_oldest_cancelled_one_when_full() {
                 booked_ms: world.now_ms,
                 booked_by: world.origin.principal.clone(),
                 state: at.map_or(BookingState::Booked, |at_ms| BookingState::Cancelled { at_ms }),
+                guest: None,
             };
             (part, Part::Booking(Arc::new(booking)))
         });

@@ -215,6 +215,7 @@ fn samples(level: u32) -> Samples {
             booked_ms: AT_MS - 1,
             booked_by: origin("portal", "region", "").principal,
             state,
+            guest: None,
         });
         all.add(&format!("queue part booking {n}"), &queue::Part::Booking(Arc::clone(&booking)));
         all.add(&format!("queue event booking {n}"), &queue::Event::BookingChanged(Arc::clone(&booking)));

@@ -250,6 +250,7 @@ impl Runner {
                 late_joins_queue: args.take("late-joins") != "no",
                 weight: number(args, "weight", usual.booking.weight),
                 cancel_minutes: number(args, "cancel", usual.booking.cancel_minutes),
+                capacity: Default::default(),
             },
         };
         // `2026-03-09:600-900` sets a special day, and `none` removes them all.

@@ -171,7 +171,9 @@ impl Office {
         let now_ms = self.stamp(now);
         self.deliver(now_ms)?;
         let set = self.with_queue(|_, queue| Ok(queue.timers().to_vec()))?;
-        for timer in set.into_iter().flatten().filter(|timer| timer.due_ms <= now_ms) {
+        // The cluster sends the text messages to visitors, also while the office is offline.
+        let own = set.into_iter().flatten().filter(|timer| timer.name != okno_domain::queue::TEXTS_TIMER);
+        for timer in own.filter(|timer| timer.due_ms <= now_ms) {
             if self.engine.get(Cf::Timer, &keys::timer(&timer))?.is_some() {
                 self.step(Work::Timer(timer), now_ms)?;
                 self.deliver(now_ms)?;

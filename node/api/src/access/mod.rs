@@ -151,6 +151,7 @@ const NON_COMMAND_RULES: &[Rule] = &[
     // A consultation's note is also free text.
     personal(rule("/okno.v1.QueueService/ListConsultations", &[Operator, Auditor, Admin])),
     rule("/okno.v1.QueueService/ListSlots", CLIENTS),
+    rule("/okno.v1.QueueService/GetWaits", &[Operator, Workstation, Kiosk, Board, Auditor, Admin]),
     rule("/okno.v1.QueueService/GetQueueStatistics", &[Operator, Connector, Auditor, Admin]),
     stream(rule(
         "/okno.v1.QueueService/WatchBoard",
@@ -298,6 +299,15 @@ const NON_COMMAND_RULES: &[Rule] = &[
     rule("/okno.v1.ApplicantService/ListVisitSlots", &[Web]),
     rule("/okno.v1.ApplicantService/BookVisit", &[Web]),
     rule("/okno.v1.ApplicantService/CancelVisit", &[Web]),
+    // Anybody may make these calls through the public pages. A secret link stands for a booking or a ticket.
+    rule("/okno.v1.AppointmentService/ListAppointmentOffices", &[Web]),
+    rule("/okno.v1.AppointmentService/ListAppointmentTimes", &[Web]),
+    rule("/okno.v1.AppointmentService/SendAppointmentCode", &[Web]),
+    rule("/okno.v1.AppointmentService/BookAppointment", &[Web]),
+    rule("/okno.v1.AppointmentService/GetAppointment", &[Web]),
+    rule("/okno.v1.AppointmentService/MoveAppointment", &[Web]),
+    rule("/okno.v1.AppointmentService/CancelAppointment", &[Web]),
+    rule("/okno.v1.AppointmentService/GetPlace", &[Web]),
     rule("/okno.v1.MarkService/CheckMark", &[Kiosk, Web]),
     rule("/okno.v1.MarkService/GetMarkSummary", &[Operator, Auditor, Admin]),
     rule("/okno.v1.MarkService/GetMarkRules", &[Operator, Auditor, Admin]),

@@ -6,6 +6,7 @@
 pub mod access;
 pub mod accounts;
 pub(crate) mod applicants;
+pub(crate) mod appointments;
 pub(crate) mod audit;
 pub(crate) mod authority;
 pub(crate) mod blanks;
@@ -53,9 +54,13 @@ use std::sync::Arc;
 /// which need a node's tables of office servers and of callers, and its key.
 pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     accounts::routes(routes, sessions, web);
-    // Both features accept a receipt code. They share one limit, so that a caller does not get two sets of guesses.
+    // These features accept a receipt code. They share one limit, so that a caller does not get several sets of guesses.
     let tries = applicants::receipt_limiters();
     applicants::routes(routes, tries.clone());
+    // Tickets and text messages name the same address as receipts.
+    let mut addresses = [&web.public_address].into_iter().chain(&web.addresses);
+    let public_address = addresses.find(|one| !one.is_empty()).map_or("", |one| one.trim_end_matches('/'));
+    appointments::routes(routes, tries.clone(), public_address);
     ratings::routes(routes, tries);
     audit::routes(routes);
     authority::routes(routes);
@@ -84,7 +89,7 @@ pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     offices::routes(routes);
     privacy::routes(routes);
     publication::routes(routes);
-    queue::routes(routes);
+    queue::routes(routes, public_address);
     region::routes(routes);
     registers::routes(routes);
     reports::routes(routes);

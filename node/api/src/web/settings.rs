@@ -23,8 +23,8 @@ section! {
         /// ratings and public registers. Expose it to the internet instead of `listen`. It uses the same certificate.
         public_listen: Option<SocketAddr> = None;
         /// The URL at which applicants reach the public pages, directly or through a proxy, e.g.
-        /// "https://status.mfc.example". Their forms are accepted from it, and receipts print it. If empty,
-        /// receipts print the first of `addresses`.
+        /// "https://status.mfc.example". Their forms are accepted from it, and receipts, tickets and
+        /// text messages name it. If empty, they name the first of `addresses`.
         public_address: String = String::new();
         /// The maximum number of connections to `public_listen`, and at most an eighth of the process's file
         /// descriptors.

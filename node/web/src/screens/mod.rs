@@ -8,6 +8,7 @@ pub mod audit;
 mod authority;
 mod blanks;
 pub mod board;
+mod booking;
 mod call_centre;
 mod cases;
 mod complaints;
@@ -62,6 +63,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(admin::routes())
         .merge(editor::routes())
         .merge(applicant::routes())
+        .merge(booking::routes())
         .merge(audit::routes())
         .merge(absences::routes())
         .merge(authority::routes())
@@ -101,6 +103,7 @@ pub fn public_routes() -> Router<Arc<App>> {
     Router::new()
         .route("/language", axum::routing::post(sign_in::language))
         .merge(applicant::routes())
+        .merge(booking::routes())
         .merge(ratings::routes())
         .merge(public::routes(true))
         .merge(sight::routes())

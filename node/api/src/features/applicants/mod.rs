@@ -97,10 +97,18 @@ fn visited_offices(case: &Case) -> impl Iterator<Item = &str> {
 
 /// Attributes a request to the principal `portal/receipt`, because the applicants' pages are part of the
 /// region's own portal.
-fn as_portal(request: WriteRequest) -> WriteRequest {
+pub(crate) fn as_portal(request: WriteRequest) -> WriteRequest {
     WriteRequest {
         principal: Principal { kind: "portal".to_owned(), id: okno_domain::grant::RECEIPT_PORTAL.to_owned() },
         ..request
+    }
+}
+
+/// Returns what an applicant who books a visit for this case comes for.
+pub(crate) fn visit_purpose(case: &Case) -> Purpose {
+    match case.applicant_state() {
+        State::ReadyForIssue => Purpose::CollectResult,
+        _ => Purpose::Other,
     }
 }
 
@@ -127,8 +135,14 @@ impl Backend {
                 .bookings()
                 .filter(|booking| booking.reference == reference && booking.state == BookingState::Booked);
             self.with_queue_context(office, &self.query.world().directory, |context| {
-                own.map(|booking| queue::convert::booking(office, booking, queue.hindrance(booking, context)))
-                    .collect()
+                own.map(|booking| {
+                    let link = context.directory.key().zip(booking.guest);
+                    v1::Booking {
+                        link: link.map(|(key, guest)| key.booking_link(office, guest.id)).unwrap_or_default(),
+                        ..queue::convert::booking(office, booking, queue.hindrance(booking, context))
+                    }
+                })
+                .collect()
             })
         }))
     }
@@ -216,7 +230,7 @@ async fn list_visit_slots(
     let office = case.applicant_office();
     let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
     let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
-    let slots = backend.free_slots(&queue, &case.head().service, day);
+    let slots = backend.free_slots(&queue, (visit_purpose(&case), &case.head().service), day);
     Ok(v1::ListVisitSlotsResponse { meta, slots: slots.into_iter().filter_map(timestamp).collect() })
 }
 
@@ -239,12 +253,8 @@ async fn book_visit(
             "a visit is booked for this case: cancel it first",
         ));
     }
-    let purpose = match case.applicant_state() {
-        State::ReadyForIssue => Purpose::CollectResult,
-        _ => Purpose::Other,
-    };
     let command = Command::Book {
-        purpose,
+        purpose: visit_purpose(&case),
         slot_ms: queue::convert::moment_from("slot", message.slot)?,
         service: case.head().service.clone(),
         category: String::new(),

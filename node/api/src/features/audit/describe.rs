@@ -49,6 +49,8 @@ const METHODS: Texts = &[
     ("ListCaseNotices", "Просмотр уведомлений заявителю", "Viewing an applicant's notices"),
     ("GetProgress", "Проверка хода дела по коду расписки", "Checking a case by its receipt code"),
     ("GetCaseByTelephone ListCallerCases", "Справка по телефону", "Inquiry by telephone"),
+    ("SendAppointmentCode", "Отправка кода для записи", "Sending a code for a booking"),
+    ("BookAppointment MoveAppointment CancelAppointment", "Запись на сайте", "Booking on the site"),
     ("GetDraft", "Просмотр черновика", "Viewing a draft"),
     (
         "ListBookings ListConsultations",

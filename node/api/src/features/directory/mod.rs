@@ -346,11 +346,10 @@ async fn put_queue_settings(
 ) -> Result<v1::PutQueueSettingsResponse, Failure> {
     let office = backend.resolve_office(message.settings.as_ref().map_or("", |settings| &settings.office));
     let mut settings = message.settings;
-    if let Some(settings) = settings.as_mut().filter(|settings| settings.rating_needs_code.is_none()) {
-        // Older programs do not know this setting, and must not switch it off.
+    if let Some(settings) = &mut settings {
         backend.read_barrier(&context, None).await?;
-        let retained = backend.query.world().directory.queue_settings(&office).rating_needs_code;
-        settings.rating_needs_code = Some(retained);
+        let directory = backend.query.world().directory.clone();
+        queue::settings::retain_unknown(settings, directory.queue_settings(&office));
     }
     let command = queue::settings::command(settings)?;
     let (meta, version) = backend.directory_command(&context, request, command).await?;

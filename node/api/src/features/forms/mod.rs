@@ -249,8 +249,11 @@ async fn render_ticket(
     context: CallContext,
     message: v1::RenderTicketRequest,
 ) -> Result<v1::RenderTicketResponse, Failure> {
-    let v1::RenderTicketRequest { office, number, service, ahead, taken_at } = message;
-    check_lengths([("number", &number), ("service", &service), ("ahead", &ahead)])?;
+    let v1::RenderTicketRequest { office, number, service, ahead, taken_at, wait, place_url } = message;
+    check_lengths([("number", &number), ("service", &service), ("ahead", &ahead), ("wait", &wait)])?;
+    if place_url.len() > 200 {
+        return Err(Failure::field("place_url", "слишком длинно", "expected at most 200 bytes"));
+    }
     let office = backend.caller_office(&context, &office).await?;
     let directory = backend.query.world().directory.clone();
     let taken_ms = taken_at.map_or(now(&backend, &context).at_ms, |time| time.seconds.saturating_mul(1_000));
@@ -261,6 +264,8 @@ async fn render_ticket(
         number,
         service,
         ahead,
+        wait,
+        place_url,
     };
     Ok(v1::RenderTicketResponse { sheet: backend.render_form(Form::Ticket, "", ticket).await?.html })
 }

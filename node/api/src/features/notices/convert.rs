@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 const SMS_MAX: usize = 670;
 /// The template variables of a fictional case: name, value, and whether the value may be empty in a real
 /// case.
-const EXAMPLE: [(&str, &str, bool); 9] = [
+const EXAMPLE: [(&str, &str, bool); 13] = [
     ("number", "42000000017", true),
     ("office", "МФЦ на Тихой", false),
     ("address", "г. Примерск, ул. Тихая, д. 1", true),
@@ -34,6 +34,10 @@ const EXAMPLE: [(&str, &str, bool); 9] = [
     ("service", "Выдача примерной справки", false),
     ("reason", "не хватает примерного документа", true),
     ("refusal", "да", true),
+    ("code", "052916", false),
+    ("day", "16.03.2026", false),
+    ("time", "10:30", false),
+    ("link", "https://mfc.example/public/booking/tikhaya.0123456789abcdef.0123456789abcdef01234567", true),
 ];
 
 /// The subject and text that a connector reports after sending a notice. Both are empty if it does not report
@@ -110,7 +114,7 @@ pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
     for template in rules.templates.iter().filter(|template| template.way != Method::Call) {
         let (occasion, way) = (template.occasion.name(), template.way);
         let mut filled = |key: &str, source: &str| {
-            let checked = fill(source, way, true).and_then(|_| fill(source, way, false));
+            let checked = fill(source, template, true).and_then(|_| fill(source, template, false));
             checked.unwrap_or_else(|fault| {
                 faults.insert(format!("on.{occasion}.{key}"), fault);
                 String::new()
@@ -127,11 +131,12 @@ pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
     }
 }
 
-fn fill(source: &str, way: Method, sparse: bool) -> Result<String, String> {
-    let facts = EXAMPLE.into_iter().filter(|(name, ..)| way.facts().any(|fact| fact == *name));
+fn fill(source: &str, template: &notice::Template, sparse: bool) -> Result<String, String> {
+    let (way, names) = (template.way, template.occasion.facts(template.way));
+    let facts = EXAMPLE.into_iter().filter(|(name, ..)| names.contains(name));
     let facts = facts.map(|(name, text, optional)| (name, if sparse && optional { "" } else { text }));
     let text = okno_templates::render_text(source, &facts.collect::<BTreeMap<_, _>>())
-        .map_err(|error| format!("{error}; its facts are {}", way.facts().collect::<Vec<_>>().join(", ")))?;
+        .map_err(|error| format!("{error}; its facts are {}", names.join(", ")))?;
     match text.trim() {
         "" if !sparse => Err("a template that gives some text".to_owned()),
         text if way == Method::Sms && text.chars().count() > SMS_MAX => {

@@ -78,6 +78,13 @@ fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
             if let Some(queue) = queue.filter(|queue| queue.value.day() == Some(today)) {
                 put_waits(&mut entry, &queue.value, now_ms);
             }
+            entry.expected_wait_minutes = backend.read_hall(&office.code, |queue, context| {
+                queue.forecast(context).newcomer_minutes.filter(|_| !queue.is_offline())
+            })?;
+            if backend.books_guests() {
+                let nearest = backend.nearest_slot(&office.code, Queue::first_free_slot)?;
+                entry.nearest_slot = nearest.and_then(crate::wire::timestamp);
+            }
             all.push(entry);
         }
         Ok(all)

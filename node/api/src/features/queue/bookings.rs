@@ -1,5 +1,5 @@
 //! Read-only views of booked visits: free slots, the list of bookings, and hindrances (reasons why a visit
-//! cannot take place). They use the queue's own rules, but change nothing.
+//! cannot take place). They use the queue's own rules, but change no booking.
 
 use super::{convert, settings};
 use crate::{
@@ -8,22 +8,26 @@ use crate::{
     failure::Failure,
     features::directory::lookup,
     middleware::CallContext,
+    platform::link_needed_for,
     wire::{self, required},
 };
+use futures::future::join_all;
 use jiff::civil::Date;
 use okno_domain::{
     directory::{Command, Directory},
     entity::{Context, Entity, EntityRef, EventMeta, Fence, Kind, Origin, Principal},
     grant::Grant,
-    queue::{Booking, Queue, Subset},
+    queue::{self, Booking, Purpose, Queue, Subset},
+    registry::AnyCommand,
     time::local_date,
 };
 use okno_infra::identity;
 use okno_proto::v1;
 use prost::Message;
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 const PAGE: (u32, u32) = (100, 500);
+const REVIEW_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The set of bookings to count.
 #[derive(Debug, Clone, Copy)]
@@ -61,13 +65,30 @@ impl Backend {
     }
 
     /// Returns the slots that can be booked now.
-    pub(crate) fn free_slots(&self, queue: &Queue, service: &str, day: Date) -> Vec<i64> {
+    pub(crate) fn free_slots(&self, queue: &Queue, visit: (Purpose, &str), day: Date) -> Vec<i64> {
         let directory = self.query.world().directory.clone();
-        self.with_queue_context(queue.office(), &directory, |context| queue.free_slots(service, day, context))
+        self.with_queue_context(queue.office(), &directory, |context| {
+            queue.free_slots_for(visit, day, usize::MAX, context)
+        })
+    }
+
+    /// Refuses booking at an offline office server if the office counts its windows. The cluster goes on booking
+    /// meanwhile, and only one side can know which windows are still free.
+    pub(crate) fn expect_booking_here(&self, office: &str) -> Result<(), Failure> {
+        let by_windows = self.query.world().directory.queue_settings(office).booking.capacity.by_windows;
+        if by_windows && self.platform.office().is_some() {
+            return Err(link_needed_for(
+                "Без связи с центром записать нельзя. Посетитель может записаться на сайте или через колл-центр",
+                "booking needs the line; the visitor can book on the site or through the call centre",
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the number of bookings in `scope` that cannot take place after the committed `change`. Returns
     /// `None` if they cannot be counted, for example because this node has not applied the change in time.
+    ///
+    /// It also has the queues warn the visitors who get text messages.
     pub(crate) async fn hindered_after(
         &self,
         context: &CallContext,
@@ -80,21 +101,36 @@ impl Backend {
             let offset_minutes = directory.office(office).map_or(0, |office| office.utc_offset_minutes);
             local_date(self.query.applied().1, offset_minutes)
         };
-        let count =
-            |office: &str, day| {
-                let queue = self.blocking_read(|| self.query.queue(office, Subset::Bookings(day))).ok()?;
-                let Some(queue) = queue else { return Some(0) };
-                Some(self.with_queue_context(office, &directory, |context| {
-                    queue.value.hindered(day, context).len()
-                }))
-            };
-        let hindered = match scope {
-            BookingScope::Office(office) => count(office, None)?,
-            BookingScope::Today(office) => count(office, Some(today(office)))?,
+        let offices: Vec<(&str, Option<Date>)> = match scope {
+            BookingScope::Office(office) => vec![(office, None)],
+            BookingScope::Today(office) => vec![(office, Some(today(office)))],
             BookingScope::AllOffices => {
-                directory.offices().map(|office| count(&office.code, None)).sum::<Option<_>>()?
+                directory.offices().map(|office| (office.code.as_str(), None)).collect()
             }
         };
+        let (mut hindered, mut reviews) = (0, Vec::new());
+        for (office, day) in offices {
+            let queue = self.blocking_read(|| self.query.queue(office, Subset::Bookings(day))).ok()?;
+            let Some(queue) = queue else { continue };
+            let found =
+                self.with_queue_context(office, &directory, |context| queue.value.hindered(day, context));
+            hindered += found.len();
+            if found.iter().any(|(booking, _)| booking.guest.is_some_and(|guest| guest.phone.is_some())) {
+                reviews.push(EntityRef { kind: Kind::Queue, id: office.to_owned() });
+            }
+        }
+        // If a review is lost, the queue's next round of text messages finds the same bookings.
+        if self.platform.office().is_none() {
+            let review = |target| {
+                self.internal_command(
+                    target,
+                    AnyCommand::Queue(queue::Command::ReviewBookings),
+                    "",
+                    REVIEW_TIMEOUT,
+                )
+            };
+            join_all(reviews.into_iter().map(review)).await;
+        }
         u32::try_from(hindered).ok()
     }
 

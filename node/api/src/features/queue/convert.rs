@@ -211,6 +211,7 @@ pub fn booking(office: &str, booking: &Booking, hindrance: Option<Hindrance>) ->
             Some(Hindrance::OfficeRemoved) => v1::BookingHindrance::OfficeRemoved,
         }
         .into(),
+        link: String::new(),
     }
 }
 

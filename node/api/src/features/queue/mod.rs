@@ -7,6 +7,7 @@ pub(crate) mod convert;
 pub(crate) mod external;
 pub(crate) mod settings;
 pub(crate) mod stream;
+mod waits;
 
 use self::bookings::BookingScope;
 use crate::{
@@ -20,7 +21,7 @@ use crate::{
 };
 use okno_domain::{
     entity::{Entity, EntityRef, Kind},
-    queue::{Command, Queue, Reply, Subset, Ticket},
+    queue::{Command, Purpose, Queue, Reply, Subset, Ticket},
     time::local_date,
 };
 use okno_proto::v1::{self};
@@ -91,7 +92,7 @@ fn named(ticket: Option<v1::TicketRef>) -> Result<okno_domain::queue::TicketRef,
 }
 
 /// Registers the handlers of `okno.v1.QueueService`.
-pub fn routes(routes: &mut Routes) {
+pub fn routes(routes: &mut Routes, public_address: &str) {
     routes
         .offline()
         .write(take_ticket)
@@ -122,6 +123,7 @@ pub fn routes(routes: &mut Routes) {
         .unary(get_queue_statistics)
         .stream(watch_board)
         .stream(watch_queue);
+    routes.offline().with(Arc::<str>::from(public_address)).unary(waits::get_waits);
     routes.online().write(tell_outside_event);
 }
 
@@ -454,6 +456,7 @@ async fn book_slot(
     message: v1::BookSlotRequest,
 ) -> Result<v1::BookSlotResponse, Failure> {
     let office = backend.resolve_office(&message.office);
+    backend.expect_booking_here(&office)?;
     let command = Command::Book {
         purpose: convert::purpose_from(message.purpose)?,
         slot_ms: convert::moment_from("slot", message.slot)?,
@@ -509,10 +512,11 @@ async fn list_slots(
     let day = date("day", &message.day)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
     backend.check_device(&context, &message.office)?;
+    backend.expect_booking_here(&message.office)?;
     let meta = backend.read_meta();
     let queue = backend.queue_of(&context, &message.office, Subset::Slots).await?;
     let queue = queue.map_or_else(|| Queue::empty(&message.office), |read| read.value);
-    let slots = backend.free_slots(&queue, &message.service, day);
+    let slots = backend.free_slots(&queue, (Purpose::Apply, &message.service), day);
     Ok(v1::ListSlotsResponse { meta, slots: slots.into_iter().filter_map(wire::timestamp).collect() })
 }
 

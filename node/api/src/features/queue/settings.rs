@@ -8,8 +8,8 @@ use crate::{
 use jiff::civil::Date;
 use okno_domain::{
     directory::{
-        BookingSettings, CLOSED_DAYS_MAX, Command, DayHours, ExternalSystem, PriorityCategory, QueueSettings,
-        ServiceGroup, ServiceSlots, SpecialDay, Timetable,
+        BookingSettings, CLOSED_DAYS_MAX, Capacity, Command, DayHours, ExternalSystem, PlannedBreak,
+        PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots, SpecialDay, Timetable,
     },
     time::plus_days,
     typed,
@@ -159,7 +159,54 @@ fn booking_from(booking: v1::BookingSettings) -> Converted<BookingSettings> {
         late_joins_queue: booking.late_joins_queue.unwrap_or(default.late_joins_queue),
         weight: number_or("settings.booking.weight", booking.weight, default.weight)?,
         cancel_minutes: of("cancel_minutes", booking.cancel_minutes, default.cancel_minutes)?,
+        capacity: Capacity {
+            by_windows: booking.by_windows.unwrap_or(default.capacity.by_windows),
+            walk_in_percent: number_or(
+                "settings.booking.walk_in_percent",
+                booking.walk_in_percent,
+                default.capacity.walk_in_percent,
+            )?,
+            breaks: booking.breaks.iter().map(|text| break_from(text)).collect::<Converted<_>>()?,
+        },
     })
+}
+
+/// Parses a break such as `13:00-14:00`, or `12.00 – 12.45 3` for window 3.
+fn break_from(text: &str) -> Converted<PlannedBreak> {
+    let minute = |text: &str| {
+        let (hour, minute) = text.split_once([':', '.'])?;
+        let (hour, minute): (u16, u16) = (hour.parse().ok()?, minute.parse().ok()?);
+        (hour <= 24 && minute < 60).then(|| hour * 60 + minute)
+    };
+    let parsed = text.split_once(['-', '–', '—']).and_then(|(from, rest)| {
+        let (until, window) = rest.trim().split_once(char::is_whitespace).unwrap_or((rest.trim(), ""));
+        let (from_minute, until_minute) = (minute(from.trim())?, minute(until)?);
+        Some(PlannedBreak { window: window.trim().to_owned(), from_minute, until_minute })
+    });
+    parsed.ok_or_else(|| {
+        Failure::field(
+            "settings.booking.breaks",
+            "нужно время и, если перерыв не у всех, номер окна: 12:00-12:45 3",
+            "expected a time and, unless all windows take the break, a window: 12:00-12:45 3",
+        )
+    })
+}
+
+fn break_text(one: &PlannedBreak) -> String {
+    let [from, until] =
+        [one.from_minute, one.until_minute].map(|minute| format!("{:02}:{:02}", minute / 60, minute % 60));
+    format!("{from}-{until} {}", one.window).trim_end().to_owned()
+}
+
+/// Fills in the settings that older programs do not know from those in force, so that they do not reset them.
+pub fn retain_unknown(settings: &mut v1::QueueSettings, present: &QueueSettings) {
+    settings.rating_needs_code.get_or_insert(present.rating_needs_code);
+    let (booking, capacity) = (settings.booking.get_or_insert_default(), &present.booking.capacity);
+    if booking.by_windows.is_none() && booking.breaks.is_empty() {
+        booking.breaks = capacity.breaks.iter().map(break_text).collect();
+    }
+    booking.by_windows.get_or_insert(capacity.by_windows);
+    booking.walk_in_percent.get_or_insert(u32::from(capacity.walk_in_percent));
 }
 
 /// Converts the settings in force, including defaults, to protobuf.
@@ -239,6 +286,9 @@ fn booking(booking: &BookingSettings) -> v1::BookingSettings {
         late_joins_queue: Some(booking.late_joins_queue),
         weight: Some(u32::from(booking.weight)),
         cancel_minutes: Some(u32::from(booking.cancel_minutes)),
+        by_windows: Some(booking.capacity.by_windows),
+        walk_in_percent: Some(u32::from(booking.capacity.walk_in_percent)),
+        breaks: booking.capacity.breaks.iter().map(break_text).collect(),
     }
 }
 
@@ -271,6 +321,19 @@ mod tests {
         let day = jiff::civil::date(2026, 11, 4);
         let days = vec![SpecialDay { day, opens_minute: 600, closes_minute: 900 }];
         assert_eq!(put(&days), Ok(Command::PutTimetable { settings: Box::new(settings.clone()), days }));
+    }
+
+    #[test]
+    fn an_older_program_keeps_the_offices_rule_for_slots() {
+        let mut present = QueueSettings::default();
+        let breaks =
+            ["13:00-14:00", " 9.30 – 9.45  12А"].map(|text| break_from(text).expect("a break")).to_vec();
+        assert_eq!(breaks.iter().map(break_text).collect::<Vec<_>>(), ["13:00-14:00", "09:30-09:45 12А"]);
+        assert!(["обед", "13-14", "13:00-9999:00"].iter().all(|text| break_from(text).is_err()));
+        present.booking.capacity = Capacity { by_windows: true, walk_in_percent: 30, breaks };
+        let mut older = v1::QueueSettings::default();
+        retain_unknown(&mut older, &present);
+        assert_eq!(from(Some(older)), Ok(present));
     }
 
     #[test]

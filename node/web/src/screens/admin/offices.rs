@@ -232,7 +232,22 @@ async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
             return Err(PageError::new(l, label).with_field("office.code", label));
         }
     };
-    put(&admin, &fields, office, version).await
+    let code = office.code.clone();
+    let saved = put(&admin, &fields, office, version).await?;
+    if admin.has_editions() {
+        // A new office starts with the rules that older offices have to switch on.
+        let asked = v1::GetQueueSettingsRequest { office: code, ..Default::default() };
+        let found = admin.call(asked).await?;
+        let mut settings = found.settings.unwrap_or_default();
+        let booking = settings.booking.get_or_insert_default();
+        if !booking.by_windows() {
+            booking.by_windows = Some(true);
+            settings.rating_needs_code = Some(true);
+            let meta = forms::meta_seen(fields.get("request"), 1, found.version);
+            admin.put(v1::PutQueueSettingsRequest { meta, settings: Some(settings) }).await?;
+        }
+    }
+    Ok(saved)
 }
 
 #[derive(Debug, Deserialize)]

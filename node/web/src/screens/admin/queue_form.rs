@@ -47,8 +47,9 @@ const WAITING: [NumericSetting; 9] = numbers! {
     kiosk_pause_seconds: "Пауза между одинаковыми талонами, секунд (0 — без паузы)" "A kiosk does not repeat a ticket within, s (0: it does)";
 };
 
-const BOOKING: [NumericSetting; 6] = numbers! {
+const BOOKING: [NumericSetting; 7] = numbers! {
     booking.step_minutes: "Шаг записи, мин" "Step between slots, min";
+    booking.walk_in_percent: "Время окон для посетителей без записи, %" "Share of the windows' time for walk-in visitors, %";
     booking.horizon_days: "Запись открыта вперёд на, дней" "Days that can be booked ahead";
     booking.early_minutes: "Отметиться можно заранее за, мин" "Check in before the slot, min";
     booking.late_minutes: "Опоздавшего ждём, мин" "The slot is kept for, min";
@@ -129,7 +130,14 @@ pub fn markup(l: Language, settings: &QueueSettings, services: &[&v1::ServiceSum
         section.panel {
             h2 { (l.t("Запись на время", "Booking")) }
             (checkbox("booking.enabled", booking.enabled(), l.t("Запись открыта", "Booking is open")))
+            (checkbox("booking.by_windows", booking.by_windows(), l.t("Считать места по окнам, длительности услуги и перерывам", "Count the places by windows, the service's duration and breaks")))
+            p { small { (l.t("Без этого на каждую услугу записывается один человек за раз, сколько бы ни было окон. Длительность услуги — это её шаг записи.", "Without this, each service takes one visitor at a time, however many windows there are. A service's duration is its step.")) } }
             (numbers(l, &BOOKING, &mut settings))
+            div.field {
+                label for="settings.booking.breaks" { (l.t("Ежедневные перерывы", "Daily breaks")) }
+                textarea id="settings.booking.breaks" name="settings.booking.breaks" rows="3" { (booking.breaks.join("\n")) }
+                small { (l.t("По одному в строке: 13:00-14:00 для всех окон, 12:00-12:45 3 для окна 3", "One a line: 13:00-14:00 for all windows, 12:00-12:45 3 for window 3")) }
+            }
             (checkbox("booking.late_joins_queue", booking.late_joins_queue(), l.t("Опоздавший получает обычный талон, а не отказ", "Who comes late gets an ordinary ticket, no refusal")))
         }
         section.panel {
@@ -395,6 +403,9 @@ pub fn parse(l: Language, fields: &Fields, mut settings: QueueSettings) -> PageR
     let booking = settings.booking.get_or_insert_default();
     booking.enabled = Some(fields.has("booking.enabled"));
     booking.late_joins_queue = Some(fields.has("booking.late_joins_queue"));
+    booking.by_windows = Some(fields.has("booking.by_windows"));
+    let breaks = fields.get("settings.booking.breaks").lines().map(str::trim);
+    booking.breaks = breaks.filter(|line| !line.is_empty()).map(str::to_owned).collect();
     booking.services = parse.slots(&booking.services);
     if parse.invalid.fields.is_empty() { Ok(settings) } else { Err(parse.invalid) }
 }

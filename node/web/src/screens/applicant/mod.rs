@@ -9,6 +9,8 @@ pub(super) mod progress;
 mod visits;
 mod wording;
 
+pub(super) use visits::hindrance_text;
+
 use crate::{
     error::{PageError, PageResult},
     server::App,
@@ -32,7 +34,7 @@ pub(super) const CODE_DIGITS: usize = 6;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/status", get(begin).post(show))
-        .route("/status/times", get(begin).post(visits::times))
+        .route("/status/times", get(begin).post(super::booking::for_case))
         .route("/status/book", get(begin).post(visits::book))
         .route("/status/cancel", get(begin).post(visits::cancel))
 }

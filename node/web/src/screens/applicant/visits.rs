@@ -1,24 +1,19 @@
-//! Lets an applicant list free time slots by day, book a visit and cancel it.
+//! A case's booked visits on its status page. The times are chosen on the pages of [`crate::screens::booking`].
 
-use super::{ReceiptForm, explain_lockout, frame, progress};
+use super::{ReceiptForm, explain_lockout, progress};
 use crate::{
     error::PageResult,
     forms,
+    screens::booking::{address, moment},
     ui::{
         Language,
-        parts::{empty_message, note, request},
-        time,
+        parts::{note, request},
     },
     visit::Visit,
 };
 use axum::Form;
-use futures::future::try_join_all;
-use jiff::ToSpan;
 use maud::{Markup, html};
 use okno_client::v1::{self, BookingHindrance, CaseState};
-
-/// The number of days ahead for which slots are listed. It matches the default booking horizon of an office.
-const DAYS_AHEAD: i64 = 14;
 
 /// Renders the applicant's booked visits, or a button to book one.
 pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse) -> Markup {
@@ -31,11 +26,14 @@ pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressRespon
                 p { strong { (moment(l, visit.slot.as_ref(), progress.utc_offset_minutes)) } }
                 @if let Some(words) = hindrance_text(l, visit.hindrance()) {
                     (note(l, false, words))
-                    p { (l.t("Отмените эту запись и выберите другое время.", "Cancel this appointment and choose another time.")) }
+                    p { (l.t("Приносим извинения. Пожалуйста, выберите другое время.", "We are sorry. Please choose another time.")) }
                 }
                 p {
                     (l.t("Код для терминала в зале: ", "Code for the kiosk in the hall: ")) strong.code { (name.code) } ". "
                     (l.t("Он даст вам талон.", "It gives you your ticket."))
+                }
+                @if !visit.link.is_empty() {
+                    p { a href=(address(l, &visit.link, "", &[])) { (l.t("Перенести запись или добавить её в календарь", "Move the booking, or add it to a calendar")) } }
                 }
                 form method="post" action="/status/cancel" {
                     (request()) (asked.fields())
@@ -55,7 +53,7 @@ pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressRespon
 }
 
 /// Returns the reason why a booked visit cannot take place, or `None` if it can.
-fn hindrance_text(l: Language, hindrance: BookingHindrance) -> Option<&'static str> {
+pub fn hindrance_text(l: Language, hindrance: BookingHindrance) -> Option<&'static str> {
     Some(match hindrance {
         BookingHindrance::Unspecified => return None,
         BookingHindrance::Closed => {
@@ -70,51 +68,7 @@ fn hindrance_text(l: Language, hindrance: BookingHindrance) -> Option<&'static s
     })
 }
 
-fn moment(l: Language, slot: Option<&prost_types::Timestamp>, offset: i32) -> String {
-    let day = time::local(slot, offset).map(|at| time::long_day(at.date(), l)).unwrap_or_default();
-    format!("{day}, {}", time::clock(slot, offset))
-}
-
-/// Renders all free slots on one page, so that booking takes a single tap.
-pub async fn times(visit: Visit, Form(asked): Form<ReceiptForm>) -> PageResult<Markup> {
-    let l = visit.l;
-    let receipt = asked.receipt();
-    let query = v1::GetProgressRequest { receipt: receipt.clone(), ..Default::default() };
-    let place = visit.call(query).await.map_err(explain_lockout)?;
-    let offset = place.utc_offset_minutes;
-    let today = time::today(offset);
-    let days = (0..DAYS_AHEAD).filter_map(|days| today.checked_add(days.days()).ok());
-    let free = try_join_all(days.map(async |day| {
-        let request = v1::ListVisitSlotsRequest {
-            receipt: receipt.clone(),
-            day: day.to_string(),
-            ..Default::default()
-        };
-        Ok((day, visit.call(request).await?.slots))
-    }));
-    let mut free = free.await.map_err(explain_lockout)?;
-    free.retain(|(_, slots)| !slots.is_empty());
-    let title = l.t("Когда вам удобно?", "When does it suit you?");
-    let content = html! {
-        h1 { (title) }
-        p { (place.office_name) ", " (place.office_address) }
-        @if free.is_empty() {
-            (empty_message(l.t("Свободного времени нет. Можно прийти без записи и взять талон.", "There is no free time. You can come without and take a ticket.")))
-        }
-        form.times method="post" action="/status/book" {
-            (request()) (asked.fields())
-            @for (place, (day, slots)) in free.iter().enumerate() {
-                details open[place == 0] {
-                    summary { (time::long_day(*day, l)) }
-                    div { @for slot in slots { button.second name="slot" value=(slot.seconds) { (time::clock(Some(slot), offset)) } } }
-                }
-            }
-        }
-        form.more method="post" action="/status" { (asked.fields()) button.second { "← " (l.t("Назад к делу", "Back to the case")) } }
-    };
-    Ok(frame(l, title, content))
-}
-
+/// Books a visit without a page of its own, as a cluster below feature level 9 does.
 pub async fn book(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup> {
     let request = v1::BookVisitRequest {
         meta: forms::meta(&form.request, 0),

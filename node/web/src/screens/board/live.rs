@@ -1,4 +1,4 @@
-//! A board's WebSocket connection, which pushes the current calls, the time and the announcements to speak.
+//! A board's WebSocket connection, which pushes the calls, the waiting tickets, the time and the announcements to speak.
 //!
 //! A board must never look live when its data is stale. The connection is accepted only once the first frame
 //! has arrived, and is closed as soon as the cluster fails a liveness check. The page then reports the outage
@@ -40,6 +40,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long a new call blinks, in milliseconds.
 const BLINK_MS: i64 = 30_000;
+/// The number of waiting tickets that fit in one row.
+const WAITING_MAX: usize = 8;
 
 pub async fn serve(
     device: Device,
@@ -95,11 +97,12 @@ async fn follow(
 ) {
     let (mut down, mut up) = socket.split();
     let frames = stream::unfold(watch, async |mut watch| Some((watch.next().await, watch)));
-    let probes = stream::unfold((), async |()| {
-        sleep(PROBE_INTERVAL).await;
-        let answer = timeout(PROBE_TIMEOUT, office(&device, &config.office)).await;
-        matches!(answer, Ok(Ok(_))).then_some(((), ()))
+    let probes = stream::unfold(Duration::ZERO, async |pause| {
+        sleep(pause).await;
+        let waits = timeout(PROBE_TIMEOUT, probe(&device, &config.office)).await.ok().flatten();
+        waits.map(|waits| (waits, PROBE_INTERVAL))
     });
+    let mut waits = v1::GetWaitsResponse::default();
     tokio::pin!(frames, probes);
     let mut ping = interval(PING_INTERVAL);
     let mut last_pong = Instant::now();
@@ -120,7 +123,10 @@ async fn follow(
                     return;
                 }
             }
-            asked = probes.next() => if asked.is_none() { return },
+            asked = probes.next() => match asked {
+                Some(fresh) => waits = fresh,
+                None => return,
+            },
             frame = frames.next() => match frame {
                 Some(Ok(frame)) => board.take(&frame),
                 _ => return,
@@ -132,6 +138,7 @@ async fn follow(
             "parts": {
                 "clock": time::now(offset).strftime("%H:%M").to_string(),
                 "calls": rows(device.l, &entries, time::now_ms()).into_string(),
+                "waiting": waiting(device.l, &waits, &board.entries()).into_string(),
             },
             "event": { "calls": announcements(&entries) },
         });
@@ -142,6 +149,37 @@ async fn follow(
             return;
         }
         last_sent = update;
+    }
+}
+
+/// Checks that the cluster answers, and returns the expected waits. A node of the previous release gives none.
+async fn probe(device: &Device, code: &str) -> Option<v1::GetWaitsResponse> {
+    match device.call(v1::GetWaitsRequest { office: code.to_owned(), ..Default::default() }).await {
+        Ok(waits) => Some(waits),
+        Err(_) => office(device, code).await.ok().map(|_| v1::GetWaitsResponse::default()),
+    }
+}
+
+/// Renders the next waiting tickets with their expected waits. `called` may be newer than `waits`.
+fn waiting(l: Language, waits: &v1::GetWaitsResponse, called: &[&BoardEntry]) -> Markup {
+    let is_called = |number: &str| {
+        called.iter().any(|entry| entry.ticket.as_ref().is_some_and(|one| one.number == number))
+    };
+    let tickets: Vec<&v1::TicketWait> = waits.waiting.iter().filter(|one| !is_called(&one.number)).collect();
+    let minutes = |minutes: u32| match minutes {
+        0 | 1 => l.t("скоро", "soon").to_owned(),
+        _ => format!("≈ {minutes} {}", l.t("мин", "min")),
+    };
+    html! {
+        p {
+            span { (l.t("В очереди: ", "Waiting: ")) (tickets.len()) }
+            @if let Some(newcomer) = waits.newcomer_minutes { " " span.expected { (l.t("С новым талоном вызовут: ", "A new ticket is called: ")) (minutes(newcomer)) } }
+        }
+        @if !tickets.is_empty() {
+            ol { @for ticket in tickets.iter().take(WAITING_MAX) {
+                li { strong { (ticket.number) } @if let Some(own) = ticket.expected_minutes { " " small { (minutes(own)) } } }
+            } }
+        }
     }
 }
 

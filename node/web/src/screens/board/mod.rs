@@ -82,6 +82,7 @@ async fn show(device: Device, Query(config): Query<BoardConfig>) -> PageResult {
         h1.unseen { (l.t("Табло", "Board")) }
         div.hall { span { (office.name) } span #clock {} }
         div #calls { p.idle { (l.t("Загружаем вызовы…", "Loading…")) } }
+        div #waiting {}
         p #mute hidden role="alert" {
             (l.t("Звук не работает: следите за номерами на экране.", "There is no sound: watch the numbers on the screen."))
         }

@@ -1,6 +1,6 @@
 //! Appointments: who is expected today, who has arrived, and booking on behalf of a phone caller (R-Q1).
 
-use super::{frame, services, ticket};
+use super::{commands::purpose_page, frame, services, ticket};
 use crate::{
     error::PageResult,
     forms,
@@ -107,6 +107,36 @@ pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageRe
         @else { (table(l, &all, &services, day == today, offset)) }
     };
     Ok(frame(&signed, l.t("Запись", "Appointments"), content))
+}
+
+/// `GET /desk/booked?day=…&booked=…`: opens the case for which a visitor booked, at its handing out if it is ready.
+/// Without such a case, it opens the page for the visit's purpose.
+pub async fn open_case(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Redirect> {
+    signed.require_role(&["officer", "head"])?;
+    let office = signed.office()?;
+    let all = every!(
+        signed.call,
+        ListBookingsRequest { office: office.code.clone(), day: query.day.clone() },
+        bookings
+    );
+    let booking =
+        all.into_iter().find(|one| one.booking.as_ref().is_some_and(|name| name.code == query.booked));
+    let booking = booking.unwrap_or_default();
+    let mut case = None;
+    if !booking.reference.is_empty() {
+        let filter =
+            Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number(booking.reference.clone())) });
+        // A portal's reference may be any text, and an offline office knows only its open cases.
+        let found = signed.call(v1::ListCasesRequest { filter, ..Default::default() }).await;
+        case = found.ok().and_then(|found| found.cases.into_iter().next());
+    }
+    Ok(Redirect::to(&match case {
+        Some(case) if case.state() == v1::CaseState::ReadyForIssue => {
+            format!("/handing-out/{}", case.case_id)
+        }
+        Some(case) => format!("/cases/{}", case.case_id),
+        None => purpose_page(booking.purpose()).0.to_owned(),
+    }))
 }
 
 fn days(today: Date) -> impl Iterator<Item = Date> {

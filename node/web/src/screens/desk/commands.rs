@@ -108,8 +108,23 @@ fn no_show(_: &SignedIn, _: &CommandForm) -> PageResult<i32> {
     Ok(VisitOutcome::NoShow.into())
 }
 
+/// Returns the page on which a ticket's visitor is served: its address, and the button label in Russian and English.
+pub fn work_page(ticket: &v1::Ticket) -> (String, &'static str, &'static str) {
+    match &ticket.booking {
+        // A visit that was booked for a case names the case's service, and is no new application.
+        Some(booking) if ticket.purpose() != VisitPurpose::Apply && !ticket.service.is_empty() => {
+            let params = [("day", booking.day.as_str()), ("booked", booking.code.as_str())];
+            (url_with("/desk/booked", &params), "Открыть дело", "Open the case")
+        }
+        _ => {
+            let (path, russian, english) = purpose_page(ticket.purpose());
+            (path.to_owned(), russian, english)
+        }
+    }
+}
+
 /// Returns the page that handles a visit purpose: its path, and the button label in Russian and English.
-pub fn work_page(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str) {
+pub fn purpose_page(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str) {
     match purpose {
         VisitPurpose::CollectResult => ("/handing-out", "Перейти к выдаче", "Hand out"),
         VisitPurpose::AskStatus => ("/cases", "Найти дело", "Find the case"),
@@ -125,7 +140,7 @@ async fn begin(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
         window: own_window(&signed, &act)?,
     };
     let ticket = signed.call(request).await?.ticket.unwrap_or_default();
-    Ok(Redirect::to(work_page(ticket.purpose()).0).into_response())
+    Ok(Redirect::to(&work_page(&ticket).0).into_response())
 }
 
 /// Finishes a visit. If a reception is half done it asks for confirmation first, so that a key pressed too

@@ -47,6 +47,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/desk/unfinished", get(ticket::unfinished))
         .route("/desk/bookings", get(bookings::show))
         .route("/desk/book", get(bookings::choose).post(bookings::book))
+        .route("/desk/booked", get(bookings::open_case))
         .route("/desk/came", post(bookings::check_in))
         .route("/desk/unbook", post(bookings::cancel))
         .merge(commands::routes())
@@ -200,7 +201,8 @@ fn row(l: Language, ticket: &v1::Ticket, params: &ListParams, services: &names::
         tr id=(ticket.number) {
             th scope="row" {
                 a href=(url_with("/desk/ticket", &[("of", &name(ticket))])) { (ticket.number) }
-                @if ticket.priority { " " span.tag { (l.t("льгота", "priority")) } }
+                @if !ticket.category.is_empty() { " " span.tag { (l.t("льгота", "priority")) } }
+                @if ticket.booking.is_some() { " " span.tag { (l.t("по записи", "booked")) } }
                 @if !ticket.bound_window.is_empty() { " " span.tag { (l.t("к окну", "to window")) " " (ticket.bound_window) } }
             }
             td { @if ticket.service.is_empty() { (labels::purpose(l, ticket.purpose())) } @else { (names::named(services, &ticket.service)) } }

@@ -139,7 +139,7 @@ fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
 fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     let since =
         time::running_within(ticket.begun_at.as_ref(), SERVICE_NORM, l.t("дольше нормы", "beyond the norm"));
-    let (place, russian, english) = work_page(ticket.purpose());
+    let (place, russian, english) = work_page(ticket);
     html! {
         (visitor(l, ticket, "in-service", html! { (l.t("на приёме", "in service")) " " (since) }))
         a.button.second href=(place) data-key="F8" { (l.t(russian, english)) " " kbd { "F8" } }

@@ -9,6 +9,7 @@ mod hours;
 mod keys;
 mod rating;
 mod refusal;
+mod status;
 mod ticket;
 
 use crate::{
@@ -35,6 +36,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/kiosk/setup", get(setup).post(set_up))
         .merge(choose::routes())
         .merge(rating::routes())
+        .merge(status::routes())
         .merge(ticket::routes())
 }
 
@@ -148,7 +150,14 @@ async fn begin(device: Device) -> PageResult<Markup> {
                     (tile(labels::purpose(l, VisitPurpose::Apply), l.t("Паспорт, регистрация, пособия и другие услуги", "Passport, registration, benefits and other services")))
                 }
                 (purpose(VisitPurpose::CollectResult, "collect", l.t("Готовый документ или письмо", "A finished document or a letter")))
-                (purpose(VisitPurpose::AskStatus, "status", l.t("Пригодится расписка", "Your receipt will help")))
+                @if device.visit.is_offline() {
+                    (purpose(VisitPurpose::AskStatus, "status", l.t("Пригодится расписка", "Your receipt will help")))
+                } @else {
+                    a.tile href=(status::PATH) {
+                        (icon("status"))
+                        (tile(labels::purpose(l, VisitPurpose::AskStatus), l.t("По расписке, без очереди", "By your receipt, without queueing")))
+                    }
+                }
                 (purpose(VisitPurpose::Other, "question", l.t("Если не знаете, что выбрать, нажмите сюда", "If you do not know what to choose, tap here")))
                 a.tile.booked href="/kiosk/booking" {
                     (icon("booking"))

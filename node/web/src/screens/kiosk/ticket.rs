@@ -5,10 +5,11 @@ use super::{choose::title, frame, keys, office, prints, refusal, screen};
 use crate::{
     error::PageResult,
     forms,
+    screens::booking::place::{ahead_text, wait_text},
     screens::names,
     screens::prints::sheet,
     server::App,
-    ui::{Language, counted, labels, parts::request, time},
+    ui::{labels, parts::request, time},
     visit::Device,
 };
 use axum::{
@@ -17,8 +18,9 @@ use axum::{
     response::{IntoResponse, Redirect, Response},
     routing::get,
 };
-use maud::{Markup, html};
+use maud::{Markup, PreEscaped, html};
 use okno_client::v1::{self, TicketState};
+use qrcode::{QrCode, render::svg};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -212,12 +214,20 @@ async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: b
         "" => ahead.map(|ahead| ahead_text(l, ahead)).unwrap_or_default(),
         window => format!("{} {window}", l.t("Вас уже ждут: окно", "You are awaited: window")),
     };
+    // The ticket is valid without the forecast, which a node of the previous release does not give.
+    let asked =
+        v1::GetWaitsRequest { read: None, office: office.code.clone(), number: ticket.number.clone() };
+    let v1::GetWaitsResponse { waiting, place_url, .. } = device.call(asked).await.unwrap_or_default();
+    let minutes = waiting.iter().find(|one| one.number == ticket.number).and_then(|one| one.expected_minutes);
+    let wait = minutes.map(|minutes| wait_text(l, minutes)).unwrap_or_default();
     let request = v1::RenderTicketRequest {
         office: office.code.clone(),
         number: ticket.number.clone(),
         service: service.clone(),
         ahead: ahead.clone(),
         taken_at: ticket.taken_at,
+        wait: wait.clone(),
+        place_url: place_url.clone(),
     };
     let rendered = if paper { device.call(request).await.ok() } else { None };
     Ok(html! {
@@ -226,33 +236,22 @@ async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: b
             p.ticket { (ticket.number) }
             p.service { (service) }
             @if !ahead.is_empty() { p.ahead { (ahead) } }
+            @if !wait.is_empty() { p.ahead.expected { (wait) } }
+            @if let Some(picture) = qr_code(&place_url) {
+                div.follow data-url=(place_url) {
+                    div aria-hidden="true" { (picture) }
+                    p { (l.t("Наведите камеру телефона, чтобы следить за очередью", "Point your phone's camera here to follow the queue")) }
+                }
+            }
             p.moment { (time::moment(ticket.taken_at.as_ref(), office.utc_offset_minutes)) }
         }
         @if let Some(rendered) = rendered { (sheet(l, &rendered.sheet, false)) }
     })
 }
 
-fn ahead_text(l: Language, ahead: u32) -> String {
-    match (ahead, l) {
-        (0, _) => l.t("Вы следующий", "You are next").to_owned(),
-        (_, Language::Russian) => {
-            format!("Перед вами {}", counted(u64::from(ahead), ["человек", "человека", "человек"]))
-        }
-        (1, Language::English) => "1 person before you".to_owned(),
-        (_, Language::English) => format!("{ahead} people before you"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn visitors_read_how_many_are_before_them() {
-        let russian = |ahead| ahead_text(Language::Russian, ahead);
-        assert_eq!(
-            [russian(0), russian(1), russian(22)],
-            ["Вы следующий", "Перед вами 1 человек", "Перед вами 22 человека"]
-        );
-    }
+fn qr_code(address: &str) -> Option<Markup> {
+    let code = QrCode::new(address).ok().filter(|_| !address.is_empty())?;
+    let picture = code.render::<svg::Color<'_>>().min_dimensions(160, 160).build();
+    // The renderer emits only numbers and colours, so its output needs no escaping. HTML has no XML declaration.
+    Some(PreEscaped(picture[picture.find("<svg")?..].to_owned()))
 }

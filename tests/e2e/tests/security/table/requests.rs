@@ -47,6 +47,7 @@ impl Values {
             "TicketRef": {"day": ticket.day, "number": ticket.number},
             "BookingRef": {"day": booking.day, "code": booking.code},
             "Receipt": {"number": number, "code": objects.code},
+            "AppointmentSubject": {"receipt": {"number": number, "code": objects.code}},
             "CaseFilter": {"office": {"office": office}},
             "EntityRef": {"kind": "case", "id": id},
             "NamedFile": {"id": file, "name": "скан.png"},
@@ -82,7 +83,7 @@ impl Values {
             "GetFile.id": file, "GetFileContent.id": file, "GetSheet.file": objects.sheet,
             "GetRegisterEntry.number": objects.entry, "GetChannelBody.letter": 1,
             "ListBookings.day": booking.day, "ListAuditRecords.principal": null, "ListCallerCases.code": objects.code,
-            "RenderTicket.number": ticket.number,
+            "SendAppointmentCode.phone": "+79990000000", "RenderTicket.number": ticket.number,
             "FindCaseStatus.query": number, "first_day": ticket.day, "last_day": ticket.day,
         });
         let writes = json!({

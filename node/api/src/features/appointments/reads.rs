@@ -1,0 +1,178 @@
+//! The reads of `okno.v1.AppointmentService`. Every field is listed explicitly, because anybody may call them.
+
+use super::{State, Subject, admit, short, subject_of};
+use crate::{
+    attempts::address_key,
+    backend::Backend,
+    failure::Failure,
+    features::queue::convert,
+    middleware::CallContext,
+    wire::{date_opt, required, timestamp},
+};
+use okno_domain::{
+    directory::Office,
+    entity::Context,
+    level,
+    queue::{Purpose, Queue, Subset, TicketState, guests::confirms_phones},
+    refusal::{SERVICE_UNKNOWN, TICKET_UNKNOWN, refuse},
+};
+use okno_proto::v1;
+
+/// The maximum number of offices in a response, which bounds its cost and the size of the page.
+const OFFICES_MAX: usize = 40;
+
+fn office(office: &Office) -> v1::AppointmentOffice {
+    v1::AppointmentOffice {
+        code: office.code.clone(),
+        name: office.name.clone(),
+        address: office.address.clone(),
+        phone: office.details.phone.clone(),
+        utc_offset_minutes: office.utc_offset_minutes,
+        nearest_slot: None,
+    }
+}
+
+impl Backend {
+    fn appointment_office(&self, code: &str) -> Option<v1::AppointmentOffice> {
+        self.query.world().directory.office(code).map(office)
+    }
+
+    fn appointment_service(&self, code: &str) -> Option<v1::Text> {
+        let world = self.query.world();
+        let service =
+            world.catalogue.service_on(code, self.catalogue_day()).or(world.catalogue.service(code))?;
+        Some(v1::Text { ru: service.name.of(false).to_owned(), en: service.name.of(true).to_owned() })
+    }
+
+    /// Returns true if the cluster's feature level lets visitors book on the public pages.
+    pub(crate) fn books_guests(&self) -> bool {
+        level::allows(self.platform.level(), level::VISITORS)
+    }
+}
+
+pub(super) async fn list_offices(
+    (backend, shared): State,
+    context: CallContext,
+    message: v1::ListAppointmentOfficesRequest,
+) -> Result<v1::ListAppointmentOfficesResponse, Failure> {
+    short("service", required("service", &message.service)?).and(short("find", &message.find))?;
+    admit(&shared.reads, &address_key(&context))?;
+    backend.read_barrier(&context, None).await?;
+    let (meta, world, service) = (backend.read_meta(), backend.query.world(), message.service.as_str());
+    let service_name =
+        backend.appointment_service(service).ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN)))?;
+    let plain = |text: &str| text.to_lowercase().replace('ё', "е");
+    let (words, today) = (plain(&message.find), backend.catalogue_day());
+    let mut matching = world.directory.offices().filter(|one| {
+        let text = plain(&format!("{} {}", one.name, one.address));
+        words.split_whitespace().all(|word| text.contains(word))
+            && world.catalogue.offered(service, &one.code, today).is_ok()
+    });
+    let mut offices = Vec::new();
+    for one in matching.by_ref().take(OFFICES_MAX) {
+        let nearest = backend.blocking_read(|| {
+            backend.nearest_slot(&one.code, |queue, day, context| {
+                queue.free_slots_for((Purpose::Apply, service), day, 1, context).first().copied()
+            })
+        })?;
+        let nearest_slot = nearest.filter(|_| backend.books_guests()).and_then(timestamp);
+        offices.push(v1::AppointmentOffice { nearest_slot, ..office(one) });
+    }
+    offices.sort_by_key(|one| one.nearest_slot.map_or(i64::MAX, |slot| slot.seconds));
+    let truncated = matching.next().is_some();
+    Ok(v1::ListAppointmentOfficesResponse { meta, service_name: Some(service_name), offices, truncated })
+}
+
+pub(super) async fn list_times(
+    state: State,
+    context: CallContext,
+    message: v1::ListAppointmentTimesRequest,
+) -> Result<v1::ListAppointmentTimesResponse, Failure> {
+    let (backend, shared) = &state;
+    let wanted = date_opt("day", &message.day)?;
+    admit(&shared.reads, &address_key(&context))?;
+    backend.read_barrier(&context, None).await?;
+    let meta = backend.read_meta();
+    let Subject { office, purpose, service, case_number } =
+        subject_of(&state, &context, message.subject.unwrap_or_default()).await?;
+    let service_name =
+        backend.appointment_service(&service).ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN)))?;
+    let (level_low, bookable) = (!backend.books_guests(), backend.bookable_days(&office));
+    let answer = |queue: &Queue, hall: &Context<'_>| {
+        let open = if level_low { !case_number.is_empty() } else { queue.takes_guests(hall) };
+        let free = |day, most| queue.free_slots_for((purpose, service.as_str()), day, most, hall);
+        let offered =
+            |day| purpose != Purpose::Apply || hall.catalogue.offered(&service, &office, day).is_ok();
+        let days: Vec<_> =
+            bookable.into_iter().filter(|day| open && offered(*day) && !free(*day, 1).is_empty()).collect();
+        let day = wanted.filter(|day| days.contains(day)).or(days.first().copied());
+        v1::ListAppointmentTimesResponse {
+            meta,
+            office: backend.appointment_office(&office),
+            service_name: Some(service_name),
+            days: days.iter().map(ToString::to_string).collect(),
+            day: day.map(|day| day.to_string()).unwrap_or_default(),
+            slots: day.into_iter().flat_map(|day| free(day, usize::MAX)).filter_map(timestamp).collect(),
+            confirms_phone: !level_low && confirms_phones(hall),
+            level_low,
+        }
+    };
+    backend.blocking_read(|| backend.read_queue(&office, Subset::Slots, answer))
+}
+
+pub(super) async fn get_appointment(
+    (backend, shared): State,
+    context: CallContext,
+    message: v1::GetAppointmentRequest,
+) -> Result<v1::GetAppointmentResponse, Failure> {
+    admit(&shared.reads, &address_key(&context))?;
+    backend.read_barrier(&context, None).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let (office, id) = backend.open_link(&message.link)?;
+    let (booking, hindrance) = backend.guest_booking(&office, id)?;
+    let settings = world.directory.queue_settings(&office);
+    Ok(v1::GetAppointmentResponse {
+        meta,
+        booking: Some(v1::Booking {
+            reference: String::new(),
+            ..convert::booking(&office, &booking, hindrance)
+        }),
+        office: backend.appointment_office(&office),
+        service_name: backend.appointment_service(&booking.service),
+        minutes: u32::from(settings.step_minutes(&booking.service)),
+        early_minutes: u32::from(settings.booking.early_minutes),
+        moves: booking.guest.map_or(0, |guest| u32::from(guest.moves)),
+        texted: booking.guest.is_some_and(|guest| guest.phone.is_some()),
+    })
+}
+
+pub(super) async fn get_place(
+    (backend, shared): State,
+    context: CallContext,
+    message: v1::GetPlaceRequest,
+) -> Result<v1::GetPlaceResponse, Failure> {
+    short("link", &message.link)?;
+    admit(&shared.reads, &address_key(&context))?;
+    backend.read_barrier(&context, None).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let unknown = || Failure::Refused(refuse(TICKET_UNKNOWN));
+    let opened = world.directory.key().and_then(|key| key.open_place_link(&message.link));
+    let (office, name) = opened.ok_or_else(unknown)?;
+    let answer = |queue: &Queue, hall: &Context<'_>| {
+        let ticket = queue.ticket(&name)?;
+        let mut wait = v1::TicketWait { number: name.number.clone(), ..Default::default() };
+        let mut place =
+            v1::GetPlaceResponse { meta, office: backend.appointment_office(office), ..Default::default() };
+        if !queue.is_offline() {
+            place.state = convert::state(&ticket.state).into();
+            place.window = ticket.state.window().unwrap_or_default().to_owned();
+            if ticket.state == TicketState::Waiting {
+                let own = queue.forecast(hall).waiting.into_iter().find(|(one, _)| one.ticket == name);
+                wait.expected_minutes = own.and_then(|(_, minutes)| minutes);
+                wait.ahead = queue.ahead_of(ticket, hall);
+            }
+        }
+        Some(v1::GetPlaceResponse { wait: Some(wait), ..place })
+    };
+    backend.blocking_read(|| backend.read_hall(office, answer))?.ok_or_else(unknown)
+}

@@ -1,0 +1,120 @@
+//! A booking as an iCalendar file (RFC 5545). The event keeps its id when the booking is moved or cancelled, so a
+//! calendar that imports the new file updates it.
+
+use super::{Guest, address, explain, service_name};
+use crate::{
+    error::PageResult,
+    ui::{Language, time},
+};
+use axum::{extract::Path, response::IntoResponse};
+use http::header;
+use jiff::Timestamp;
+use okno_client::v1::{self, BookingHindrance, BookingState};
+use sha2::{Digest, Sha256};
+
+/// The maximum length of a line in bytes, without its line break (section 3.1).
+const LINE_BYTES_MAX: usize = 75;
+
+pub async fn serve(Guest(visit): Guest, Path(link): Path<String>) -> PageResult {
+    let found = visit.call(v1::GetAppointmentRequest { link: link.clone() }).await.map_err(explain)?;
+    let site = &visit.app.settings.public_address;
+    let page =
+        if site.is_empty() { String::new() } else { format!("{site}{}", address(visit.l, &link, "", &[])) };
+    let headers = [
+        (header::CONTENT_TYPE, "text/calendar; charset=utf-8"),
+        (header::CONTENT_DISPOSITION, "attachment; filename=\"visit.ics\""),
+    ];
+    Ok((headers, file(visit.l, &found, (&link, &page), time::now_ms() / 1_000)).into_response())
+}
+
+fn utc(seconds: i64) -> String {
+    Timestamp::from_second(seconds).unwrap_or_default().strftime("%Y%m%dT%H%M%SZ").to_string()
+}
+
+/// Escapes a value of the type TEXT (section 3.3.11).
+fn text(value: &str) -> String {
+    let escaped = value.replace('\\', "\\\\").replace(';', "\\;").replace(',', "\\,").replace('\n', "\\n");
+    escaped.chars().filter(|one| !one.is_control()).collect()
+}
+
+/// Folds a line between characters, and ends it.
+fn folded(line: &str) -> String {
+    let (mut all, mut bytes) = (String::new(), 0);
+    for one in line.chars() {
+        if bytes + one.len_utf8() > LINE_BYTES_MAX {
+            all.push_str("\r\n ");
+            bytes = 1;
+        }
+        all.push(one);
+        bytes += one.len_utf8();
+    }
+    all + "\r\n"
+}
+
+fn file(
+    l: Language,
+    found: &v1::GetAppointmentResponse,
+    (link, page): (&str, &str),
+    now_seconds: i64,
+) -> String {
+    let (booking, office) =
+        (found.booking.clone().unwrap_or_default(), found.office.clone().unwrap_or_default());
+    let start = booking.slot.unwrap_or_default().seconds;
+    let off =
+        booking.state() == BookingState::Cancelled || booking.hindrance() != BookingHindrance::Unspecified;
+    let summary =
+        text(&format!("{}: {}", l.t("МФЦ", "Service centre"), service_name(l, found.service_name.as_ref())));
+    let code = booking.booking.as_ref().map_or("", |name| name.code.as_str());
+    let description = format!("{}: {code}\n{page}", l.t("Код записи", "Booking code"));
+    let lines = [
+        "BEGIN:VCALENDAR".to_owned(),
+        "VERSION:2.0".to_owned(),
+        "PRODID:-//Okno//Booking//RU".to_owned(),
+        "BEGIN:VEVENT".to_owned(),
+        format!("UID:{}@okno", hex::encode(&Sha256::digest(link)[..16])),
+        format!("SEQUENCE:{}", found.moves * 2 + u32::from(off)),
+        format!("DTSTAMP:{}", utc(now_seconds)),
+        format!("DTSTART:{}", utc(start)),
+        format!("DTEND:{}", utc(start + i64::from(found.minutes) * 60)),
+        format!("STATUS:{}", if off { "CANCELLED" } else { "CONFIRMED" }),
+        format!("SUMMARY:{summary}"),
+        format!("LOCATION:{}", text(&format!("{}, {}", office.name, office.address))),
+        format!("DESCRIPTION:{}", text(description.trim_end())),
+        "BEGIN:VALARM".to_owned(),
+        "ACTION:DISPLAY".to_owned(),
+        "TRIGGER:-PT2H".to_owned(),
+        format!("DESCRIPTION:{summary}"),
+        "END:VALARM".to_owned(),
+        "END:VEVENT".to_owned(),
+        "END:VCALENDAR".to_owned(),
+    ];
+    lines.iter().map(|line| folded(line)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_calendar_file_folds_its_lines_and_keeps_names_as_text() {
+        let slot = Some(prost_types::Timestamp { seconds: 1_798_000_000, nanos: 0 });
+        let name = "Очень длинное название вымышленного офиса; первый этаж\r\nEND:VEVENT".to_owned();
+        let found = v1::GetAppointmentResponse {
+            booking: Some(v1::Booking { slot, ..Default::default() }),
+            office: Some(v1::AppointmentOffice {
+                name, address: "ул. Тихая".into(), ..Default::default()
+            }),
+            minutes: 15,
+            ..Default::default()
+        };
+        let written = file(Language::Russian, &found, ("secret", ""), 0);
+        assert!(
+            written.ends_with("END:VCALENDAR\r\n")
+                && written.split("\r\n").all(|line| line.len() <= LINE_BYTES_MAX)
+        );
+        let unfolded = written.replace("\r\n ", "");
+        assert!(unfolded.contains("DTSTART:20261223T042640Z\r\nDTEND:20261223T044140Z\r\n"), "{unfolded}");
+        assert!(unfolded.contains("офиса\\; первый этаж\\nEND:VEVENT\\, ул. Тихая\r\n"), "{unfolded}");
+        assert!(!unfolded.contains("secret"));
+    }
+}
