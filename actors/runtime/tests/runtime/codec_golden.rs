@@ -509,6 +509,7 @@ fn every_record_encoding_is_unchanged() {
             }
             if level >= okno_domain::level::ACCESS {
                 crate::access_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::booking_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::staff_samples::records().into_iter().for_each(|record| written.add(record));
                 let (segment, hash) = ("2-1000-1-0123456789ab".into(), "ab".repeat(32));
                 let lost = Some(TrailLoss { sequence: 5, found_ms: START_MS });

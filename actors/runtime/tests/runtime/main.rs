@@ -6,6 +6,7 @@ mod allocations;
 mod application_samples;
 mod async_reply_samples;
 mod bench;
+mod booking_samples;
 mod canary_samples;
 mod case_lists;
 mod catalogue_samples;

@@ -3,6 +3,7 @@
 mod accessibility;
 mod audit;
 mod blanks;
+mod booking;
 mod clumsy_input;
 mod compatibility;
 mod complex;

@@ -15,15 +15,15 @@ use serde_json::json;
 const VISIT_BYTES_MAX: u64 = 50_000;
 const PHONE: (u32, u32) = (390, 900);
 
-struct Walk {
-    phone: Browser,
+pub struct Walk {
+    pub phone: Browser,
     /// The transferred size of the styles, scripts and images, which all pages share.
     shared_bytes: u64,
 }
 
 impl Walk {
     /// Opens a page in a fresh browser with scripts, and weighs everything that the page loads.
-    async fn begin(address: &str) -> Self {
+    pub async fn begin(address: &str) -> Self {
         // Browsers do not list the service worker among a page's resources, so it is fetched by its own name.
         const WEIGH: &str = "return fetch('/worker.js', { cache: 'no-store' }).then((got) => got.text())
             .then(() => new Promise((done) => {
@@ -43,7 +43,7 @@ impl Walk {
     }
 
     /// Waits for a page, and checks its accessibility, width, weight and the origins of what it loads.
-    async fn check(&self, css: &str, text: &str) {
+    pub async fn check(&self, css: &str, text: &str) {
         const FACTS: &str = "const named = [...document.querySelectorAll('[src], link')].map((one) => one.src ?? one.href);
             const loaded = performance.getEntriesByType('resource').map((one) => one.name);
             return {
