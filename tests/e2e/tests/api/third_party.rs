@@ -8,7 +8,6 @@ use okno_e2e::people::{self, QUIET_OFFICE as OFFICE};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 /// Time limit for an example to print its next line; longer than any interruption that the test causes.
@@ -51,12 +50,11 @@ fn tools(name: &str) -> PathBuf {
     folder
 }
 
-/// The examples, ready to be run. The tests of this program run side by side and share them: one sets them up, the others wait.
-static EXAMPLES: LazyLock<Examples> = LazyLock::new(Examples::set_up);
-
+/// The examples, ready to be run.
 struct Examples {
     folder: PathBuf,
     tools: PathBuf,
+    stubs: tempfile::TempDir,
 }
 
 impl Examples {
@@ -64,26 +62,29 @@ impl Examples {
     fn set_up() -> Self {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../proto/examples");
         let tools = tools("examples");
+        let stubs = tempfile::tempdir().expect("made");
+        // Each test is a process of its own, and all of them share the virtual environment.
+        let lock = std::fs::File::create(tools.join("lock")).expect("made");
+        lock.lock().expect("locked");
         let script = r#"
             cmp -s requirements.txt "$TOOLS/installed" || {
                 python3 -m venv --clear "$TOOLS/venv"
                 "$TOOLS/venv/bin/python" -m pip install --quiet -r requirements.txt
                 cp requirements.txt "$TOOLS/installed"
             }
-            mkdir -p "$TOOLS/stubs"
             "$TOOLS/venv/bin/python" -m grpc_tools.protoc -I .. \
-                --python_out="$TOOLS/stubs" --grpc_python_out="$TOOLS/stubs" ../okno/v1/*.proto
+                --python_out="$STUBS" --grpc_python_out="$STUBS" ../okno/v1/*.proto
         "#;
         let mut command = Command::new("sh");
-        command.args(["-euc", script]).current_dir(&folder).env("TOOLS", &tools);
+        command.args(["-euc", script]).current_dir(&folder).env("TOOLS", &tools).env("STUBS", stubs.path());
         let output = command.output().expect("a shell can be started");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        Self { folder, tools }
+        Self { folder, tools, stubs }
     }
 
     fn command(&self, program: &str, arguments: &[&Path]) -> Command {
         let mut command = bare(&self.tools.join("venv/bin/python"));
-        command.arg(self.folder.join(program)).args(arguments).env("PYTHONPATH", self.tools.join("stubs"));
+        command.arg(self.folder.join(program)).args(arguments).env("PYTHONPATH", self.stubs.path());
         command.env("PYTHONDONTWRITEBYTECODE", "1");
         command
     }
@@ -124,7 +125,7 @@ async fn visit(cluster: &Cluster, board: &HelperProcess) -> String {
 
 #[tokio::test]
 async fn the_examples_lose_and_double_nothing_when_the_leader_is_lost() {
-    let examples = &*EXAMPLES;
+    let examples = Examples::set_up();
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let officer = context(&cluster, ("operator", people::OFFICER), leader);
@@ -169,7 +170,7 @@ async fn the_examples_lose_and_double_nothing_when_the_leader_is_lost() {
 
 #[tokio::test]
 async fn a_line_that_was_refused_is_opened_once_it_is_corrected() {
-    let examples = &*EXAMPLES;
+    let examples = Examples::set_up();
     let cluster = Cluster::start(1).await;
     let officer = context(&cluster, ("operator", people::OFFICER), cluster.leader().await);
     let (list, notes) = (cluster.scratch().join("visitors.csv"), cluster.scratch().join("notes.db"));
@@ -219,7 +220,7 @@ async fn cases_in(cluster: &Cluster) -> Vec<String> {
 
 #[tokio::test]
 async fn the_example_uploads_a_scan_while_a_node_is_lost() {
-    let examples = &*EXAMPLES;
+    let examples = Examples::set_up();
     let mut cluster = Cluster::start(3).await;
     okno_e2e::queue::wait_level(&cluster).await;
     let (scan, misnamed) = (cluster.scratch().join("скан.png"), cluster.scratch().join("скан.pdf"));
