@@ -39,6 +39,7 @@ pub mod codec;
 mod complex;
 pub mod courier;
 mod cursors;
+mod delivery;
 pub mod depth;
 mod drafts;
 pub mod entries;

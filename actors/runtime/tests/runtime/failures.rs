@@ -4,6 +4,7 @@ use crate::{
     probe::{Probe, script},
     world::{World, admin, anna, applied, eventually, probe, settings},
 };
+use futures::FutureExt;
 use okno_runtime::{
     Answer, CallResult, RuntimeSettings, ShardSettings, SystemResult,
     sys::{PowerNote, PowerState, SystemJournalEvent},
@@ -105,6 +106,9 @@ async fn quarantine_and_release() {
         "the journal knows since when"
     );
     assert!(info.quarantined_ms.is_some());
+    let query = world.runtime.query.clone();
+    let mut delivered = std::pin::pin!(query.wait_delivered(&key));
+    assert!(delivered.as_mut().now_or_never().is_none(), "a reader waits for the parked message");
 
     // Only an administrator may release it.
     let release = || SystemOp::Release { entity: key.clone() };
@@ -115,6 +119,8 @@ async fn quarantine_and_release() {
     );
     let released = world.system(&admin(), release()).await;
     assert!(matches!(released, SystemResult::Done { .. }), "{released:?}");
+    tokio::time::timeout(Duration::from_secs(60), delivered).await.expect("delivered").expect("readable");
+    assert!(applied::<Probe>(&world.log.reader, "probe-bad").parts.contains_key("received"));
     // Releasing twice is refused, and so is releasing an entity that never failed. A second attempt gets the
     // same refusal.
     let never = SystemOp::Release { entity: EntityKey::parse("directory/probe-sender").expect("a good key") };

@@ -20,6 +20,7 @@ use okno_proto::v1;
 use okno_runtime::{
     channels::{LeaderRequest, LeaderResponse},
     files::FileStatus,
+    work::entity_key,
 };
 use okno_storage::{error::StorageError, files::Id};
 use std::sync::Arc;
@@ -179,8 +180,25 @@ impl Backend {
         Ok(scope.is_all() || known.readers.iter().any(covered))
     }
 
+    /// Waits for the messages that add readers to a file. A case shows a file, such as the attachment of an answer, one
+    /// commit before the file learns that the case's office may read it.
+    async fn wait_for_readers(&self, context: &CallContext, id: FileId) -> Result<(), Failure> {
+        if self.platform.office().is_some() {
+            return Ok(());
+        }
+        let key = entity_key(&id.entity()).map_err(|_| unknown())?;
+        match tokio::time::timeout_at(context.deadline.into(), self.query.wait_delivered(&key)).await {
+            Ok(waited) => waited.map_err(|error| self.storage_failure(error)),
+            Err(_) => Err(Failure::not_applied(
+                "FILE_IN_WORK",
+                std::time::Duration::from_millis(200),
+                "the file is being attached to its case",
+            )),
+        }
+    }
+
     /// Returns the file's metadata if the caller may read the file. Access can be granted from this node's
-    /// applied state, but is denied only after a ReadIndex.
+    /// applied state, but is denied only after a ReadIndex and the delivery of the file's pending messages.
     pub async fn file_readable(&self, context: &CallContext, id: FileId) -> Result<FileInfo, Failure> {
         let caller = context.caller();
         if access::edits_services(caller.kind.name(), &caller.id, &self.query.world().directory) {
@@ -201,6 +219,7 @@ impl Backend {
             return Ok(known);
         }
         self.read_barrier(context, None).await?;
+        self.wait_for_readers(context, id).await?;
         if let Some(known) = lookup()? {
             context.audit.access_granted();
             return Ok(known);
@@ -247,6 +266,7 @@ impl Backend {
             return Err(denied());
         };
         self.read_barrier(context, None).await?;
+        self.wait_for_readers(context, id).await?;
         let found = || {
             let view = self.query.snapshot()?;
             let Some(message) = view.channel_message(&channel, sequence)? else { return Ok(None) };
