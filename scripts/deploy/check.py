@@ -138,6 +138,7 @@ class Life(Story):
         self.render()
         before = self.process_ids("n1", "n2", "n3")
         self.refuse(f"{PLAYBOOK}/install.yml", "refuses its settings", "/mnt/archive")
+        self.refuse(f"{PLAYBOOK}/upgrade.yml --limit node-1", "refuses its settings", "may not survive a restart")
         assert self.process_ids("n1", "n2", "n3") == before
         assert "/mnt/archive" not in self.hosts["n1"].sh("cat /etc/okno/okno.toml")
 

@@ -65,7 +65,8 @@ fn children(directory: &Path) -> Vec<PathBuf> {
 pub fn resolve(path: &Path) -> PathBuf {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let resolved = |base: &Path| Some(base.canonicalize().ok()?.join(path.strip_prefix(base).ok()?));
-    path.ancestors().find_map(resolved).unwrap_or_else(|| path.clone())
+    // Joining an empty rest appends a slash, which the components omit.
+    path.ancestors().find_map(resolved).as_ref().unwrap_or(&path).components().collect()
 }
 
 impl Host {

@@ -33,7 +33,7 @@ pub async fn run(session: &Session, command: AlarmCommand) -> Result<(), Failure
     Ok(())
 }
 
-pub fn as_table(alarms: &[Alarm]) -> String {
+fn as_table(alarms: &[Alarm]) -> String {
     let rows = alarms.iter().map(|alarm| {
         [
             alarm.node_id.to_string(),

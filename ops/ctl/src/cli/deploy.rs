@@ -98,6 +98,23 @@ fn rendered(report: &Report, options: &Options, playbook: &str) -> String {
     ));
     lines.extend(report.notes.iter().cloned());
     let inventory = options.dir.join("inventory.json");
-    lines.push(format!("next: ansible-playbook -i {} {PLAYBOOKS}/{playbook}.yml", inventory.display()));
+    let when = if report.changed.is_empty() { "if the hosts lack earlier changes" } else { "next" };
+    lines.push(format!("{when}: ansible-playbook -i {} {PLAYBOOKS}/{playbook}.yml", inventory.display()));
     lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_playbook_is_the_next_step_only_after_a_change() {
+        let options = Options { topology: "topology.toml".into(), dir: "out".into(), programs: "".into() };
+        let mut report = Report::default();
+        assert!(!rendered(&report, &options, "renew").contains("next:"));
+        report.changed.push("peers.crl".into());
+        assert!(
+            rendered(&report, &options, "renew").contains("next: ansible-playbook -i out/inventory.json")
+        );
+    }
 }

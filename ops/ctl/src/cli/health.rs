@@ -3,10 +3,11 @@
 //! The exit code says only whether the members are ready, because upgrades wait for it and an alarm may last for days.
 
 use super::{
-    Failure, Session, alarms,
-    output::{self, Format, table},
+    Failure, Session,
+    output::{self, Format, enum_name, printable, table},
     survey::{Metrics, Probe, Survey},
 };
+use okno_client::v1::Alarm;
 use serde_json::json;
 
 pub async fn run(session: &Session) -> Result<(), Failure> {
@@ -40,10 +41,7 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
             let rows = survey.probes.iter().map(|probe| row(probe, survey.is_outsider(probe)));
             output::line(&table(["ENDPOINT", "NODE", "LIVE", "READY", "FAILING"], rows));
             if !active.alarms.is_empty() {
-                output::line(&format!(
-                    "\n{}\n`oknoctl doctor` says what to do",
-                    alarms::as_table(&active.alarms)
-                ));
+                output::line(&format!("\n{}\n`oknoctl doctor` says what to do", alarm_lines(&active.alarms)));
             }
         }
     }
@@ -52,6 +50,15 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
     } else {
         Err(Failure::Broken(format!("not healthy: {}", unhealthy.join(", "))))
     }
+}
+
+/// Formats each alarm as a heading and its reason. In a table, one long reason would widen every row.
+fn alarm_lines(alarms: &[Alarm]) -> String {
+    let lines = alarms.iter().map(|alarm| {
+        let severity = enum_name(alarm.severity().as_str_name(), "SEVERITY_");
+        format!("node {}: {} ({severity})\n    {}", alarm.node_id, alarm.kind, alarm.reason)
+    });
+    printable(&lines.collect::<Vec<_>>().join("\n"))
 }
 
 /// Names the endpoints and members that are not ready. For the `whole` cluster, only members count.
@@ -81,6 +88,18 @@ fn row(probe: &Probe, is_outsider: bool) -> [String; 5] {
 mod tests {
     use super::*;
     use crate::cli::survey::samples::{node, silent};
+
+    #[test]
+    fn a_long_reason_does_not_widen_the_other_alarms() {
+        let alarm = |reason: &str| Alarm {
+            node_id: 2,
+            kind: "SIGNER_DOWN".into(),
+            reason: reason.into(),
+            ..Default::default()
+        };
+        let text = alarm_lines(&[alarm(&"long ".repeat(50)), alarm("short")]);
+        assert!(text.ends_with("\nnode 2: SIGNER_DOWN (unspecified)\n    short"), "{text}");
+    }
 
     #[test]
     fn members_decide_the_result_and_not_endpoints() {

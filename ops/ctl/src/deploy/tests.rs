@@ -116,6 +116,7 @@ fn a_mistake_is_named_with_its_line_and_nothing_is_written() {
     let region = Region::new();
     for (from, to, expected) in [
         ("balancers =", "balansers =", ":17: unknown key `balansers`; did you mean `balancers`?"),
+        ("192.0.2.5", "lb.mfc.example", ":17: \"lb.mfc.example\" is not an IP address"),
         ("[standby]", "[stanby]", ":25: unknown key `stanby`; did you mean `standby`?"),
         ("id = 2, host", "id = 2, hots", ":9: unknown key `hots`; did you mean `host`?"),
         ("\"region-42\"", "«region-42»", ":3: typographic quotation marks"),

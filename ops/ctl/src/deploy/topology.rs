@@ -1,6 +1,6 @@
 //! The contents of a topology file, and the names and addresses that follow from them.
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer, de::Error};
 use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 use toml::Table;
 use uuid::Uuid;
@@ -99,15 +99,26 @@ pub struct Pages {
     /// The name that applicants open.
     pub public: Option<String>,
     /// The hosts that get HAProxy.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "addresses")]
     pub balancers: Vec<IpAddr>,
     /// Further trusted proxies, such as a GOST TLS gateway.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "addresses")]
     pub proxies: Vec<IpAddr>,
     pub certificate: Option<PathBuf>,
     pub key: Option<PathBuf>,
     /// The authority of `certificate`, against which the balancers verify the nodes.
     pub ca: Option<PathBuf>,
+}
+
+fn addresses<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<IpAddr>, D::Error> {
+    let parse = |text: &String| {
+        text.parse().map_err(|_| {
+            D::Error::custom(format!(
+                "{text:?} is not an IP address such as 192.0.2.5; the nodes recognise a proxy by its address, not by its name"
+            ))
+        })
+    };
+    Vec::<String>::deserialize(deserializer)?.iter().map(parse).collect()
 }
 
 #[derive(Debug, Deserialize)]

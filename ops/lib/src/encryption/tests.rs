@@ -190,4 +190,5 @@ fn links_are_resolved_also_in_a_path_that_does_not_exist_yet() {
         resolve(&machine.path("data/new/db")),
         machine.path("volume").canonicalize().unwrap().join("new/db")
     );
+    assert!(resolve(&machine.path("data/file")).to_str().unwrap().ends_with("volume/file"));
 }
