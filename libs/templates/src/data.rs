@@ -247,6 +247,8 @@ pub struct Case {
     pub service: Service,
     pub applicants: Vec<Applicant>,
     pub documents: Vec<Document>,
+    /// True if the case was imported. `documents` then has only those added since, and `accepted.at` is a date.
+    pub documents_unknown: bool,
     /// The names of required documents that the applicant did not submit.
     pub missing: Vec<String>,
     /// The date on which the result is due.

@@ -228,6 +228,7 @@ pub fn case(form: Form) -> Case {
         },
         issued_by_authority: false,
         on_the_spot: false,
+        documents_unknown: false,
         collect_in: String::new(),
     }
 }

@@ -236,6 +236,11 @@ fn the_wording_fits_the_route_and_the_party() {
     assert!(!printed(Form::Receipt, &case).contains("будет готов до"));
     assert!(printed(Form::Consent, &case).contains("в своём интересе"));
     assert!(printed(Form::Application, &case).contains("КПП: 000001001"));
+    assert!(printed(Form::Receipt, &case).contains("Дата и время приёма"));
+    (case.documents_unknown, case.documents) = (true, Vec::new());
+    let imported = printed(Form::Receipt, &case);
+    assert!(imported.contains("Дата приёма") && imported.contains("в прежней расписке"), "{imported}");
+    assert!(!imported.contains("Листов"), "{imported}");
 }
 
 #[test]

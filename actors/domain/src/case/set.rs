@@ -103,9 +103,12 @@ impl Case {
             service.details.returned_documents.contains(&listed.code)
                 && self.documents().any(|document| document.kind == listed.code)
         };
-        let gaps = service.documents.iter().filter(|listed| !only_shown(listed)).filter_map(|listed| {
-            lack(listed, &documents, medium).map(|lack| Gap { kind: listed.code.clone(), lack })
-        });
+        // An imported case has paper that it does not list. A channel, however, delivers only what is listed.
+        let is_known = medium == Medium::Channel || self.imported().is_none();
+        let gaps =
+            service.documents.iter().filter(|listed| is_known && !only_shown(listed)).filter_map(|listed| {
+                lack(listed, &documents, medium).map(|lack| Gap { kind: listed.code.clone(), lack })
+            });
         Set { gaps: gaps.collect(), documents }
     }
 }

@@ -8,7 +8,7 @@ use crate::entities::{
 };
 use jiff::civil::{Date, date};
 use okno_domain::{
-    case::{Command, Event, Outcome, Reply, State, Step, import::OldCase},
+    case::{Command, Event, Outcome, Reply, State, Step, import::OldCase, set::Medium},
     catalogue::Route,
     entity::{Kind, Refusal},
     erasure::redact,
@@ -86,6 +86,15 @@ fn a_case_keeps_its_state_and_dates_and_goes_on_from_there() {
         advance(&mut world, ID, next).unwrap();
         assert_ne!(world.cases[ID].state.state(), state);
     }
+}
+
+#[test]
+fn the_paper_of_an_imported_case_is_not_called_incomplete() {
+    let world = world_after(old(State::Accepted));
+    let case = &world.cases[ID].state;
+    let gaps = |medium| case.set(case.service(&world.catalogue).unwrap(), medium).gaps.len();
+    assert_eq!(gaps(Medium::Paper), 0);
+    assert_ne!(gaps(Medium::Channel), 0, "a channel delivers only files");
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use super::{
     Failure, Session,
     cases::format_deadline,
-    output::{self, enum_name, table, timestamp},
+    output::{self, enum_name, table},
 };
 use clap::Args;
 use okno_client::v1::{CaseFilter, CaseState, ListCasesRequest, case_filter};
@@ -111,7 +111,7 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
                 case.applicant.clone(),
                 case.documents.to_string(),
                 case.deadline.as_ref().map(format_deadline).unwrap_or_default(),
-                timestamp(case.opened_at.as_ref()),
+                output::opened(case.opened_at.as_ref(), &case.opened_on),
                 case.number.clone(),
             ]
         });

@@ -85,6 +85,7 @@ fn show(case: &Case, served_by: u64) -> String {
         (case.term_unverified, "the service's term is not verified against its act"),
         (case.suspension_over, "the suspension is over"),
         (case.storage_over, "the result lies longer than its storage term"),
+        (case.documents_unknown, "imported from the previous system, whose list of documents is unknown"),
         (case.acceptance_refused, "the office refused to accept the application"),
     ] {
         if set {
@@ -117,7 +118,7 @@ fn show(case: &Case, served_by: u64) -> String {
         ("keep until", case.keep_until.clone()),
         ("received by", case.received_by.clone()),
         ("ticket", ticket.unwrap_or_default()),
-        ("opened", timestamp(case.opened_at.as_ref())),
+        ("opened", output::opened(case.opened_at.as_ref(), &case.opened_on)),
         ("changed", timestamp(case.changed_at.as_ref())),
         ("note", case.note.clone()),
         ("marks", flags.join("; ")),
@@ -144,13 +145,15 @@ fn show(case: &Case, served_by: u64) -> String {
                 (None, "") => "waiting".to_owned(),
                 (None, due) => format!("waiting, due {due}"),
             };
+            // The request that came with an import has the case's day and no time.
+            let day = if r.sent_at == case.opened_at { case.opened_on.as_str() } else { "" };
             [
                 r.number.to_string(),
                 addressee(r),
                 r.subject.clone(),
                 format!(
                     "{} {}",
-                    timestamp(r.sent_at.as_ref()),
+                    output::opened(r.sent_at.as_ref(), day),
                     super::correspondence::way(r.sent_by.as_ref())
                 )
                 .trim_end()

@@ -132,6 +132,11 @@ pub fn timestamp(time: Option<&Timestamp>) -> String {
     time.and_then(|t| jiff::Timestamp::new(t.seconds, 0).ok()).map(|t| t.to_string()).unwrap_or_default()
 }
 
+/// Formats when a case was opened. An imported case has only a `day`.
+pub fn opened(time: Option<&Timestamp>, day: &str) -> String {
+    if day.is_empty() { timestamp(time) } else { day.to_owned() }
+}
+
 /// Converts a protobuf enum name to its command-line form: `CASE_STATE_AT_AUTHORITY` → `at-authority`.
 pub fn enum_name(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase().replace('_', "-")

@@ -83,6 +83,13 @@ async fn a_region_moves_in_once_and_its_export_is_read_back() {
     let case = oknoctl(&cluster, "case show МФЦ-7/26", 0)["case"].take();
     assert_eq!([&case["old_number"], &case["state"]], ["МФЦ-7/26", "CASE_STATE_AT_AUTHORITY"]);
     assert_eq!(case["deadline"]["date"], day(9).to_string());
+    assert_eq!(case["documents_unknown"], true);
+    let accepted: jiff::civil::Date = case["opened_on"].as_str().unwrap().parse().unwrap();
+    let case_id = case["case_id"].as_str().unwrap().to_owned();
+    let print = proto::PrintCaseFormRequest { case_id, form: "receipt".into(), ..Default::default() };
+    let receipt = officer.call(print).await.unwrap().sheet;
+    assert!(receipt.contains(&format!("<dd>{}</dd>", accepted.strftime("%d.%m.%Y"))), "{receipt}");
+    assert!(!receipt.contains("Нужно донести"), "{receipt}");
 
     for table in ["offices", "staff", "cases", "bookings"] {
         let rows = oknoctl(&cluster, &format!("export {table} {table}.xlsx"), 0)["rows"].as_u64().unwrap();

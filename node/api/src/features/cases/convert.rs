@@ -255,6 +255,8 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         officer: case.officer_id().to_owned(),
         blocked: case.restrictions().is_blocked(),
         old_number: case.old_number().to_owned(),
+        opened_on: date_text(case.imported().map(|imported| imported.due.accepted_on)),
+        documents_unknown: case.imported().is_some(),
         consent_withdrawn: case.restrictions().consent_withdrawn_ms.is_some(),
         next_steps: case.next_steps().into_iter().map(|step| step.name().to_owned()).collect(),
     }
@@ -283,6 +285,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
         applicant: case.applicants().next().map(|applicant| applicant.display_name()).unwrap_or_default(),
         documents: u32::try_from(case.documents().len()).unwrap_or(u32::MAX),
         old_number: case.old_number().to_owned(),
+        opened_on: date_text(case.imported().map(|imported| imported.due.accepted_on)),
         officer: case.officer_id().to_owned(),
         transfer_due: date_text(case.running_transfer_due()),
         deadline: case_deadline(case),

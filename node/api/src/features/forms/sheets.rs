@@ -142,10 +142,14 @@ pub fn document_name(catalogue: &Catalogue, case: &Case, document: &Document) ->
 }
 
 /// Returns the names of the required documents that the case lacks, or lacked when its acceptance was refused.
+/// For an imported case they are unknown.
 fn missing(case: &Case, service: &catalogue::Service) -> Vec<String> {
     if !case.missing_documents().is_empty() {
         let name = |code: &String| service.document(code).map_or(code, |kind| &kind.name.ru).clone();
         return case.missing_documents().iter().map(name).collect();
+    }
+    if case.imported().is_some() {
+        return Vec::new();
     }
     let present: Vec<_> = case.documents().map(|document| document.kind.as_str()).collect();
     service.missing_documents(&present).map(|kind| kind.name.ru.clone()).collect()
@@ -216,8 +220,9 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         sheet.service.term_estimated = !due.verified;
     }
     let grounds = || case.grounds(catalogue).into_iter().map(|ground| ground.name.ru.clone()).collect();
-    if let (Some(imported), Some(opened)) = (case.imported(), &head.opened) {
-        sheet.accepted = data::Act { officer: String::new(), ..act(directory, &head.office, opened) };
+    if let Some(imported) = case.imported() {
+        sheet.documents_unknown = true;
+        sheet.accepted = data::Act { at: day(Some(imported.due.accepted_on)), ..Default::default() };
         match imported.outcome() {
             Some(okno_domain::case::Outcome::Result) => sheet.outcome.name = "Результат услуги".to_owned(),
             Some(okno_domain::case::Outcome::Refusal) => {

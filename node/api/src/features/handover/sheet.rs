@@ -104,7 +104,8 @@ fn describe_set(case: &Case, service: &Service) -> String {
         let sheets = if document.sheets == 0 { String::new() } else { format!(", {} л.", document.sheets) };
         format!("{} ({form}{sheets})", document_name(case, service, document, Language::Russian))
     });
-    names.collect::<Vec<_>>().join("; ")
+    let unlisted = case.imported().map(|_| "Документы по описи прежней системы".to_owned());
+    unlisted.into_iter().chain(names).collect::<Vec<_>>().join("; ")
 }
 
 fn describe_result(case: &Case) -> &'static str {

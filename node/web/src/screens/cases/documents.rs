@@ -32,7 +32,7 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// Returns the names of the required documents that the applicant has not submitted. The list is empty once
-/// the authority has decided or the case is closed.
+/// the authority has decided or the case is closed, and if the case's documents are unknown.
 pub fn missing<'a>(case: &v1::Case, catalogue: &'a Catalogue) -> Vec<&'a str> {
     let kinds = &catalogue.service.documents;
     let open = matches!(
@@ -43,11 +43,20 @@ pub fn missing<'a>(case: &v1::Case, catalogue: &'a Catalogue) -> Vec<&'a str> {
             | CaseState::AtAuthority
             | CaseState::Suspended
     );
-    let needed = kinds.iter().filter(|kind| open && kind.need() == DocumentNeed::Required);
+    let needed =
+        kinds.iter().filter(|kind| open && !case.documents_unknown && kind.need() == DocumentNeed::Required);
     needed
         .filter(|kind| case.documents.iter().all(|document| document.kind != kind.code))
         .map(|kind| catalogue.text(kind.name.as_ref()))
         .collect()
+}
+
+/// Renders the remark that an imported case came without its list of documents.
+pub fn unknown_note(l: Language) -> Markup {
+    html! { p { (l.t(
+        "Дело перенесено из прежней системы без описи документов. Сверьтесь с прежней распиской.",
+        "The case was imported from the old system, and its list of documents is unknown. Check the earlier receipt.",
+    )) } }
 }
 
 /// Returns true if a case in this state still accepts documents.
@@ -112,7 +121,8 @@ pub fn section(
         section #documents.panel {
             h2 { (l.t("Документы", "Documents")) }
             @if open { (scanner::options(signed, &case.case_id)) }
-            @if case.documents.is_empty() { (empty_message(l.t("Документов нет", "No documents"))) } @else {
+            @if case.documents_unknown { (unknown_note(l)) }
+            @if case.documents.is_empty() { @if !case.documents_unknown { (empty_message(l.t("Документов нет", "No documents"))) } } @else {
                 table {
                     thead { tr {
                         th { "№" } th { (l.t("Документ", "Document")) } th { (l.t("Форма", "Form")) }

@@ -188,7 +188,8 @@ fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> 
             h2 { (l.t("Где лежит", "Where it lies")) }
             p #place { (place) br; @if shelf.is_empty() { small { (l.t("Место хранения не записано", "No shelf is recorded")) } } @else { strong { (shelf) } } }
             h2 { (l.t("Какие оригиналы вернуть", "Originals to give back")) }
-            @if originals.is_empty() { p { (l.t("Заявитель не оставлял оригиналов.", "The applicant left no originals.")) } } @else {
+            @if case.documents_unknown { (documents::unknown_note(l)) }
+            @if originals.is_empty() { @if !case.documents_unknown { p { (l.t("Заявитель не оставлял оригиналов.", "The applicant left no originals.")) } } } @else {
                 ul #originals.brought { @for one in originals { li { (described(one)) } } }
                 p { small { (l.t("Кроме тех, которые ведомство оставило у себя.", "Except those that the authority has retained.")) } }
             }

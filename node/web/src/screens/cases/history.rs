@@ -49,6 +49,15 @@ pub fn of_steps(case: &v1::Case) -> Vec<v1::JournalEvent> {
     std::iter::once(opened).chain(steps).collect()
 }
 
+/// Formats a time of the case. What an imported case brought with it has only a day.
+pub fn moment(case: &v1::Case, at: Option<&prost_types::Timestamp>, offset: i32) -> String {
+    if !case.opened_on.is_empty() && at == case.opened_at.as_ref() {
+        time::day(&case.opened_on)
+    } else {
+        time::moment(at, offset)
+    }
+}
+
 /// Parses a case state as journal events name it, e.g. `at-authority`.
 pub fn state(name: &str) -> CaseState {
     let name = format!("CASE_STATE_{}", name.replace('-', "_").to_uppercase());
@@ -116,7 +125,7 @@ pub fn section(
             @if partial { p.waits { (l.t("Без связи история неполная: видны только шаги дела.", "Without the line the history is partial: only the steps are seen.")) } }
             ol.timeline { @for events in visible.chunk_by(together).rev() {
                 li {
-                    time { (time::moment(events[0].time.as_ref(), offset)) }
+                    time { (moment(case, events[0].time.as_ref(), offset)) }
                     div { (describe(l, case, events, catalogue, people)) }
                     small { (who(l, events[0].actor.as_ref(), people)) }
                 }

@@ -119,7 +119,7 @@ async fn application_tab(signed: &SignedIn, case: &v1::Case, catalogue: &Catalog
                 @if case.route() != Route::Unspecified { dt { (l.t("Маршрут", "Route")) } dd #route { (labels::route(l, case.route())) } }
                 @if case.edition > 0 { dt { (l.t("Редакция услуги", "Edition")) } dd #edition { (case.edition) } }
                 @if !catalogue.service.department.is_empty() { dt { (l.t("Подразделение", "Department")) } dd { (catalogue.service.department) } }
-                dt { (l.t("Открыто", "Opened")) } dd { (time::moment(case.opened_at.as_ref(), offset)) }
+                dt { (l.t("Открыто", "Opened")) } dd { (history::moment(case, case.opened_at.as_ref(), offset)) }
                 @if let Some(ticket) = &case.ticket { dt { (l.t("Талон", "Ticket")) } dd { (ticket.number) } }
             }
         }
@@ -347,7 +347,7 @@ fn requests(
                             th scope="row" { (one.number) }
                             td { (internal::recipient(l, one, catalogue, people)) }
                             td { (one.subject) }
-                            td { (describe_delivery(l, one.sent_by.as_ref(), false, &time::moment(one.sent_at.as_ref(), offset))) }
+                            td { (describe_delivery(l, one.sent_by.as_ref(), false, &history::moment(case, one.sent_at.as_ref(), offset))) }
                             td {
                                 @if one.answered_at.is_none() { span.tag.soon { (l.t("ждём", "awaited")) } " " (internal::due(l, one, offset)) }
                                 @else if one.answer == "withdrawn" { span.tag { (l.t("отозван", "withdrawn")) } }
