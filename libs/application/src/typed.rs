@@ -9,6 +9,7 @@ mod date;
 mod document;
 mod identifier;
 mod name;
+mod nearest;
 mod number;
 mod phone;
 mod place;
@@ -24,6 +25,7 @@ pub use document::{
 };
 pub use identifier::{inn_of_entity, inn_of_person, kpp, ogrn, ogrnip, postcode, snils};
 pub use name::{name_doubts, person_name, split_name};
+pub use nearest::nearest;
 pub use number::{decimal, kopecks, money};
 pub use phone::Phone;
 pub use place::{cadastral_number, coordinates};

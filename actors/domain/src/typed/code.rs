@@ -11,9 +11,8 @@ pub fn code(text: &str) -> String {
     if all.is_ascii() { all } else { latin(&plain) }
 }
 
-/// The lengths for which a suggestion is made. A shorter text resembles every code, and a longer one is not a
-/// code and is slow to compare.
-const CODE_LENGTHS: std::ops::RangeInclusive<usize> = 3..=64;
+/// A longer text is not a code, and gets no suggestion.
+const CODE_LETTERS_MAX: usize = 64;
 
 /// Returns the comparison key of a code, under which `Birth_Certificate` equals `birth-certificate`.
 fn folded(text: &str) -> String {
@@ -40,14 +39,10 @@ pub fn resolve<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 /// Returns the known code closest to the typed one, if the difference could be a typo.
 pub fn nearest<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let wanted = folded(text);
-    let letters = wanted.chars().count();
-    if !CODE_LENGTHS.contains(&letters) {
+    if wanted.chars().count() > CODE_LETTERS_MAX {
         return None;
     }
-    // Allow a fifth of the letters to differ, from one to three. With more, a different code was meant.
-    let max_distance = (letters / 5).clamp(1, 3);
-    let distances = known.into_iter().map(|one| (strsim::osa_distance(&wanted, &folded(one)), one));
-    distances.filter(|(distance, _)| *distance <= max_distance).min().map(|(_, one)| one)
+    okno_application::typed::nearest(&wanted, known.into_iter().map(|one| (folded(one), one)))
 }
 
 /// Adds details to the refusal of an unknown code: the typed text, the nearest known code, and all known

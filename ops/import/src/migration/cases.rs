@@ -96,15 +96,20 @@ fn officer(cells: &mut Cells, office: &str, known: &Known) -> String {
     if text.is_empty() {
         return text;
     }
-    let mut found = known.people_names.find(&text);
-    found.retain(|id| {
-        known.people.get(*id).is_some_and(|one| {
+    let works_here = |id: &str| {
+        known.people.get(id).is_some_and(|one| {
             ["officer", "head"].contains(&one.role.as_str()) && one.offices.iter().any(|own| own == office)
         })
-    });
+    };
+    let mut found = known.people_names.find(&text);
+    found.retain(|id| works_here(id));
     if found.is_empty() {
-        let ru = "в офисе нет такого специалиста, дело будет без исполнителя";
-        cells.remark("officer", ru, "the office has no such officer, so the case is unassigned");
+        let (ru, en) = known.people_names.suggestion(&text, works_here);
+        cells.remark(
+            "officer",
+            &format!("в офисе нет такого специалиста, дело будет без исполнителя{ru}"),
+            &format!("the office has no such officer, so the case is unassigned{en}"),
+        );
         return String::new();
     }
     only(&found, cells, "officer")

@@ -3,7 +3,6 @@
 use super::{
     Known,
     cells::{Cells, Choices, Written, is_digits},
-    known::only,
 };
 use okno_application::typed;
 use okno_proto::v1;
@@ -137,7 +136,7 @@ pub(super) fn read_person(cells: &mut Cells, known: &Known) -> v1::OfficePerson 
         // A comma separates offices, unless it is a part of one's name.
         let is_name = !known.office_names.find(text).is_empty();
         for one in text.split(|letter| letter == ',' && !is_name) {
-            offices.push(only(&known.office_names.find(one.trim()), cells, "offices"));
+            offices.push(known.office_names.resolve(one.trim(), cells, "offices"));
         }
     }
     if !offices.is_empty() {

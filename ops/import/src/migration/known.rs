@@ -2,10 +2,14 @@
 
 use super::cells::Cells;
 use crate::{Catalogue, codes};
+use okno_application::typed;
 use okno_client::CallError;
 use okno_proto::v1;
 use okno_tables::values::fold;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::{Mutex, PoisonError},
+};
 
 pub(super) const PAGE_SIZE: u32 = 500;
 /// The number of namesakes that a message lists.
@@ -16,6 +20,8 @@ pub(super) struct Names {
     /// The main name of each code.
     titles: BTreeMap<String, String>,
     codes: HashMap<String, BTreeSet<String>>,
+    /// The nearest key of `codes` for each unknown text, because a mistake tends to repeat in many rows.
+    nearest: Mutex<HashMap<String, Option<String>>>,
 }
 
 impl Names {
@@ -38,28 +44,53 @@ impl Names {
         }
     }
 
+    /// Returns the Russian and English ends of a message about an unknown text. They suggest the nearest name whose
+    /// code `fits`, and are empty if there is none.
+    pub fn suggestion(&self, text: &str, fits: impl Fn(&str) -> bool) -> (String, String) {
+        let mut cache = self.nearest.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = cache.entry(fold(text)).or_insert_with_key(|wanted| {
+            typed::nearest(wanted, self.codes.keys().map(|key| (key, key))).cloned()
+        });
+        let mut codes = key.as_ref().and_then(|key| self.codes.get(key)).into_iter().flatten();
+        let Some(code) = codes.find(|code| fits(code)) else { return Default::default() };
+        let title = self.title(code);
+        (format!("; возможно, «{title}» ({code})"), format!("; the nearest is «{title}» ({code})"))
+    }
+
+    /// Returns the only code that a text of the cell means, or else records a fault of the cell.
+    pub fn resolve(&self, text: &str, cells: &mut Cells, name: &str) -> String {
+        let codes = self.find(text);
+        if !codes.is_empty() {
+            return only(&codes, cells, name);
+        }
+        let (ru, en) = if name.starts_with("office") {
+            ("нет в справочнике", "not in the directory")
+        } else {
+            ("нет в каталоге", "not in the catalogue")
+        };
+        let near = self.suggestion(text, |_| true);
+        cells.fault(name, &format!("{ru}{}", near.0), &format!("{en}{}", near.1));
+        String::new()
+    }
+
     /// Returns the code that a cell names, or an empty text.
     pub fn read(&self, cells: &mut Cells, name: &str) -> String {
         let text = cells.text(name);
-        if text.is_empty() { text } else { only(&self.find(&text), cells, name) }
+        if text.is_empty() { text } else { self.resolve(&text, cells, name) }
     }
 }
 
-/// Returns the only code, or else records a fault of the cell.
+/// Returns the only one of the matching codes, or else records a fault of the cell.
 pub(super) fn only(codes: &[&str], cells: &mut Cells, name: &str) -> String {
-    match codes {
-        [code] => return (*code).to_owned(),
-        [] if name.starts_with("office") => cells.fault(name, "нет в справочнике", "not in the directory"),
-        [] => cells.fault(name, "нет в каталоге", "not in the catalogue"),
-        _ => {
-            let all = codes[..codes.len().min(NAMESAKES_SHOWN)].join(", ");
-            cells.fault(
-                name,
-                &format!("подходят несколько, укажите одно из: {all}"),
-                &format!("several match, write one of: {all}"),
-            );
-        }
+    if let [code] = codes {
+        return (*code).to_owned();
     }
+    let all = codes[..codes.len().min(NAMESAKES_SHOWN)].join(", ");
+    cells.fault(
+        name,
+        &format!("подходят несколько, укажите одно из: {all}"),
+        &format!("several match, write one of: {all}"),
+    );
     String::new()
 }
 

@@ -97,6 +97,20 @@ fn each_bad_row_gets_its_cause() {
 }
 
 #[test]
+fn a_mistyped_name_gets_the_nearest_one() {
+    for (row, end) in [
+        ("Выдача копи;42-01;02.03.2026;16.03.2026;", "нет в каталоге; возможно, «Выдача копии» (copy)"),
+        ("copy;МФЦ 1 Образцво;02.03.2026;16.03.2026;", "возможно, «МФЦ № 1, Образцово» (42-01)"),
+        ("copy;42-01;02.03.2026;16.03.2026;Образцва А.П.", "возможно, «Образцова Анна Примеровна» (anna)"),
+        ("Полёт;42-01;02.03.2026;16.03.2026;", "нет в каталоге"),
+    ] {
+        let report = plan(Table::Cases, format!("{HEADER};принято;А-1;Пробный Пётр;{row}")).report;
+        let messages = &report.lines[0].messages;
+        assert!(messages.iter().any(|message| message.ru.ends_with(end)), "{messages:?}");
+    }
+}
+
+#[test]
 fn directory_rows_keep_what_the_table_lacks() {
     let rows = plan(Table::Offices, "Наименование;Код офиса;Тел.\nНовое имя;42-01;8 900 000-00-00").rows;
     let [(_, Row::Office(office))] = &rows[..] else { panic!("{rows:?}") };
