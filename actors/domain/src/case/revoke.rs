@@ -191,11 +191,11 @@ impl Case {
     }
 
     /// Refuses if the caller may have meant another step than the one that is now the last.
-    fn expect_meant(&self, step: u32, context: &Context<'_>) -> Result<(), Refusal> {
+    fn expect_meant(&self, step: u32) -> Result<(), Refusal> {
         let last = self.last_taken().map_or(0, |record| record.number);
         let is_meant = match step {
-            0 => get(&self.revoked, self.root.steps_last)
-                .is_none_or(|own| own.stamp.by == context.origin.principal),
+            // The caller may not know of the revocation, even if it was made under the same name.
+            0 => get(&self.revoked, self.root.steps_last).is_none(),
             named => named == last,
         };
         if is_meant { Ok(()) } else { Err(refuse(STEP_NOT_LAST).with("last_step", last.to_string())) }
@@ -207,7 +207,7 @@ impl Case {
         reason: &str,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        self.expect_meant(step, context)?;
+        self.expect_meant(step)?;
         let last = self.revocable()?;
         let of = last.step.kind();
         if of == StepKind::Issue {

@@ -26,6 +26,11 @@ pub fn revoke(step: u32) -> Command {
     Action::Revoke { step }.because(REASON)
 }
 
+/// Returns the command that names the case's last step.
+pub fn revoke_last(world: &World, id: &str) -> Command {
+    revoke(case(world, id).steps().last().unwrap().number)
+}
+
 pub fn correct_result(reference: &str) -> Command {
     Action::CorrectResult { reference: Some(reference.into()), text: None }.because(REASON)
 }
@@ -80,10 +85,10 @@ fn two_stray_steps_are_revoked_one_after_the_other_and_stay_on_record() {
     step(&mut world, &id, result());
     assert_eq!(refused(world.case(&id, &Action::Revoke { step: 0 }.because(" "))), "FIELD_INVALID");
     for state in [State::AtAuthority, State::Accepted] {
-        world.case(&id, &revoke(0)).unwrap();
+        world.case(&id, &revoke_last(&world, &id)).unwrap();
         assert_eq!(case(&world, &id).state(), state);
     }
-    assert_eq!(refused(world.case(&id, &revoke(0))), "STEP_IRREVOCABLE");
+    assert_eq!(refused(world.case(&id, &revoke(1))), "STEP_IRREVOCABLE");
     let names = Vec::from_iter(case(&world, &id).all_steps().map(|record| record.step.name()));
     assert_eq!(names, ["accept", "send-to-authority", "receive-result", "revoke", "revoke"]);
     assert_eq!(case(&world, &id).steps().len(), 1);
@@ -117,7 +122,8 @@ fn each_revocation_restores_the_state_the_dates_the_timers_and_the_indexes() {
             step(&mut world, &id, next);
         }
         for (name, expected) in earlier.into_iter().rev() {
-            as_head(&mut world, &id, &revoke(0)).unwrap();
+            let command = revoke_last(&world, &id);
+            as_head(&mut world, &id, &command).unwrap();
             assert_eq!(snapshot(&world), expected, "{name}");
             assert!(!world.is_miscounted(&id), "{name}");
         }
@@ -139,6 +145,7 @@ fn two_people_at_once_revoke_one_step() {
         let (mut world, id) = sent();
         step(&mut world, &id, result());
         world.case(&id, &revoke(named)).unwrap();
+        assert_eq!(refused(world.case(&id, &revoke(named))), "STEP_NOT_LAST", "the same person again");
         let second = as_head(&mut world, &id, &revoke(named)).unwrap_err();
         assert_eq!((second.reason.as_str(), second.details["last_step"].as_str()), ("STEP_NOT_LAST", "2"));
         assert_eq!(case(&world, &id).state(), State::AtAuthority);
@@ -183,7 +190,7 @@ fn a_case_that_was_never_ready_is_overdue_and_not_unclaimed() {
     world.advance_to(world.now_ms + 60 * DAY_MS);
     step(&mut world, &id, Step::MarkUnclaimed);
     for expected in [(false, true), (true, false)] {
-        world.case(&id, &revoke(0)).unwrap();
+        world.case(&id, &revoke_last(&world, &id)).unwrap();
         world.advance_to(world.now_ms);
         let marks = &case(&world, &id).head().marks;
         assert_eq!((marks.deadline_passed_ms.is_some(), marks.storage_over_ms.is_some()), expected);
@@ -231,7 +238,7 @@ fn an_extension_moves_the_deadline_and_later_suspensions_add_to_it() {
     step(&mut world, &id, resume());
     assert_eq!((deadline(&world, &id).as_str(), world.is_miscounted(&id)), ("2026-04-16", false));
     for _ in 0..4 {
-        world.case(&id, &revoke(0)).unwrap();
+        world.case(&id, &revoke_last(&world, &id)).unwrap();
     }
     assert_eq!(deadline(&world, &id), original);
 }

@@ -575,6 +575,7 @@ fn a_check_off_is_revoked_but_the_handover_of_the_paper_is_not() {
         (desk.statuses(ONE), desk.register(ONE).state()),
         (vec![LineStatus::Out], transfer::State::HandedOver)
     );
+    let revoke = crate::entities::corrections::revoke_last(&desk.world, &case);
     let refusal = desk.world.case(&case, &revoke).unwrap_err();
     assert!(refusal.reason == "PAPER_LEFT" && refusal.text_ru.ends_with("по реестру № 1"), "{refusal:?}");
     desk.check_off(&case, Some("нет оснований"), false).unwrap();

@@ -16,7 +16,7 @@ pub enum CorrectionCommand {
     Revoke {
         #[command(flatten)]
         target: Target,
-        /// Number of the step, as in `case show`; required right after another person's revocation
+        /// Number of the step, as in `case show`; required right after another revocation
         #[arg(long, value_name = "NUMBER")]
         step: Option<u32>,
     },

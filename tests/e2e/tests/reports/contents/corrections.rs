@@ -29,7 +29,10 @@ async fn revoked_steps_leave_the_reports_and_stay_in_the_history() {
         "advance CASE accept",
     ])
     .await;
-    run(&[ask, ask, revoke, revoke]).await;
+    run(&[ask, ask, revoke]).await;
+    let again = oknoctl(&cluster, &["case", "revoke", id.as_str(), "--reason", "Ошибка"]).await;
+    assert!(again.code == 1 && again.error.contains("STEP_NOT_LAST"), "{}", again.error);
+    run(&[&format!("{revoke} --step 2")]).await;
     assert_eq!(figure("requests", "requests").await, Some(0.0));
     run(&[
         "correct-document CASE 1 --sheets 3 --form copy --reason Опечатка",
