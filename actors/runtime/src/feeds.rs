@@ -10,10 +10,11 @@ use okno_domain::{
     case::Case,
     directory::Directory,
     entity::{EntityRef, Kind},
-    feed::{Batch, BatchBuilder, Journal, Part, Root, Source, Stall, Visit, visit_part},
+    feed::{Batch, BatchBuilder, Held, Journal, Part, Root, Source, Stall, Visit, visit_part},
     registry::AnyEvent,
 };
 use okno_storage::error::StorageError;
+use std::sync::Arc;
 
 /// The number of commits read at a time from a case's history.
 const HISTORY_PAGE: usize = 256;
@@ -96,5 +97,18 @@ impl Journal for Snapshot {
             Part::Visit(visit) => Ok(Some(visit)),
             Part::Held(_) => Ok(None),
         }
+    }
+
+    fn held_facts(&self) -> Result<Vec<Arc<Held>>, StorageError> {
+        let Ok(key) = entity_key(&Source::Facts.entity()) else { return Ok(Vec::new()) };
+        let mut found = Vec::new();
+        // `;` follows `:` in byte order.
+        for (_, record) in self.view.parts_between(&key, b"held:", b"held;")? {
+            let part = codec::decode(RecordKind::Part(Kind::Feed), &record);
+            if let Part::Held(held) = part.map_err(|error| unreadable(&key, &error))? {
+                found.push(held);
+            }
+        }
+        Ok(found)
     }
 }

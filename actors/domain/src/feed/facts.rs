@@ -1,6 +1,9 @@
 //! Builds the facts for the state's monitoring of service centres (R-I12). Each fact corresponds to a journal
 //! event, has that event's time, and refers to the previous fact of its visit or case. Unrecorded values are
 //! omitted, never invented. No fact contains personal data.
+//!
+//! The monitoring cannot take a fact back. The facts of a revoked step are therefore withheld unless they have
+//! reached the channel. If they have, they stand for the step that is taken in its place.
 
 use super::{
     Item, Visit,
@@ -24,17 +27,38 @@ struct Fact {
     what: &'static str,
     at_ms: i64,
     details: BTreeMap<&'static str, String>,
+    /// The number and kind of the step that the fact reports, if it reports one.
+    step: Option<(u32, StepKind)>,
 }
 
 impl Fact {
     fn new(what: &'static str, at_ms: i64) -> Self {
-        Self { what, at_ms, details: BTreeMap::new() }
+        Self { what, at_ms, details: BTreeMap::new(), step: None }
     }
 
     /// Adds a detail, omitting it if the value is empty and therefore unknown.
     fn with(mut self, name: &'static str, value: impl ToString) -> Self {
         self.details.extend(Some((name, value.to_string())).filter(|(_, value)| !value.is_empty()));
         self
+    }
+
+    fn of_step(self, record: &StepRecord) -> Self {
+        Self { step: Some((record.number, record.step.kind())), ..self }
+    }
+
+    fn is_of(&self, steps: &BTreeSet<u32>) -> bool {
+        self.step.is_some_and(|(number, _)| steps.contains(&number))
+    }
+
+    /// Returns true if the monitoring would count both facts as the same thing, whatever their details.
+    fn counts_as(&self, other: &Self) -> bool {
+        let kinds = self.step.zip(other.step).map(|((_, own), (_, other))| (own, other));
+        self.what == other.what
+            && kinds.is_some_and(|(own, other)| self.what != "request-sent" || own == other)
+    }
+
+    fn subject(&self, office: &str) -> String {
+        format!("{}, {office}", self.what)
     }
 
     /// Returns the id of the `position`-th fact of an entity's commit. It includes the time, so a restored
@@ -55,7 +79,34 @@ fn visit_name(office: &str, ticket: &TicketRef) -> String {
     format!("{office}/{}/{}", ticket.day, ticket.number)
 }
 
+/// Returns the name under which the feed remembers that it withheld a fact.
+fn unsent_name(id: Uuid) -> String {
+    format!("unsent/{id}")
+}
+
+fn message_key(order_key: &str) -> String {
+    format!("f:{}", opaque_id(order_key))
+}
+
 impl<J: Journal> BatchBuilder<'_, J> {
+    /// Returns the number of the fact's message, if it waits in the feed and is not among the `withdrawn` ones.
+    fn waiting(
+        &self,
+        fact: &Fact,
+        office: &str,
+        order_key: &str,
+        withdrawn: &[u64],
+    ) -> Result<Option<u64>, J::Error> {
+        let (key, subject) = (message_key(order_key), fact.subject(office));
+        let held = self.journal.held_facts()?;
+        let found = held.iter().rev().find(|held| {
+            (&held.key, &held.subject, held.at_ms) == (&key, &subject, fact.at_ms)
+                && !withdrawn.contains(&held.number)
+                && !self.batch.withdrawn.contains(&held.number)
+        });
+        Ok(found.filter(|held| !held.out).map(|held| held.number))
+    }
+
     fn visit(&self, name: &str) -> Result<Option<Visit>, J::Error> {
         self.batch.visits.get(name).map_or_else(|| self.journal.visit(name), |visit| Ok(*visit))
     }
@@ -74,9 +125,9 @@ impl<J: Journal> BatchBuilder<'_, J> {
             body["previous"] = previous.to_string().into();
         }
         self.batch.items.push(Item {
-            key: format!("f:{}", opaque_id(order_key)),
+            key: message_key(order_key),
             case: String::new(),
-            subject: format!("{}, {office}", fact.what),
+            subject: fact.subject(office),
             at_ms: fact.at_ms,
             body: Content(body.to_string().into_bytes()),
         });
@@ -170,10 +221,28 @@ struct CaseProgress<'a> {
     /// The request group that sent the set through a channel, unless it failed. Its request was already
     /// reported as a fact.
     set_sent: Option<u32>,
-    /// Each step's number, the facts that it stands for, and the value of `ready` before it.
-    taken: Vec<(u32, Vec<Fact>, Option<Date>)>,
-    /// The facts of revoked steps.
-    revoked: Vec<Fact>,
+    /// The value of `ready` before each step, by the step's number.
+    ready_before: BTreeMap<u32, Option<Date>>,
+}
+
+/// A fact of a case that was reported, or is on its way.
+struct Reported {
+    id: Uuid,
+    fact: Fact,
+    /// True if its step was revoked, and it now stands for a later one.
+    reused: bool,
+}
+
+fn records(events: &[AnyEvent]) -> impl Iterator<Item = &StepRecord> {
+    case_events(events).flat_map(steps).map(AsRef::as_ref)
+}
+
+/// Returns the numbers of the steps that the events revoke.
+fn revocations(events: &[AnyEvent]) -> impl Iterator<Item = u32> {
+    records(events).filter_map(|record| match record.step {
+        Step::Revoke { step, .. } => Some(step),
+        _ => None,
+    })
 }
 
 /// Adds the facts of a case's commit at `index`. It folds the case's whole history to find the previous fact.
@@ -182,18 +251,49 @@ pub(super) fn of_case<J: Journal>(
     case: &str,
     index: u64,
 ) -> Result<(), J::Error> {
-    let history = gathering.journal.history(case, index)?;
+    let history = gathering.journal.history(case, u64::MAX)?;
+    let ever_revoked: BTreeSet<_> = history.iter().flat_map(|(_, events)| revocations(events)).collect();
     let except =
         gathering.root.settings.as_ref().map(|settings| settings.except.as_slice()).unwrap_or_default();
-    let (mut progress, mut last) = (CaseProgress::default(), None);
-    for (at, events) in &history {
+    let (mut progress, mut revoked) = (CaseProgress::default(), BTreeSet::new());
+    // Withheld facts are added to the batch only after every read has succeeded.
+    let (mut chain, mut unsent, mut withdrawn) = (Vec::<Reported>::new(), Vec::new(), Vec::new());
+    let mut is_archived = false;
+    for (at, events) in history.iter().filter(|(at, _)| *at <= index) {
         let facts: Vec<_> =
             case_events(events).flat_map(|event| progress.follow(event, except, gathering)).collect();
+        revoked.extend(revocations(events));
         let Some(opening) = progress.opening.filter(|_| *at > gathering.root.from) else { continue };
         let visit = opening.ticket.as_ref().map(|ticket| visit_name(&opening.office, ticket));
+        let order_key = visit.as_deref().unwrap_or(case);
+        if *at == index {
+            is_archived = records(events).any(|record| record.to == State::Archived);
+            // Only the end of the chain is withdrawn, because a later fact refers to the one before it.
+            let now_revoked = revocations(events).collect();
+            while let Some(last) = chain.pop_if(|last| !last.reused && last.fact.is_of(&now_revoked)) {
+                let Some(number) = gathering.waiting(&last.fact, &opening.office, order_key, &withdrawn)?
+                else {
+                    chain.push(last);
+                    break;
+                };
+                withdrawn.push(number);
+                unsent.push(last.id);
+            }
+        }
         for (position, fact) in facts.into_iter().enumerate() {
+            if let Some(spare) =
+                chain.iter_mut().find(|old| old.fact.is_of(&revoked) && old.fact.counts_as(&fact))
+            {
+                (spare.fact.step, spare.reused) = (fact.step, true);
+                continue;
+            }
             let id = fact.id(case, *at, position);
-            let mut previous = last.replace(id);
+            if fact.is_of(&ever_revoked) && (*at == index || gathering.visit(&unsent_name(id))?.is_some()) {
+                unsent.push(id);
+                continue;
+            }
+            let mut previous = chain.last().map(|last| last.id);
+            chain.push(Reported { id, fact: fact.clone(), reused: false });
             if *at != index {
                 continue;
             }
@@ -202,9 +302,14 @@ pub(super) fn of_case<J: Journal>(
                 previous = gathering.visit(visit)?.map(|visit| visit.last);
                 fact = fact.with("visit", opaque_id(visit));
             }
-            gathering.push_fact(fact, (id, previous), &opening.office, visit.as_deref().unwrap_or(case));
+            gathering.push_fact(fact, (id, previous), &opening.office, order_key);
         }
     }
+    gathering.batch.withdrawn.extend(withdrawn);
+    let marks = unsent
+        .into_iter()
+        .map(|last| (unsent_name(last), (!is_archived).then_some(Visit { last, received: false })));
+    gathering.batch.visits.extend(marks);
     Ok(())
 }
 
@@ -235,7 +340,8 @@ impl<'a> CaseProgress<'a> {
                         Means::Email => "email",
                         Means::Fax => "fax",
                     });
-                    facts.push(Fact::new("request-sent", stepped.record.stamp.at_ms).with("way", way));
+                    let sent = Fact::new("request-sent", stepped.record.stamp.at_ms).with("way", way);
+                    facts.push(sent.of_step(&stepped.record));
                 }
             }
             // A planned request already has its step but may never be sent, so report only sent ones.
@@ -269,25 +375,13 @@ impl<'a> CaseProgress<'a> {
         facts
     }
 
-    /// Returns a step's new facts. The monitoring cannot take a fact back, so a step that is taken again after its
-    /// revocation does not report the same fact twice.
     fn follow_step(&mut self, record: &StepRecord, offset_minutes: i32) -> Vec<Fact> {
         if let Step::Revoke { step, .. } = record.step {
-            if let Some((_, facts, ready)) = self.taken.iter_mut().find(|(number, ..)| *number == step) {
-                self.revoked.append(facts);
-                self.ready = *ready;
-            }
+            self.ready = self.ready_before.remove(&step).unwrap_or(self.ready);
             return Vec::new();
         }
-        let ready = self.ready;
-        let mut facts = self.of_step(record, offset_minutes);
-        self.taken.push((record.number, facts.clone(), ready));
-        facts.retain(|fact| {
-            let sent =
-                self.revoked.iter().position(|old| (old.what, &old.details) == (fact.what, &fact.details));
-            sent.map(|at| self.revoked.remove(at)).is_none()
-        });
-        facts
+        self.ready_before.insert(record.number, self.ready);
+        self.of_step(record, offset_minutes).into_iter().map(|fact| fact.of_step(record)).collect()
     }
 
     fn of_step(&mut self, step: &StepRecord, offset_minutes: i32) -> Vec<Fact> {

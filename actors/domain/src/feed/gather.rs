@@ -1,6 +1,6 @@
-//! Builds a feed's batch from journal entries. The same entries produce the same messages on any leader.
+//! Builds a feed's batch from journal entries. The same snapshot produces the same messages on any leader.
 
-use super::{BATCH_MAX, Batch, Root, Source, Visit, facts, statuses};
+use super::{BATCH_MAX, Batch, Held, Root, Source, Visit, facts, statuses};
 use crate::{
     case::{self, Case, StepRecord},
     directory::Directory,
@@ -8,6 +8,7 @@ use crate::{
     registry::AnyEvent,
     time::MINUTE_MS,
 };
+use std::sync::Arc;
 
 /// The number of changed visits at which gathering stops. The end of a day closes several hundred in one
 /// entry.
@@ -24,6 +25,8 @@ pub trait Journal {
     fn case(&self, id: &str) -> Result<Option<Case>, Self::Error>;
     /// Returns a visit's state in the facts feed, as of that feed's cursor.
     fn visit(&self, name: &str) -> Result<Option<Visit>, Self::Error>;
+    /// Returns the messages that the facts feed holds, oldest first.
+    fn held_facts(&self) -> Result<Vec<Arc<Held>>, Self::Error>;
 }
 
 /// The reason a journal entry cannot be added now. The batch then contains nothing of it.
@@ -126,7 +129,7 @@ pub(super) fn case_events(events: &[AnyEvent]) -> impl Iterator<Item = &case::Ev
 }
 
 /// Returns the steps that an event records.
-pub(super) fn steps(event: &case::Event) -> &[std::sync::Arc<StepRecord>] {
+pub(super) fn steps(event: &case::Event) -> &[Arc<StepRecord>] {
     match event {
         case::Event::Stepped(stepped) => std::slice::from_ref(&stepped.record),
         case::Event::Asked(update) | case::Event::Exchanged(update) => &update.records,

@@ -11,7 +11,8 @@
 //!   produced any.
 //! - Only the oldest message of each key is at the channel, so their order is preserved even if the channel
 //!   refuses some.
-//! - A message leaves the feed only when it is answered, rejected, or discarded by a person.
+//! - A message leaves the feed only when it is answered, rejected, or discarded by a person, or when its case is
+//!   erased or its step revoked while it waits.
 //!
 //! `types` has the state, `gather` builds batches from the journal, `facts` and `statuses` build each feed's
 //! messages, and `files` parses `[[feed]]`.
@@ -107,6 +108,10 @@ impl Feed {
         if !self.root.takes() || batch.after != self.root.cursor || batch.through <= batch.after {
             return Ok(decided(Vec::new(), Reply::Taken(false)));
         }
+        // The batch is gathered again if it counts on withholding a message that has gone out.
+        if batch.withdrawn.iter().any(|number| self.held.get(number).is_none_or(|held| held.out)) {
+            return Ok(decided(Vec::new(), Reply::Taken(false)));
+        }
         let new = (self.root.last + 1..).zip(&batch.items).map(|(number, item)| {
             Arc::new(Held {
                 number,
@@ -121,8 +126,13 @@ impl Feed {
         let new: Vec<_> = new.collect();
         let taken = Event::Taken { through: batch.through, held: new.clone(), visits: batch.visits.clone() };
         let mut decision = decided(vec![taken], Reply::Taken(true));
+        let withdrawn = batch.withdrawn.iter();
+        decision
+            .events
+            .extend(withdrawn.map(|&number| Event::Ended { number, given_up: Some("revoked".to_owned()) }));
         if !self.root.resting {
-            self.send(self.held.values().chain(&new), &mut decision);
+            let staying = self.held.values().filter(|held| !batch.withdrawn.contains(&held.number));
+            self.send(staying.chain(&new), &mut decision);
         }
         Ok(decision)
     }
@@ -405,21 +415,20 @@ impl Entity for Feed {
     }
 
     fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
-        match (input, events.first()) {
-            (Input::Command(Command::Take(batch)), Some(Event::Taken { held, .. })) => {
-                let bodies = held.iter().zip(&batch.items);
-                bodies
-                    .map(|(held, item)| BodyWrite { number: held.number, body: Some(&item.body.0) })
-                    .collect()
-            }
-            _ => {
-                let ended = events.iter().filter_map(|event| match event {
-                    Event::Ended { number, .. } => Some(BodyWrite { number: *number, body: None }),
-                    _ => None,
-                });
-                ended.collect()
-            }
+        let mut writes = Vec::new();
+        if let (Input::Command(Command::Take(batch)), Some(Event::Taken { held, .. })) =
+            (input, events.first())
+        {
+            let bodies = held.iter().zip(&batch.items);
+            writes.extend(
+                bodies.map(|(held, item)| BodyWrite { number: held.number, body: Some(&item.body.0) }),
+            );
         }
+        writes.extend(events.iter().filter_map(|event| match event {
+            Event::Ended { number, .. } => Some(BodyWrite { number: *number, body: None }),
+            _ => None,
+        }));
+        writes
     }
 
     fn no_reply() -> Reply {

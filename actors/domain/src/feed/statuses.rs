@@ -6,7 +6,7 @@ use super::{
     gather::{BatchBuilder, Journal, Stall, case_events, steps},
 };
 use crate::{
-    case::{State, StepRecord},
+    case::{Case, State, Step, StepRecord},
     catalogue::Route,
     exchange::Content,
     people::{Applicant, IdentityDocument, PersonName},
@@ -14,16 +14,26 @@ use crate::{
 };
 use serde_json::{Value, json};
 
-fn statuses(events: &[AnyEvent]) -> impl Iterator<Item = &StepRecord> {
-    let is_news = |step: &&StepRecord| match (step.from, step.to) {
+fn is_news(step: &StepRecord) -> bool {
+    match (step.from, step.to) {
         (from, to) if from == to => false,
         // The portal never knew about a draft, and archiving is internal to the centre.
         (State::Draft, State::Withdrawn) | (_, State::Draft | State::Archived) | (State::Archived, _) => {
             false
         }
         _ => true,
-    };
-    case_events(events).flat_map(steps).map(AsRef::as_ref).filter(is_news)
+    }
+}
+
+fn statuses(events: &[AnyEvent]) -> impl Iterator<Item = &StepRecord> {
+    case_events(events).flat_map(steps).map(AsRef::as_ref).filter(|step| is_news(step))
+}
+
+/// Returns true if a later revocation has undone the record, and reports the right state itself.
+fn is_undone(record: &StepRecord, case: &Case) -> bool {
+    case.revoked_steps()
+        .filter(|later| later.number > record.number && is_news(later))
+        .any(|later| matches!(later.step, Step::Revoke { step, .. } if step <= record.number))
 }
 
 pub(super) fn add<J: Journal>(
@@ -50,6 +60,10 @@ pub(super) fn add<J: Journal>(
     let mut first = announced.is_none()
         && !history.iter().any(|(at, events)| *at > gathering.root.from && statuses(events).next().is_some());
     for step in statuses(events) {
+        // The first status creates the order on the portal, so it is always sent.
+        if !first && is_undone(step, &case) {
+            continue;
+        }
         let at_ms = step.stamp.at_ms;
         let mut body = json!({
             "first": first,

@@ -5,6 +5,7 @@ use crate::{
     entity::{EntityRef, Kind},
     exchange::{BodyRef, Content},
     level,
+    since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
@@ -76,8 +77,12 @@ pub struct Batch {
     pub after: u64,
     pub through: u64,
     pub items: Vec<Item>,
-    /// The new states of the visits that changed. `None` means the visit has ended.
+    /// The new states of the visits that changed. `None` means the visit has ended. The facts that were withheld
+    /// because of a revocation are recorded here too, as `unsent/<fact id>`, until their case is archived.
     pub visits: BTreeMap<String, Option<Visit>>,
+    /// The numbers of the waiting messages whose steps were revoked. The batch is ignored if one has gone out since.
+    #[serde(with = "Since::<9>")]
+    pub withdrawn: Vec<u64>,
 }
 
 /// A new feed message with its body.
@@ -176,7 +181,8 @@ pub struct Root {
     pub spent: Vec<(String, u64)>,
 }
 
-/// A part of a feed, named `held:<number>` with twenty digits, or `visit:<office>/<day>/<ticket>`.
+/// A part of a feed, named `held:<number>` with twenty digits, `visit:<office>/<day>/<ticket>`,
+/// or `visit:unsent/<fact id>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Held(Arc<Held>),
