@@ -4,10 +4,11 @@ use super::{
     Case, Lifecycle, Reply, Stamp, State, Step, StepKind, StepRecord,
     decide::{done, stamp},
     handover::{HandoverEvent, event},
+    set::{Medium, Set},
 };
 use crate::{
     access,
-    catalogue::Catalogue,
+    catalogue::{Catalogue, Service},
     directory::{Person, Role},
     entity::{Context, Decision, Refusal},
     refusal::{SET_UNKNOWN, refuse},
@@ -46,6 +47,11 @@ impl Case {
             life => life.state(),
         };
         state == State::AtAuthority && self.service(catalogue).is_some_and(|service| person.receives(service))
+    }
+
+    /// Returns the set as the authority has it: the files that a channel delivered, or else the paper with its scans.
+    pub fn sent_set(&self, service: &Service) -> Set {
+        self.set(service, if self.is_set_taken() { Medium::Channel } else { Medium::Paper })
     }
 
     /// Returns the latest step that sent the set to the authority.

@@ -21,8 +21,6 @@ use crate::{
     catalogue::Route,
     directory::Office,
     entity::{Context, Decision, PartName, Refusal, Row},
-    file::{self, FileId},
-    message::Message,
     refusal::{
         CASE_CLOSED, CASE_LIMIT, OFFICE_UNKNOWN, PAPER_ELSEWHERE, PAPER_NOT_ARRIVED, PAPER_TRAVELLING, refuse,
     },
@@ -35,8 +33,6 @@ use std::collections::BTreeSet;
 
 /// The number of registers after which a case goes on no further one between offices.
 const REGISTERS_MAX: usize = 64;
-/// The maximum number of files that one commit opens to the holder. It keeps the commit within its size limit.
-const SHARED_FILES_MAX: usize = 200;
 
 /// Where a case's paper is. A case has none until a second office is involved.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -251,7 +247,7 @@ impl Case {
         }
     }
 
-    fn is_set_taken(&self) -> bool {
+    pub(super) fn is_set_taken(&self) -> bool {
         matches!(self.sending(), Some((_, super::GroupState::Satisfied { .. })))
     }
 
@@ -290,25 +286,11 @@ impl Case {
         let delivered = Placement { stands: LineStatus::Delivered, ..placement.clone() };
         decision.events.push(handover::event(HandoverEvent::Placed(delivered)));
         decision.events.push(located(LocationChange::Arrived, office, context)?);
-        if office != self.root.office {
-            let files = self.held_files().take(SHARED_FILES_MAX);
-            decision.sends.extend(files.flat_map(|id| file::shared(id, office)));
-        }
         let is_due = !leads_to(self.route(), self.state(), StepKind::MakeReady).is_empty();
         if ready && is_due && office == self.issuing_office() && !self.restrictions().is_blocked() {
             self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;
         }
         Ok(())
-    }
-
-    /// Lets the holder read the files that a decision adds to the case.
-    pub(super) fn with_shared_files(&self, mut decision: Decision<Self>) -> Decision<Self> {
-        let Some(holder) = self.other_holder() else { return decision };
-        let held = Message::FileHeld { office: self.root.office.clone() };
-        let added = decision.sends.iter().filter(|send| send.message == held).take(SHARED_FILES_MAX);
-        let added: Vec<_> = added.filter_map(|send| FileId::parse(&send.target.id)).collect();
-        decision.sends.extend(added.into_iter().flat_map(|id| file::shared(id, holder)));
-        decision
     }
 
     /// Returns the holder's index rows. They belong to the officer part, which every step touches.

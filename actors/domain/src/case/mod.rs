@@ -74,6 +74,7 @@ pub mod routes;
 pub mod scans;
 mod sequences;
 pub mod set;
+mod sharing;
 pub mod signatures;
 mod size;
 mod steps;
@@ -261,7 +262,7 @@ impl Case {
             Command::PutAnswers(answers) => self.put_answers(answers, self.service_due(context), context),
             Command::RecordFee(record) => self.record_fee(record, context),
         };
-        let decided = decided.map(|decision| self.with_shared_files(decision));
+        let decided = decided.map(|decision| self.with_shared_files(decision, context));
         decided.map(|decision| self.with_notices(self.with_automatic_result(decision, context), context))
     }
 
@@ -434,7 +435,7 @@ impl Entity for Case {
             Kind::File => Ok(decide::done(Vec::new(), Reply::None)),
             _ => self.take_message(source, message, context.now_ms),
         };
-        let taken = taken.map(|decision| self.with_shared_files(decision));
+        let taken = taken.map(|decision| self.with_shared_files(decision, context));
         taken
             .map(|decision| self.with_notices(self.with_automatic_result(decision, context), context))
             .map(|decision| self.with_followers(decision, context))

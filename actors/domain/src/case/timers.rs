@@ -121,6 +121,9 @@ impl Case {
         if timer == super::complex::TIMER {
             return Ok(self.report_to_followers(context));
         }
+        if let Some(range) = timer.strip_prefix(super::sharing::TIMER_PREFIX) {
+            return Ok(self.share_batch(range));
+        }
         if timer == BODIES_TIMER {
             return Ok(self.forget_bodies(context));
         }

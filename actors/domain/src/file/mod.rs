@@ -14,7 +14,7 @@
 mod reference;
 
 pub(crate) use reference::level_of;
-pub use reference::{FileId, FileRef, Media, NAME_MAX, held, plain_name, released, shared};
+pub use reference::{FileId, FileRef, Media, NAME_MAX, case_readers, held, plain_name, released, shared};
 
 use crate::{
     command::{NODE, completes, rows},
@@ -92,7 +92,7 @@ pub struct FileInfo {
 /// A party that may read a file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Reader {
-    /// The officers of an office.
+    /// The officers of an office, or those who read a case ([`case_readers`]).
     Office(String),
     /// A portal or connector, identified by the kind and id of its certificate.
     System(String, String),
@@ -101,6 +101,12 @@ pub enum Reader {
 impl Reader {
     pub fn system(principal: &Principal) -> Self {
         Self::System(principal.kind.clone(), principal.id.clone())
+    }
+
+    /// Returns the id of the case, if this reader stands for whoever reads a case.
+    pub fn case(&self) -> Option<&str> {
+        let Self::Office(office) = self else { return None };
+        office.strip_prefix(reference::CASE_READERS)
     }
 
     /// Returns the reader's name, as used for the file's parts and in index rows.

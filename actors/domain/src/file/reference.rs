@@ -12,6 +12,9 @@ use std::fmt;
 /// The maximum length of a file name, in characters. Longer names are truncated.
 pub const NAME_MAX: usize = 120;
 
+/// The beginning of [`case_readers`]. No office has such a code.
+pub(super) const CASE_READERS: &str = "*case/";
+
 /// A file's id: the SHA-256 of its bytes, written as 64 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileId(pub [u8; 32]);
@@ -128,6 +131,11 @@ pub fn plain_name(name: &str) -> String {
 /// [`Message::FileNoted`].
 pub fn held(id: FileId, office: &str) -> Send {
     Send { target: id.entity(), message: Message::FileHeld { office: office.to_owned() } }
+}
+
+/// Returns the name that stands, in place of an office, for whoever reads the case at the time of a read.
+pub fn case_readers(case: &str) -> String {
+    format!("{CASE_READERS}{case}")
 }
 
 /// Returns the messages that let another office read a held file. They leave its references as they are.

@@ -5,12 +5,16 @@ use crate::entities::{
     world::{Partition, World},
 };
 use okno_domain::{
-    case::{Command, State, Step},
+    case::{
+        Command, State, Step,
+        scans::{Action, Change},
+    },
     directory::{self, Person, Role},
     file::{File, FileRef, Media, Reader},
     level,
     office_sync::ConflictKind,
     rows::{self, Table},
+    time::MINUTE_MS,
     transfer::{self, AuthorityResponse, Command as Register, Purpose, Transfer},
 };
 
@@ -170,9 +174,14 @@ fn a_back_office_deals_with_the_authority_and_forwards_the_result() {
     deliver(world, (HOME, BACK), FIRST, &id);
     assert_eq!(act(world, BACK, &id, &document("2")), "done");
     assert_eq!(act(world, HOME, &id, &scan(2, &late)), "done");
+    let case_id = id.as_str();
     for FileRef { id, .. } in [early, late] {
         let file = &world.held::<File>(&id.to_string()).state;
-        assert!(file.readers().any(|reader| *reader == Reader::Office(BACK.0.into())));
+        assert_eq!(Vec::from_iter(file.readers().filter_map(Reader::case)), [case_id]);
+        assert!(
+            file.readers().all(|reader| *reader != Reader::Office(BACK.0.into())),
+            "it would stay a reader"
+        );
         assert_eq!(file.head().references, 1);
     }
     assert_eq!(order(world, HOME, "tikhaya:2", &to("bureau", Purpose::Sets)), "done");
@@ -187,6 +196,35 @@ fn a_back_office_deals_with_the_authority_and_forwards_the_result() {
     assert_eq!(case(world, &id).state(), State::ReadyForIssue);
     assert_eq!(act(world, BACK, &id, &document("3")), "OFFICE_FOREIGN", "a former holder has no rights");
     assert_eq!(Vec::from_iter(&case(world, &id).location().unwrap().registers), ["back:1", "back:2", FIRST]);
+}
+
+#[test]
+fn every_file_of_a_large_case_is_shared() {
+    let (mut world, id) = draft();
+    let world = &mut world;
+    let files = Vec::from_iter((1..=250).map(|byte| file(world, byte, Media::Png)));
+    for (number, files) in (1..).zip(files.chunks(50)) {
+        let change = Change {
+            document: number,
+            revision: None,
+            case_bytes_max: u64::MAX,
+            act: Action::Add(files.to_vec()),
+            check: Default::default(),
+        };
+        for command in [document(&number.to_string()), Command::Scan(Box::new(change))] {
+            assert_eq!(act(world, HOME, &id, &command), "done");
+        }
+    }
+    assert_eq!(act(world, HOME, &id, &Command::Advance { step: Step::Accept }), "done");
+    assert_eq!(order(world, HOME, FIRST, &to(BACK.0, Purpose::Office)), "done");
+    assert_eq!(order(world, HOME, FIRST, &add(&id)), "done");
+    world.advance_to(world.now_ms + MINUTE_MS);
+    for one in &files {
+        assert!(case(world, &id).holds_file(one.id));
+        let file = &world.held::<File>(&one.id.to_string()).state;
+        assert_eq!(Vec::from_iter(file.readers().filter_map(Reader::case)), [id.as_str()]);
+        assert_eq!(file.head().references, 1);
+    }
 }
 
 #[test]

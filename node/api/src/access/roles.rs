@@ -46,7 +46,10 @@ const COURIER: Methods = &[("HandoverService", "ListTransfers GetTransfer HandOv
 const CALL_OPERATOR: Methods =
     &[("CallCentreService", "FindCaseStatus"), ("QueueService", "ListSlots BookSlot CancelBooking")];
 
-const AUTHORITY: Methods = &[("AuthorityService", "ListAuthoritySets GetAuthoritySet HandleAuthoritySet")];
+const AUTHORITY: Methods = &[
+    ("AuthorityService", "ListAuthoritySets GetAuthoritySet HandleAuthoritySet"),
+    ("FileService", "GetFile GetFileContent"),
+];
 
 fn may_call(role: Role, path: &str) -> bool {
     let own = match role {

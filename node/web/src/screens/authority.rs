@@ -166,7 +166,7 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
             @if set.received_at.is_some() { dt { (l.t("Получен", "Received")) } dd { (time::moment(set.received_at.as_ref(), set.utc_offset_minutes)) } }
             dt { (l.t("Срок решения", "Decision due")) } dd { (due(l, &set)) }
         }
-        (documents(l, &found.documents))
+        (documents(l, &case.case_id, &found.documents))
         @if found.actions.contains(&query.action) { (confirmation(l, &path, query.action())) }
         @else { p #actions { @for (n, action) in found.actions().enumerate() {
             a.button.second[n > 0] href=(format!("{path}?step={}", i32::from(action))) { (words(l, action).0) } " "
@@ -175,16 +175,21 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
     Ok(page::full(&signed, &title, content))
 }
 
-fn documents(l: Language, documents: &[v1::SetDocument]) -> Markup {
+fn documents(l: Language, case: &str, documents: &[v1::SetDocument]) -> Markup {
     html! {
         h2 { (l.t("Документы", "Documents")) }
         @if documents.is_empty() { (empty_message(l.t("Бумажных документов в комплекте нет", "The set has no paper documents"))) }
         @else { table #documents {
-            thead { tr { th { (l.t("Документ", "Document")) } th { (l.t("Реквизиты", "Details")) } th { (l.t("Вид", "Form")) } th { (l.t("Листов", "Sheets")) } } }
+            thead { tr { th { (l.t("Документ", "Document")) } th { (l.t("Реквизиты", "Details")) } th { (l.t("Вид", "Form")) } th { (l.t("Листов", "Sheets")) } th { (l.t("Скан", "Scan")) } } }
             tbody { @for document in documents { tr {
                 th scope="row" { (document.name) } td { (document.reference) }
                 td { @if document.form() == v1::DocumentForm::Original { (l.t("подлинник", "original")) } @else { (l.t("копия", "copy")) } }
                 td { (document.sheets) }
+                td { @for file in document.files.iter().flat_map(|one| one.file.iter().chain(&one.signatures)) {
+                    p { a download href=(url_with(&format!("/files/{}", file.id), &[("name", &file.name), ("case", case)])) {
+                        @if file.name.is_empty() { (l.t("Скачать", "Download")) } @else { (file.name) }
+                    } }
+                } }
             } } }
         } }
     }

@@ -62,7 +62,7 @@ pub async fn run(session: &Session, command: AuthorityCommand) -> Result<(), Fai
 }
 
 /// Resolves a case number among the caller's sets, because an authority's staff cannot search all cases.
-async fn case_id(session: &Session, case: String) -> Result<String, Failure> {
+pub(super) async fn case_id(session: &Session, case: String) -> Result<String, Failure> {
     if case.trim().is_empty() || uuid::Uuid::try_parse(&case).is_ok() {
         return Ok(case);
     }
@@ -85,9 +85,15 @@ async fn show(session: &Session, case: String) -> Result<(), Failure> {
     output::print(session.format, &session.call(request).await?, |r| {
         let rows = r.documents.iter().map(|one| {
             let form = enum_name(one.form().as_str_name(), "DOCUMENT_FORM_");
-            [one.name.clone(), one.reference.clone(), form, one.sheets.to_string()]
+            let files = one.files.iter().flat_map(|own| own.file.iter().chain(&own.signatures));
+            let files: Vec<_> = files.map(|file| file.id.as_str()).collect();
+            [one.name.clone(), one.reference.clone(), form, one.sheets.to_string(), files.join(" ")]
         });
-        format!("{}\n\n{}", sets(r.set.as_slice()), table(["DOCUMENT", "REFERENCE", "FORM", "SHEETS"], rows))
+        format!(
+            "{}\n\n{}",
+            sets(r.set.as_slice()),
+            table(["DOCUMENT", "REFERENCE", "FORM", "SHEETS", "FILES"], rows)
+        )
     });
     Ok(())
 }

@@ -29,6 +29,9 @@ pub enum FileCommand {
         id: String,
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
+        /// For an authority's staff: number or id of the case whose set has the file
+        #[arg(long)]
+        case: Option<String>,
     },
     /// Render a page of a scan to a new JPEG file
     Picture {
@@ -87,8 +90,13 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
             let file = upload(session, &office, &file).await?;
             output::print(session.format, &file, |file| key_values(describe(file)));
         }
-        FileCommand::Get { id, out } => {
-            let request = v1::GetFileContentRequest { id, read: session.read(), ..Default::default() };
+        FileCommand::Get { id, out, case } => {
+            let case_id = match case {
+                Some(case) => super::authority::case_id(session, case).await?,
+                None => String::new(),
+            };
+            let request =
+                v1::GetFileContentRequest { id, case_id, read: session.read(), ..Default::default() };
             let content = session.client.file_content(request).await?;
             let file = content.file().clone();
             // Make the file readable by its owner only, because it contains personal data.

@@ -1,11 +1,12 @@
 //! Tests the call centre, an authority's staff and the directory's details through the API and `oknoctl` (R-S1).
 
-use super::table::fixture::certificate;
+use super::table::fixture::{certificate, png};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
     cluster::{Cluster, bare, sibling},
-    desk, eventually, office,
-    people::{self, QUIET_OFFICE},
+    desk::{self, Desk},
+    eventually, office,
+    people::{self, BUSY_OFFICE, QUIET_OFFICE},
     queue,
 };
 use std::time::Duration;
@@ -27,6 +28,45 @@ async fn ctl(cluster: &Cluster, identity: &str, arguments: &str, code: i32) -> S
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.code(), Some(code), "{arguments}: {text}");
     text
+}
+
+/// Adds a scanned document to a case, and returns the id of its file.
+async fn add_scan(officer: &Desk, case: &str, shade: u8) -> String {
+    let document = officer.call(desk::document(case, "1")).await.unwrap().document_number;
+    let id = officer.client.upload_file(QUIET_OFFICE, "лист.png", &png(shade)).await.unwrap().id;
+    let files = vec![proto::NamedFile { id: id.clone(), name: "лист.png".into() }];
+    officer.call(proto::AddScanRequest { meta: None, case_id: case.into(), document, files }).await.unwrap();
+    id
+}
+
+/// Returns the reason for which a file is refused.
+async fn file_refusal(desk: &Desk, file: &str, case: &str) -> Option<String> {
+    let request = proto::GetFileRequest { id: file.into(), case_id: case.into(), ..Default::default() };
+    desk.call(request).await.err().map(|error| error.reason().to_owned())
+}
+
+/// Checks that another office reads a case's file only while it reads the case.
+async fn assert_files_follow_the_paper(cluster: &Cluster) {
+    let (home, far) = (cluster.officer(), cluster.desk("operator", &people::writer(0)));
+    let id = home.call(desk::open(QUIET_OFFICE, 3)).await.unwrap().case_id;
+    let file = add_scan(&home, &id, 3).await;
+    home.step(&id, Step::Accept(proto::AcceptStep {})).await.unwrap();
+    office::receipt(&home, &id, Duration::ZERO).await.unwrap();
+    let transfer = async |line: &str| ctl(cluster, "operator/lipova", &format!("transfer {line}"), 0).await;
+    transfer(&format!("open --office {QUIET_OFFICE} --to-office {BUSY_OFFICE}")).await;
+    transfer(&format!("add tikhaya:1 {id}")).await;
+    transfer("print tikhaya:1").await;
+    assert_eq!(file_refusal(&far, &file, "").await.as_deref(), Some("FILE_UNKNOWN"));
+    transfer("hand-over tikhaya:1 --given-by Липова --taken-by Курьеров").await;
+    eventually("the receiving office reads the file", Duration::from_secs(30), async || {
+        file_refusal(&far, &file, "").await.map_or(Ok(()), Err)
+    })
+    .await;
+    transfer(&format!("remove tikhaya:1 {id}")).await;
+    eventually("the file is closed again", Duration::from_secs(30), async || {
+        file_refusal(&far, &file, "").await.filter(|reason| reason == "FILE_UNKNOWN").ok_or("it is open")
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -56,13 +96,14 @@ async fn regional_roles_reach_their_work_and_nothing_else() {
     assert!(ctl(&cluster, "admin/dev", "directory office show tikhaya", 0).await.contains("55.1, 86.1"));
     assert!(ctl(&cluster, "admin/dev", "directory person show inspector", 0).await.contains("инспектор"));
 
-    let mut cases = Vec::new();
+    let (mut cases, mut scans) = (Vec::new(), Vec::new());
     for n in 1..=2 {
         let contact = Some(proto::Contact { phone: PHONE.into(), ..Default::default() });
         let kind = Some(proto::applicant::Kind::Person(proto::Person { contact, ..people::person(n) }));
         let applicants = vec![proto::Applicant { kind, ..Default::default() }];
         let open = proto::OpenCaseRequest { applicants, ..desk::open(QUIET_OFFICE, n) };
         let id = officer.call(open).await.unwrap().case_id;
+        scans.push(add_scan(&officer, &id, u8::try_from(n).unwrap()).await);
         officer.step(&id, Step::Accept(proto::AcceptStep {})).await.unwrap();
         officer.step(&id, Step::SendToAuthority(Default::default())).await.unwrap();
         cases.push(office::receipt(&officer, &id, Duration::ZERO).await.unwrap().case);
@@ -93,9 +134,21 @@ async fn regional_roles_reach_their_work_and_nothing_else() {
                 .contains("SET_UNKNOWN")
         );
     }
+    assert!(
+        ctl(&cluster, "operator/inspector", &format!("authority show {number}"), 0).await.contains(&scans[0])
+    );
+    let out = cluster.scratch().join("scan.png");
+    let get = format!("file get {} --case {number} --out {}", scans[0], out.display());
+    ctl(&cluster, "operator/inspector", &get, 0).await;
+    assert_eq!(std::fs::read(out).unwrap(), png(1));
+    let stranger = cluster.desk_with(&certificate(&cluster, "operator/stranger"));
+    assert_eq!(file_refusal(&stranger, &scans[0], id).await.as_deref(), Some("FILE_UNKNOWN"));
+    assert_eq!(file_refusal(&inspector, &scans[1], id).await.as_deref(), Some("FILE_UNKNOWN"));
     ctl(&cluster, "operator/inspector", &format!("authority receive {number}"), 0).await;
     ctl(&cluster, "operator/inspector", &format!("authority result {number} --reference 7"), 0).await;
     assert_eq!(officer.case(id).await.unwrap().state(), proto::CaseState::ResultReceived);
+    assert_eq!(file_refusal(&inspector, &scans[0], id).await.as_deref(), Some("FILE_UNKNOWN"));
+    assert_files_follow_the_paper(&cluster).await;
     let left = ctl(&cluster, "operator/inspector", "authority list", 0).await;
     assert!(!left.contains(number) && left.contains(&cases[1].number), "{left}");
 

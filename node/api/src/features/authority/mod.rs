@@ -14,11 +14,13 @@ use crate::{
     wire::{date_text, timestamp},
 };
 use okno_domain::{
-    case::{Case, Command, Step, StepKind, authority::AuthorityAction, set::Medium},
+    case::{Case, Command, Step, StepKind, authority::AuthorityAction},
     catalogue::Catalogue,
     directory::{Person, Role},
+    file::FileId,
     refusal::{ACCESS_DENIED, SET_UNKNOWN, refuse},
 };
+use okno_infra::identity::Kind;
 use okno_proto::v1;
 use std::sync::Arc;
 
@@ -39,6 +41,26 @@ fn staff_member(backend: &Backend, context: &CallContext) -> Result<Person, Fail
 
 fn is_visible(case: &Case, person: &Person, catalogue: &Catalogue) -> bool {
     case.is_with(person, catalogue) && !case.restrictions().is_blocked()
+}
+
+/// Returns true if the caller is an authority's employee.
+pub(crate) fn is_staff(backend: &Backend, context: &CallContext) -> bool {
+    let (caller, world) = (context.caller(), backend.query.world());
+    caller.kind == Kind::Operator
+        && world.directory.person(&caller.id).is_some_and(|person| person.role == Role::Authority)
+}
+
+/// Returns the files of a case's set, or none unless the set is with the caller's authority.
+pub(crate) fn set_files(
+    backend: &Backend,
+    context: &CallContext,
+    case: &str,
+) -> Result<Vec<FileId>, Failure> {
+    let id = case_ref(case)?.id;
+    let (person, catalogue) = (staff_member(backend, context)?, backend.query.world().catalogue.clone());
+    let found = backend.blocking_read(|| backend.query.case(&id))?.map(|read| read.value);
+    let visible = found.filter(|case| is_visible(case, &person, &catalogue));
+    Ok(visible.and_then(|case| Some(case.sent_set(case.service(&catalogue)?).files())).unwrap_or_default())
 }
 
 fn convert(backend: &Backend, case: &Case, language: Language) -> v1::AuthoritySet {
@@ -113,7 +135,7 @@ async fn get(
         return Err(Failure::Refused(refuse(SET_UNKNOWN)));
     };
     backend.record_read(&context, &id)?;
-    let (documents, steps) = (case.set(service, Medium::Paper).documents, case.next_steps());
+    let (documents, steps) = (case.sent_set(service).documents, case.next_steps());
     let actions = [
         (v1::AuthorityAction::Receive, case.set_receipt().is_none()),
         (v1::AuthorityAction::Result, steps.contains(&StepKind::ReceiveResult)),
@@ -123,13 +145,7 @@ async fn get(
     Ok(v1::GetAuthoritySetResponse {
         meta,
         set: Some(convert(&backend, case, context.language)),
-        documents: documents
-            .iter()
-            .map(|one| v1::SetDocument {
-                files: Vec::new(),
-                ..set_document(case, one, service, context.language)
-            })
-            .collect(),
+        documents: documents.iter().map(|one| set_document(case, one, service, context.language)).collect(),
         incomplete_reason: case.incomplete_reason(&catalogue).to_owned(),
         actions: actions
             .into_iter()

@@ -6,7 +6,7 @@ use self::store::{FileInfo, RangeReader, id_of};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::{Failure, Language},
-    features::scans::convert::file_ref,
+    features::{authority, scans::convert::file_ref},
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -31,11 +31,13 @@ async fn known(
     backend: &Arc<Backend>,
     context: &CallContext,
     (id, read, carried): (&str, Option<&v1::ReadOptions>, Option<v1::CarriedMessage>),
+    case: &str,
 ) -> Result<FileInfo, Failure> {
     let id = FileId(id_of(id)?);
     backend.read_barrier(context, read).await?;
     match carried {
         Some(carried) => backend.leased_attachment(context, id, carried).await,
+        None if authority::is_staff(backend, context) => backend.authority_file(context, id, case),
         None => backend.file_readable(context, id).await,
     }
 }
@@ -97,7 +99,9 @@ async fn get_file(
     context: CallContext,
     message: v1::GetFileRequest,
 ) -> Result<v1::GetFileResponse, Failure> {
-    let known = known(&backend, &context, (&message.id, message.read.as_ref(), message.carried)).await?;
+    let known =
+        known(&backend, &context, (&message.id, message.read.as_ref(), message.carried), &message.case_id)
+            .await?;
     let extras = if message.with_extras && known.file.media == Media::Pdf {
         Some(backend.extras_of(&context, known.file.id).await?)
     } else {
@@ -117,7 +121,9 @@ async fn get_file_content(
     context: CallContext,
     message: v1::GetFileContentRequest,
 ) -> Result<ReceiverStream<ContentItem>, Failure> {
-    let known = known(&backend, &context, (&message.id, message.read.as_ref(), message.carried)).await?;
+    let known =
+        known(&backend, &context, (&message.id, message.read.as_ref(), message.carried), &message.case_id)
+            .await?;
     let (file, entity) = (Some(file_ref(&known.file)), known.file.id.entity());
     let content = RangeReader::new(backend.clone(), known, message.offset, message.length)?;
     backend.record_read(&context, &entity.to_string())?;

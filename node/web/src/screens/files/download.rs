@@ -26,6 +26,8 @@ const RENDER_TIMEOUT: Duration = Duration::from_secs(60);
 #[serde(default)]
 pub struct FileQuery {
     name: String,
+    /// The case through which an authority's staff read the file.
+    case: String,
     turn: u32,
     full: bool,
 }
@@ -50,9 +52,15 @@ pub async fn picture(
 }
 
 /// Fetches up to [`RANGE_BYTES`] of a file, starting at `offset` and stopping before `end`.
-async fn range(signed: &SignedIn, id: &str, offset: u64, end: u64) -> Result<Bytes, CallError> {
+async fn range(signed: &SignedIn, id: &str, case: &str, offset: u64, end: u64) -> Result<Bytes, CallError> {
     let length = RANGE_BYTES.min(end - offset);
-    let request = v1::GetFileContentRequest { id: id.to_owned(), offset, length, ..Default::default() };
+    let request = v1::GetFileContentRequest {
+        id: id.to_owned(),
+        case_id: case.to_owned(),
+        offset,
+        length,
+        ..Default::default()
+    };
     let (mut content, mut bytes) = (signed.client.file_content(request).await?, Vec::new());
     while let Some(piece) = content.next().await? {
         bytes.extend_from_slice(&piece.data);
@@ -76,13 +84,15 @@ pub async fn download(
     Query(query): Query<FileQuery>,
     request_headers: HeaderMap,
 ) -> PageResult {
-    let file = signed.call(v1::GetFileRequest { id, ..Default::default() }).await?.file.unwrap_or_default();
+    let request = v1::GetFileRequest { id, case_id: query.case.clone(), ..Default::default() };
+    let file = signed.call(request).await?.file.unwrap_or_default();
     let part = requested_range(&request_headers, file.size);
     let (start, end) = part.unwrap_or((0, file.size));
     // Fetch the first range before the response starts, while a refusal can still be displayed as an error
     // page.
-    let first =
-        range(&signed, &file.id, start, end).await.map_err(|error| PageError::of(signed.l, &error))?;
+    let first = range(&signed, &file.id, &query.case, start, end)
+        .await
+        .map_err(|error| PageError::of(signed.l, &error))?;
     let name =
         Some(sanitize_name(&query.name)).filter(|name| !name.is_empty()).unwrap_or_else(|| file.id.clone());
     let name: String = name.bytes().map(|byte| format!("%{byte:02X}")).collect();
@@ -97,14 +107,17 @@ pub async fn download(
     ];
     let status = if part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
     let part = part.map(|_| [(header::CONTENT_RANGE, format!("bytes {start}-{}/{}", end - 1, file.size))]);
-    let next = move |(signed, id, first, offset): (SignedIn, String, Option<Bytes>, u64)| async move {
+    let next = move |(signed, id, case, first, offset): (SignedIn, String, String, Option<Bytes>, u64)| async move {
         let bytes = match first {
             Some(first) => first,
             None if offset >= end => return Ok(None),
-            None => range(&signed, &id, offset, end).await.map_err(io::Error::other)?,
+            None => range(&signed, &id, &case, offset, end).await.map_err(io::Error::other)?,
         };
-        Ok::<_, io::Error>(Some((bytes, (signed, id, None, offset + RANGE_BYTES))))
+        Ok::<_, io::Error>(Some((bytes, (signed, id, case, None, offset + RANGE_BYTES))))
     };
-    let body = Body::from_stream(futures::stream::try_unfold((signed, file.id, Some(first), start), next));
+    let body = Body::from_stream(futures::stream::try_unfold(
+        (signed, file.id, query.case, Some(first), start),
+        next,
+    ));
     Ok((status, headers, part, body).into_response())
 }

@@ -85,7 +85,7 @@ pub fn certificate(cluster: &Cluster, identity: &str) -> Pair {
     cluster.authority("clients").issue(cluster.scratch(), &stem, &Leaf::client(&uri, pki::fresh_serial()))
 }
 
-fn png(shade: u8) -> Vec<u8> {
+pub fn png(shade: u8) -> Vec<u8> {
     let mut bytes = Cursor::new(Vec::new());
     let page = image::GrayImage::from_pixel(200, 280, image::Luma([shade]));
     page.write_to(&mut bytes, image::ImageFormat::Png).unwrap();

@@ -3,8 +3,12 @@
 
 use super::cold::cold_file;
 use crate::{
-    backend::Backend, failure::Failure, features::channels, middleware::CallContext,
-    node_backend::NodeBackend, platform::link_needed_for,
+    backend::Backend,
+    failure::Failure,
+    features::{authority, channels},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    platform::link_needed_for,
 };
 use okno_bucket::cold::ColdFile;
 use okno_domain::{
@@ -176,7 +180,17 @@ impl Backend {
         }
         let scope = self.scope(context)?;
         let covered = |reader: &Reader| matches!(reader, Reader::Office(office) if scope.covers(office));
-        Ok(scope.is_all() || known.readers.iter().any(covered))
+        if scope.is_all() || known.readers.iter().any(covered) {
+            return Ok(true);
+        }
+        for id in known.readers.iter().filter_map(Reader::case) {
+            let case = self.blocking_read(|| self.query.case(id))?;
+            if case.is_some_and(|case| scope.covers_case(&case.value) && case.value.holds_file(known.file.id))
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns the file's metadata if the caller may read the file. Access can be granted from this node's
@@ -215,6 +229,24 @@ impl Backend {
         }
         self.record_denial(context, "FILE_UNKNOWN");
         Err(unknown())
+    }
+
+    /// Returns the metadata of a file of the set that the caller's authority has in this case.
+    pub(crate) fn authority_file(
+        &self,
+        context: &CallContext,
+        id: FileId,
+        case: &str,
+    ) -> Result<FileInfo, Failure> {
+        if !authority::set_files(self, context, case)?.contains(&id) {
+            self.record_denial(context, "FILE_UNKNOWN");
+            return Err(unknown());
+        }
+        match self.file_info(&id.0).map_err(|error| self.storage_failure(error))? {
+            Some(known) => Ok(known),
+            // An office accepted the file offline and has yet to upload it.
+            None => Err(in_transit()),
+        }
     }
 
     /// Returns the metadata of an attachment of a message that the calling connector has leased (R-I1). The
