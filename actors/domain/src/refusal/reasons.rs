@@ -1,33 +1,7 @@
-//! The reason codes with which this crate refuses inputs, their messages, and helpers for building refusals.
-//!
-//! The codes are part of the public interface: they are stable and never change meaning.
-//! `docs/client-developer/reasons.md` is generated from [`ALL`] and the catalogue's own list. Refusals are
-//! built only from listed reasons, so the list is complete.
+//! The list of reasons: the code, its class, and its message in Russian and English.
 
-use crate::entity::{Refusal, RefusalClass};
-
-/// A refusal's reason code, with its error class and messages.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Reason {
-    pub code: &'static str,
-    pub class: RefusalClass,
-    /// The human-readable message in Russian, the default language.
-    pub text_ru: &'static str,
-    pub text_en: &'static str,
-}
-
-macro_rules! reasons {
-    ($($code:ident $class:ident $ru:literal $en:literal;)+) => {
-        $(
-            #[doc = $en]
-            pub const $code: Reason =
-                Reason { code: stringify!($code), class: RefusalClass::$class, text_ru: $ru, text_en: $en };
-        )+
-
-        /// All reasons defined in this module.
-        pub const ALL: &[Reason] = &[$($code,)+];
-    };
-}
+use super::Reason;
+use crate::entity::RefusalClass;
 
 reasons! {
     ACCESS_DENIED PermissionDenied
@@ -678,49 +652,4 @@ reasons! {
     OFFICE_TASK_UNKNOWN NotFound
         "Такого расхождения нет, или его уже разобрали"
         "The office has no open task with this number";
-}
-
-/// The maximum length of a refusal detail, in characters. It is enough for any code or list of codes.
-const DETAIL_MAX: usize = 300;
-
-/// Creates a refusal with the reason's standard messages and no details.
-pub fn refuse(reason: Reason) -> Refusal {
-    Refusal {
-        class: reason.class,
-        reason: reason.code.to_owned(),
-        text_ru: reason.text_ru.to_owned(),
-        text_en: reason.text_en.to_owned(),
-        details: Default::default(),
-    }
-}
-
-impl Refusal {
-    /// Adds a detail. A long value is truncated, because it may be the caller's own text and refusals are
-    /// stored as remembered replies.
-    #[must_use]
-    pub fn with(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
-        let mut value = value.into();
-        if let Some((end, _)) = value.char_indices().nth(DETAIL_MAX) {
-            value.truncate(end);
-            value.push('…');
-        }
-        self.details.insert(key.into(), value);
-        self
-    }
-}
-
-/// Returns all reasons of the domain, including the catalogue's, sorted by code.
-pub fn all() -> impl Iterator<Item = &'static Reason> {
-    let mut all: Vec<_> = ALL.iter().chain(crate::catalogue::REASONS).collect();
-    all.sort_by_key(|reason| reason.code);
-    all.into_iter()
-}
-
-/// Renders all reasons as a Markdown table, for `docs/client-developer/reasons.md`.
-pub fn markdown() -> String {
-    let mut text = String::from("| Reason | Class | Meaning | User message |\n|---|---|---|---|\n");
-    for Reason { code, class, text_ru, text_en } in all() {
-        text.push_str(&format!("| `{code}` | {class:?} | {text_en} | {text_ru} |\n"));
-    }
-    text
 }
