@@ -3,8 +3,12 @@
 
 use super::cold::cold_file;
 use crate::{
-    backend::Backend, failure::Failure, features::channels, middleware::CallContext,
-    node_backend::NodeBackend, platform::link_needed_for,
+    backend::Backend,
+    failure::Failure,
+    features::{authority, channels},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    platform::link_needed_for,
 };
 use okno_bucket::cold::ColdFile;
 use okno_domain::{
@@ -20,6 +24,7 @@ use okno_proto::v1;
 use okno_runtime::{
     channels::{LeaderRequest, LeaderResponse},
     files::FileStatus,
+    work::entity_key,
 };
 use okno_storage::{error::StorageError, files::Id};
 use std::sync::Arc;
@@ -176,11 +181,38 @@ impl Backend {
         }
         let scope = self.scope(context)?;
         let covered = |reader: &Reader| matches!(reader, Reader::Office(office) if scope.covers(office));
-        Ok(scope.is_all() || known.readers.iter().any(covered))
+        if scope.is_all() || known.readers.iter().any(covered) {
+            return Ok(true);
+        }
+        for id in known.readers.iter().filter_map(Reader::case) {
+            let case = self.blocking_read(|| self.query.case(id))?;
+            if case.is_some_and(|case| scope.covers_case(&case.value) && case.value.holds_file(known.file.id))
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Waits for the messages that add readers to a file. A case shows a file, such as the attachment of an answer, one
+    /// commit before the file learns that the case's office may read it.
+    async fn wait_for_readers(&self, context: &CallContext, id: FileId) -> Result<(), Failure> {
+        if self.platform.office().is_some() {
+            return Ok(());
+        }
+        let key = entity_key(&id.entity()).map_err(|_| unknown())?;
+        match tokio::time::timeout_at(context.deadline.into(), self.query.wait_delivered(&key)).await {
+            Ok(waited) => waited.map_err(|error| self.storage_failure(error)),
+            Err(_) => Err(Failure::not_applied(
+                "FILE_IN_WORK",
+                std::time::Duration::from_millis(200),
+                "the file is being attached to its case",
+            )),
+        }
     }
 
     /// Returns the file's metadata if the caller may read the file. Access can be granted from this node's
-    /// applied state, but is denied only after a ReadIndex.
+    /// applied state, but is denied only after a ReadIndex and the delivery of the file's pending messages.
     pub async fn file_readable(&self, context: &CallContext, id: FileId) -> Result<FileInfo, Failure> {
         let caller = context.caller();
         if access::edits_services(caller.kind.name(), &caller.id, &self.query.world().directory) {
@@ -201,6 +233,7 @@ impl Backend {
             return Ok(known);
         }
         self.read_barrier(context, None).await?;
+        self.wait_for_readers(context, id).await?;
         if let Some(known) = lookup()? {
             context.audit.access_granted();
             return Ok(known);
@@ -215,6 +248,24 @@ impl Backend {
         }
         self.record_denial(context, "FILE_UNKNOWN");
         Err(unknown())
+    }
+
+    /// Returns the metadata of a file of the set that the caller's authority has in this case.
+    pub(crate) fn authority_file(
+        &self,
+        context: &CallContext,
+        id: FileId,
+        case: &str,
+    ) -> Result<FileInfo, Failure> {
+        if !authority::set_files(self, context, case)?.contains(&id) {
+            self.record_denial(context, "FILE_UNKNOWN");
+            return Err(unknown());
+        }
+        match self.file_info(&id.0).map_err(|error| self.storage_failure(error))? {
+            Some(known) => Ok(known),
+            // An office accepted the file offline and has yet to upload it.
+            None => Err(in_transit()),
+        }
     }
 
     /// Returns the metadata of an attachment of a message that the calling connector has leased (R-I1). The
@@ -247,6 +298,7 @@ impl Backend {
             return Err(denied());
         };
         self.read_barrier(context, None).await?;
+        self.wait_for_readers(context, id).await?;
         let found = || {
             let view = self.query.snapshot()?;
             let Some(message) = view.channel_message(&channel, sequence)? else { return Ok(None) };

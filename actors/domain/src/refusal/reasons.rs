@@ -1,36 +1,7 @@
-//! The reason codes with which this crate refuses inputs, their messages, and helpers for building refusals.
-//!
-//! The codes are part of the public interface: they are stable and never change meaning.
-//! `docs/client-developer/reasons.md` is generated from [`ALL`] and the catalogue's own list. Refusals are
-//! built only from listed reasons, so the list is complete.
+//! The list of reasons: the code, its class, and its message in Russian and English.
 
-mod build;
-
+use super::Reason;
 use crate::entity::RefusalClass;
-pub use build::{all, markdown, refuse};
-
-/// A refusal's reason code, with its error class and messages.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Reason {
-    pub code: &'static str,
-    pub class: RefusalClass,
-    /// The human-readable message in Russian, the default language.
-    pub text_ru: &'static str,
-    pub text_en: &'static str,
-}
-
-macro_rules! reasons {
-    ($($code:ident $class:ident $ru:literal $en:literal;)+) => {
-        $(
-            #[doc = $en]
-            pub const $code: Reason =
-                Reason { code: stringify!($code), class: RefusalClass::$class, text_ru: $ru, text_en: $en };
-        )+
-
-        /// All reasons defined in this module.
-        pub const ALL: &[Reason] = &[$($code,)+];
-    };
-}
 
 reasons! {
     ACCESS_DENIED PermissionDenied
