@@ -235,7 +235,9 @@ impl RecipientForm {
                 wrong(field, l.t("Впишите дату, например 01.02.2026", "Type a date, such as 01.02.2026"))
             })
         };
-        let name = typed::line(&self.name);
+        let parts =
+            typed::person_name(typed::split_name(&typed::line(&self.name)).each_ref().map(String::as_str));
+        let name = typed::line(&parts.join(" "));
         if name.is_empty() {
             return Err(wrong("name", l.t("Впишите, кто получает", "Type the recipient's name")));
         }
@@ -282,7 +284,7 @@ mod tests {
     use super::*;
 
     const NEWCOMER: &str =
-        "comer=other&name=Примеров Иван&document=паспорт 0000 000002&checked=1&authority=№ 5";
+        "comer=other&name=примеров  иван&document=паспорт 0000 000002&checked=1&authority=№ 5";
 
     /// Returns a child who comes of age on 1 June 2026, and whose representative is Образцова.
     fn party(basis: Basis, valid_until: &str) -> v1::Applicant {

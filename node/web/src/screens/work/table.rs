@@ -55,7 +55,10 @@ impl CaseTable<'_> {
             th scope="row" {
                 a href=(format!("/cases/{}", case.case_id)) { (title(l, &case.number)) }
                 @if !case.old_number.is_empty() { small { (l.t("прежний № ", "formerly no. ")) (case.old_number) } }
-                small.date { (time::moment(case.opened_at.as_ref(), offset)) }
+                small.date {
+                    @if case.opened_on.is_empty() { (time::moment(case.opened_at.as_ref(), offset)) }
+                    @else { (time::day(&case.opened_on)) }
+                }
             }
             td { (case.applicant) }
             td { (named(self.services, &case.service)) }
