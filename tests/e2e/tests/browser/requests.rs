@@ -1,4 +1,4 @@
-//! Requests to authorities in a browser: proposed, sent with one click, followed, read, and paid by a printed QR code.
+//! Requests to authorities in a browser: proposed, confirmed, followed, read, and paid by a printed QR code.
 
 use super::{home, officer};
 use okno_client::v1;
@@ -29,6 +29,13 @@ async fn other(browser: &Browser, title: &str) {
     browser.see("#ask", "").await;
 }
 
+/// Presses a button that sends a request, and confirms it on a page that shows this text.
+async fn send(browser: &Browser, button: &str, shown: &str) {
+    browser.press(button).await;
+    browser.see("#unsent-requests", shown).await;
+    browser.click("#confirm").await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_officer_requests_reads_and_prints_a_payment_document() {
     let (cluster, rig) = Rig::start(3).await;
@@ -47,7 +54,7 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     let opening = v1::OpenCaseRequest { applicants, ..desk::open(people::QUIET_OFFICE, 1) };
     let case = desk.call(opening).await.expect("a case").case_id;
 
-    // Two requests are needed, and one click sends both. The page follows them by itself.
+    // Two requests are needed, and one confirmation sends both. The page follows them by itself.
     let clerk = officer(&cluster, 1, 1).await;
     clerk.go(&format!("{home}/cases/{case}")).await;
     clerk.press("Нужно запросить сведения").await;
@@ -59,6 +66,12 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     rig.order(json!({ "do": "hold" })).await;
     clerk.click("[name=in_order]").await;
     clerk.double_click("#needed button").await;
+    clerk.see("h1", "Отправить запросы?").await;
+    clerk.see("#unsent-requests dd", "9900000017").await;
+    clerk.is_accessible().await;
+    let made = v1::ListKindRequestsRequest { case_id: case.clone(), read: None };
+    assert!(desk.call(made).await.expect("a list").requests.is_empty(), "nothing leaves unconfirmed");
+    clerk.double_click("#confirm").await;
     clerk.see("#ask-1", "ждём ответа").await;
     clerk.see("#ask-2", "Уйдёт, когда придёт ответ").await;
     clerk.see_not("#needed").await;
@@ -82,14 +95,23 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#ask .wrong", "не сходится контрольное число").await;
     screenshot(&cluster, &clerk, "slip").await;
+
+    // The confirmation leads back to the form as it was typed, and needs no mouse.
     clerk.fill("f.uin", "1881 0000 0000 0000 0095").await;
     clerk.keys(key::CTRL_ENTER).await;
+    clerk.click("#unsent-requests [name=edit]").await;
+    clerk.click("#ask [name='f.uin']").await;
+    assert_eq!(clerk.value("f.uin").await, "1881 0000 0000 0000 0095");
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#unsent-requests dd", "0095").await;
+    clerk.see("#confirm:focus", "").await;
+    clerk.keys(key::ENTER).await;
     clerk.see("#answer h2", "Сведений нет").await;
     clerk.see("#advice", "Это ответ, а не сбой").await;
 
     // One of three charges is due. The printed QR code must decode to the charge's details.
     other(&clerk, "gmp.charges-by-payer").await;
-    clerk.press("Отправить запрос").await;
+    send(&clerk, "Отправить запрос", "Начисления плательщика").await;
     clerk.see("[data-standing=annulled]", "аннулировано").await;
     clerk.see("[data-standing=due]", "Учебное ведомство").await;
     clerk.see_not(":is([data-standing=paid], [data-standing=annulled]) button").await;
@@ -142,16 +164,16 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     clerk.see("[data-holds=phone] .right", "ошибок не видно").await;
     clerk.is_accessible().await;
     screenshot(&cluster, &clerk, "account").await;
-    clerk.press("Отправить запрос").await;
+    send(&clerk, "Отправить запрос", "Посетителев").await;
     clerk.see("#summary", "Документ не прошёл проверку").await;
     screenshot(&cluster, &clerk, "refused").await;
     clerk.press("Изменить и отправить").await;
     clerk.fill("f.number", "009998").await;
-    clerk.press("Отправить запрос").await;
+    send(&clerk, "Отправить запрос", "009998").await;
     clerk.see("#summary", "Учётная запись зарегистрирована").await;
     let pause = v1::PauseChannelRequest { meta: None, channel: "smev".into(), reason: "работы".into() };
     cluster.admin().call(pause).await.expect("a pause");
-    clerk.press("Повторить запрос").await;
+    send(&clerk, "Повторить запрос", "009998").await;
     clerk.see("#advice", "Администратор приостановил обмен").await;
     clerk.press("Не ждать ответа").await;
     clerk.see("#ask-3", "отменён").await;

@@ -19,6 +19,8 @@ mod recipient;
 mod step_forms;
 mod steps;
 
+pub use page::title;
+
 use crate::{error::PageResult, server::App, visit::SignedIn};
 use axum::Router;
 use okno_client::v1;

@@ -101,7 +101,7 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
                 @if is_awaited(&request) {
                     (action_form(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Wait no longer"), "", "small", hidden("number", request.asking)))
                 } @else {
-                    @if answer.more { (action_form(&again, l.t("Следующая страница", "Next page"), "", "", html! { (hidden("number", request.number)) (hidden("next_page", true)) })) }
+                    @if answer.more { (action_form(&again, l.t("Запросить следующую страницу", "Ask for the next page"), "", "", html! { (hidden("number", request.number)) (hidden("next_page", true)) })) }
                     (action_form(&again, l.t("Повторить запрос", "Send it again"), "", "small", hidden("number", request.number)))
                     a href=(format!("/cases/{id}/ask/{}/0?like={}", request.kind, request.number)) { (l.t("Изменить и отправить", "Change and send")) }
                 }

@@ -1,6 +1,7 @@
 //! The form for one request, built from the fields that its module describes. They are prefilled from the
 //! case and validated while the officer types.
 
+use super::confirm::{self, CONFIRMED, EDIT, Pending};
 use crate::{
     error::{PageError, PageResult},
     screens::cases::CASE_ROLES,
@@ -39,8 +40,13 @@ pub(super) async fn show(
     Query(Like { like }): Query<Like>,
 ) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
-    let l = signed.l;
-    let all = signed.call(v1::ProposeRequestsRequest { case_id: id.clone(), read: None }).await?.proposals;
+    render(&signed, &id, v1::KindRequest { kind: code, applicant, ..Default::default() }, like).await
+}
+
+/// Renders the form with the values of `wanted`, over those of the earlier request `like` and of the case.
+async fn render(signed: &SignedIn, id: &str, wanted: v1::KindRequest, like: u32) -> PageResult<Markup> {
+    let (l, code, applicant) = (signed.l, wanted.kind, wanted.applicant);
+    let all = signed.call(v1::ProposeRequestsRequest { case_id: id.to_owned(), read: None }).await?.proposals;
     let meant = |one: &v1::RequestProposal| {
         one.kind.as_ref().is_some_and(|kind| kind.code == code)
             && (applicant == 0 || one.applicant == applicant)
@@ -54,13 +60,14 @@ pub(super) async fn show(
     let (kind, mut values) = (proposal.kind.unwrap_or_default(), proposal.values.clone());
     if like > 0 {
         let earlier = signed
-            .call(v1::GetAnswerRequest { case_id: id.clone(), number: like, ..Default::default() })
+            .call(v1::GetAnswerRequest { case_id: id.to_owned(), number: like, ..Default::default() })
             .await?;
         let typed = |name: &String| {
             kind.fields.iter().any(|one| one.name == *name && !one.fixed && one.r#type != "document")
         };
         values.extend(earlier.values.into_iter().filter(|(name, _)| typed(name)));
     }
+    values.extend(wanted.values);
     let action = format!("/cases/{id}/ask/{code}/{}", proposal.applicant);
     let value = |one: &v1::DataField| values.get(&one.name).map_or("", String::as_str);
     let (fixed, open): (Vec<_>, Vec<_>) = kind.fields.iter().partition(|one| one.fixed);
@@ -90,7 +97,7 @@ pub(super) async fn show(
             }
         }
     };
-    Ok(page::full(&signed, &kind.title, content))
+    Ok(page::full(signed, &kind.title, content))
 }
 
 fn input(
@@ -182,9 +189,11 @@ pub(super) async fn send(
 ) -> PageResult {
     signed.require_role(CASE_ROLES)?;
     let request = typed(kind, applicant, &fields);
+    if fields.contains_key(EDIT) {
+        return Ok(render(&signed, &id, request, 0).await?.into_response());
+    }
     let faults = faults(&signed, &id, &request).await?;
-    // If a fault concerns a field that cannot be edited, send the request anyway and let the cluster's
-    // refusal report it.
+    // A fault in a field that cannot be edited has no input to mark, so the next call reports it.
     if !faults.is_empty() && faults.keys().all(|name| request.values.contains_key(name)) {
         let error = PageError::new(
             signed.l,
@@ -196,6 +205,12 @@ pub(super) async fn send(
     }
     if fields.contains_key("signed") {
         return Ok(super::signed::show(&signed, &id, request).await?.into_response());
+    }
+    if !fields.contains_key(CONFIRMED) {
+        let action = format!("/cases/{id}/ask/{}/{applicant}", request.kind);
+        let pending =
+            Pending { action, fields: confirm::carried(&fields), requests: vec![request], editable: true };
+        return confirm::show(&signed, &id, pending).await;
     }
     super::send(&signed, &id, fields.get("request").map_or("", String::as_str), vec![request], false).await
 }

@@ -3,11 +3,13 @@
 //! - This module: sending requests, and describing their status.
 //! - `case`: the section of a case's page with the needed and the sent requests.
 //! - `form`: the fields of one request.
+//! - `confirm`: the page that shows requests before they are sent.
 //! - `answer`: a request and its answer.
 //! - `money`: charges and payments.
 
 mod answer;
 mod case;
+mod confirm;
 mod form;
 mod money;
 mod signed;
@@ -28,6 +30,7 @@ use axum::{
     response::{IntoResponse, Redirect},
     routing::{get, post},
 };
+use confirm::{CONFIRMED, Pending};
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;
@@ -98,6 +101,11 @@ async fn send_needed(
     if requests.is_empty() {
         return Err(PageError::new(signed.l, signed.l.t("Отметьте, что запросить", "Tick what to ask for")));
     }
+    if all(CONFIRMED).next().is_none() {
+        let fields = confirm::carried(fields.iter().map(|(name, value)| (name, value)));
+        let pending = Pending { action: format!("/cases/{id}/asks"), fields, requests, editable: false };
+        return confirm::show(&signed, &id, pending).await;
+    }
     let (form, sequential) = (all("request").next().unwrap_or_default(), all("in_order").next().is_some());
     send(&signed, &id, form, requests, sequential).await
 }
@@ -109,6 +117,8 @@ struct EarlierRequestForm {
     /// The number of the request to repeat or, when giving up, of the group of requests that it belongs to.
     number: u32,
     next_page: bool,
+    /// The value of [`CONFIRMED`].
+    confirmed: Option<String>,
 }
 
 async fn again(
@@ -119,6 +129,12 @@ async fn again(
     signed.require_role(CASE_ROLES)?;
     let request =
         v1::KindRequest { again: earlier.number, next_page: earlier.next_page, ..Default::default() };
+    // The next page continues a request that was confirmed, and tells the authority nothing new.
+    if earlier.confirmed.is_none() && !earlier.next_page {
+        let (action, fields) = (format!("/cases/{id}/asks/again"), hidden("number", earlier.number));
+        let pending = Pending { action, fields, requests: vec![request], editable: false };
+        return confirm::show(&signed, &id, pending).await;
+    }
     send(&signed, &id, &earlier.request, vec![request], false).await
 }
 
