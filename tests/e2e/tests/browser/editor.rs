@@ -14,8 +14,8 @@ const EDITOR: &str = "osinina";
 const NAME: &str = "Разрешение на голубятню";
 const SERVICE: &str = "/services/razreshenie-na-golubyatnyu";
 
-/// Chooses an option of a drop-down list by its value.
-async fn select(browser: &Browser, name: &str, value: &str) {
+/// Chooses an option of a drop-down list by its value, with the `input` event that a user's choice fires.
+pub async fn select(browser: &Browser, name: &str, value: &str) {
     let script = "const list = document.querySelector(`select[name='${arguments[0]}']`);
         if (list) list.value = arguments[1];
         list?.dispatchEvent(new Event('input', { bubbles: true }));

@@ -2,7 +2,7 @@
 //! its route, or refuses to accept it. `opening` explains why an interrupted attempt can be repeated.
 
 use super::{
-    draft::{Reception, StepForm},
+    draft::{ISSUING_OFFICE, Reception, StepForm},
     opening::{self, Contents},
     parties,
     scans::{self, Scans},
@@ -101,6 +101,10 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
                 "A new edition of the service came out. Reload the page and check it again: your input is saved.",
             )));
         }
+        // The choice may be newer than its autosave, and an interrupted acceptance must show it again.
+        if sent.fields.has(ISSUING_OFFICE) {
+            reception.fields.set(ISSUING_OFFICE, sent.fields.get(ISSUING_OFFICE));
+        }
         opening::seal(&mut reception, &sent.request, contents.service.edition, false).await?;
         // Another attempt may have sealed the draft first.
         contents = Contents::of(&reception).await?;
@@ -160,8 +164,7 @@ async fn fill(
         }
         complex::chosen(signed, &sent.request, &case_id, &sent.fields).await?;
         notices::chosen(signed, &sent.request, &case_id, &sent.fields).await?;
-        crate::screens::region::chosen(signed, &sent.request, case, sent.fields.get("issuing_office"))
-            .await?;
+        crate::screens::region::chosen(signed, &sent.request, case, sent.fields.get(ISSUING_OFFICE)).await?;
     }
     // Use this submission's request id rather than the one stored in the draft, so that a retry is decided
     // afresh after a refusal such as a missing calendar.

@@ -3,7 +3,7 @@
 use super::{
     applicant::{self, ROWS},
     application, documents,
-    draft::{Fields, Reception},
+    draft::{Fields, ISSUING_OFFICE, Reception},
     fee, parties,
     people::{self, KINDS, REPRESENTATIVE},
     scans::{self, Scans},
@@ -55,7 +55,8 @@ pub async fn show(reception: Reception) -> PageResult {
     let offer = if is_immediate {
         html! {}
     } else {
-        let issuer = crate::screens::region::offer(&reception.signed, service.route());
+        let issuer =
+            crate::screens::region::offer(&reception.signed, service.route(), draft.get(ISSUING_OFFICE));
         let (notices, issuer) = tokio::join!(notices::offer(&reception.signed, &first), issuer);
         html! { (issuer) (notices?) }
     };
@@ -167,7 +168,7 @@ fn acceptance(reception: &Reception, service: &v1::Service, answers: &Answers, o
         _ => l.t("Принять документы", "Take the documents in"),
     };
     html! {
-        form #accept method="post" action=(reception.path("check")) data-steps data-after-uploads=(scans::uploads(reception)) {
+        form #accept method="post" action=(reception.path("check")) data-steps data-draft=(reception.path("issuing-office")) data-after-uploads=(scans::uploads(reception)) {
             (seen(reception, service))
             (offer)
             @if asks_number {

@@ -108,6 +108,9 @@ const RESERVED: [&str; 12] = [
     "scans",
 ];
 
+/// The field with the office in which the applicant collects the result.
+pub const ISSUING_OFFICE: &str = "issuing_office";
+
 /// The feature level that adds application forms, parties, routes and fees.
 const SERVICES_LEVEL: u32 = 9;
 
@@ -280,9 +283,12 @@ impl Reception {
     }
 
     /// Returns a digest of the stored fields, which changes whenever they do. The draft's own revision number
-    /// cannot be used, because an offline office counts it differently.
+    /// cannot be used, because an offline office counts it differently. The digest omits the issuing office,
+    /// which is chosen on the page that carries the digest and is submitted with it.
     pub fn revision(&self) -> String {
-        hex::encode(&Sha256::digest(self.stored.text())[..8])
+        let mut reviewed = self.stored.clone();
+        reviewed.retain(|name, _| name != ISSUING_OFFICE);
+        hex::encode(&Sha256::digest(reviewed.text())[..8])
     }
 
     /// Returns true if an acceptance has begun and its outcome is not yet recorded in the draft.
@@ -351,16 +357,24 @@ impl Reception {
     /// Seals the draft against further changes. It records the request id that opens the case in `sent`, and
     /// the officer in `by`, together with the given `marks`.
     pub async fn seal(&mut self, request: &str, marks: Fields) -> PageResult<()> {
-        self.fields.merge(marks);
-        self.fields.set("sent", request);
-        self.fields.set("by", self.signed.me.id.clone());
-        match self.put().await {
-            Err(error) if error.is("DRAFT_CHANGED") => {
-                self.load().await?;
-                if self.is_sealed() { Ok(()) } else { Err(self.changed()) }
+        let reviewed = self.revision();
+        // A late autosave of the issuing office changes the draft but not its digest, and gets a second attempt.
+        for _ in 0..2 {
+            self.fields.merge(marks.clone());
+            self.fields.set("sent", request);
+            self.fields.set("by", self.signed.me.id.clone());
+            match self.put().await {
+                Err(error) if error.is("DRAFT_CHANGED") => self.load().await?,
+                done => return done,
             }
-            done => done,
+            if self.is_sealed() {
+                return Ok(());
+            }
+            if self.revision() != reviewed {
+                break;
+            }
         }
+        Err(self.changed())
     }
 
     pub fn changed(&self) -> PageError {

@@ -44,7 +44,7 @@ use axum::{
     response::{IntoResponse, Redirect, Response},
     routing::{get, post},
 };
-use draft::{Reception, StepForm};
+use draft::{ISSUING_OFFICE, Reception, StepForm};
 use http::StatusCode;
 use maud::{Markup, html};
 use std::sync::Arc;
@@ -66,6 +66,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/files/reception", super::files::upload_route(scans::change))
         .route("/files/reception/scanner", post(scans::scan))
         .route("/reception/draft", post(autosave))
+        .route("/reception/issuing-office", post(autosave_issuing_office))
         .route("/reception/discard", post(discard))
         .route("/reception/again", post(receipt::again))
         .route("/cases/{id}/receipt", get(receipt::show))
@@ -121,6 +122,15 @@ async fn autosave(mut reception: Reception, Form(form): Form<StepForm>) -> PageR
         }
     }
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Autosaves only the issuing office from the final form, whose other fields do not belong in the draft.
+async fn autosave_issuing_office(
+    reception: Reception,
+    Form(mut form): Form<StepForm>,
+) -> PageResult<StatusCode> {
+    form.fields.retain(|name, _| name == ISSUING_OFFICE);
+    autosave(reception, Form(form)).await
 }
 
 /// Discards the draft and its scans, because the visitor has changed their mind. A case that was opened for

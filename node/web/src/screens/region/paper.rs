@@ -140,14 +140,15 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     }
 }
 
-/// Renders the choice of the issuing office for the last page of a reception.
-pub async fn offer(signed: &SignedIn, route: Route) -> Markup {
+/// Renders the choice of the issuing office for the last page of a reception. `saved` is the earlier choice, if any.
+pub async fn offer(signed: &SignedIn, route: Route, saved: &str) -> Markup {
     let names = if route == Route::IssuedByAuthority { None } else { selectable(signed).await };
     let (Some(names), Ok(own)) = (names, signed.office()) else { return html! {} };
+    let current = if names.contains_key(saved) { saved } else { own.code.as_str() };
     html! {
-        details #collect-elsewhere.handover {
+        details #collect-elsewhere.handover open[current != own.code] {
             summary { (signed.l.t("Выдать результат в другом офисе", "Issue the result in another office")) }
-            (issuer_field(signed.l, &own.code, &names))
+            (issuer_field(signed.l, current, &names))
         }
     }
 }
