@@ -134,6 +134,13 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
 
     scan(&clerk, third).await;
     clerk.see("#said", "Этого дела нет в реестре").await;
+
+    // She forgets to enter the refusal before the scan, takes the scan back and repeats it.
+    scan(&clerk, short).await;
+    clerk.see(&format!("[data-case='{short}'] .stands"), "Получен результат").await;
+    clerk.press("Отменить отметку").await;
+    clerk.see("#said .good", "отметка отменена").await;
+    clerk.see(&format!("[data-case='{short}'] .stands"), "У ведомства").await;
     clerk.press("Отказ или реквизиты").await;
     clerk.fill("refusal", "Нет договора").await;
     clerk.click("#back [name=case]").await;
@@ -142,7 +149,14 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     scan(&clerk, second).await;
     clerk.see("#out", "1").await;
     check_page(&clerk, "register-out").await;
+
+    // One button takes back both steps of a scan, and the scanner goes on as it was set.
     check_off(&clerk, first, true).await;
+    clerk.press("Отменить отметку").await;
+    clerk.see("#said .good", "отметка отменена").await;
+    assert_eq!(desk.case(&cases[0].0).await.expect("the case").state(), proto::CaseState::AtAuthority);
+    scan(&clerk, first).await;
+    clerk.see("#said .good", "получен результат").await;
     clerk.see("#unfinished", "Таких реестров нет").await;
     assert_eq!(desk.case(&cases[0].0).await.expect("the case").state(), proto::CaseState::ReadyForIssue);
 

@@ -2,14 +2,16 @@
 
 use super::{
     centre,
+    editor::select,
     handover::{check_off, hand_over, put_on_a_register, scan},
     home, officer,
     reception::{fill_application, find_service},
 };
+use okno_client::v1 as proto;
 use okno_e2e::{
     accounts,
-    browser::{Browser, key},
-    desk, people, queue,
+    browser::{Browser, SOON, key},
+    desk, eventually, people, queue,
 };
 
 const COURIER: &str = "kurierov";
@@ -39,7 +41,24 @@ async fn an_applicant_is_known_everywhere_and_collects_in_another_office() {
     fill_application(&clerk).await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.click("#collect-elsewhere summary").await;
-    clerk.choose("issuing_office", people::BUSY_OFFICE).await;
+    let (operator, name) = (cluster.officer(), format!("own:{}", people::OFFICER));
+    let draft = proto::GetDraftRequest { office: people::QUIET_OFFICE.into(), name, ..Default::default() };
+    let choose_issuer = async |office: &str| {
+        select(&clerk, "issuing_office", office).await;
+        eventually("the issuing office in the draft", SOON, async || {
+            let text = operator.call(draft.clone()).await.expect("the draft").text;
+            let saved = String::from_utf8_lossy(&text).contains(&format!("issuing_office={office}"));
+            saved.then_some(()).ok_or("not yet")
+        })
+        .await;
+    };
+    choose_issuer(people::BUSY_OFFICE).await;
+    clerk.client.refresh().await.expect("the page");
+    clerk.see("#collect-elsewhere[open] select", "").await;
+    assert_eq!(clerk.value("issuing_office").await, people::BUSY_OFFICE);
+    // Saving a choice must not make the open page look outdated to the acceptance.
+    choose_issuer(people::QUIET_OFFICE).await;
+    select(&clerk, "issuing_office", people::BUSY_OFFICE).await;
     clerk.is_accessible().await;
     clerk.click("#accept button").await;
     clerk.see("article.receipt .where", FAR).await;
@@ -86,7 +105,10 @@ async fn an_applicant_is_known_everywhere_and_collects_in_another_office() {
     other.is_accessible().await;
     scan(&other, &number).await;
     other.see("#said .good", "готово к выдаче").await;
+    other.press("Отменить готовность к выдаче").await;
+    other.see("#said .good", "готовность отменена").await;
     other.click("#lines th a").await;
+    other.step("Подготовить к выдаче").await;
     other.tab("Передача").await;
     other.see("#paper", FAR).await;
     other.is_accessible().await;

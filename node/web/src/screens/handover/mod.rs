@@ -2,7 +2,8 @@
 //!
 //! `overview` lists waiting cases and unfinished transfer registers, `register` shows one register, `inbox`
 //! lists electronic applications, and `case` renders the related panels on a case's page.
-//! `offices` has what only registers between offices need, and `courier` the courier's pages.
+//! `offices` has what only registers between offices need, and `courier` the courier's pages. `undo` takes back a
+//! barcode scan.
 
 pub mod case;
 mod courier;
@@ -10,6 +11,7 @@ mod inbox;
 mod offices;
 mod overview;
 mod register;
+mod undo;
 
 use super::cases::CASE_ROLES;
 use crate::{
@@ -32,6 +34,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .merge(overview::routes())
         .merge(register::routes())
+        .merge(undo::routes())
         .merge(inbox::routes())
         .merge(offices::routes())
         .merge(courier::routes())
@@ -46,6 +49,8 @@ struct ScanOutcome {
     note: Option<(bool, String)>,
     /// The state of the "Ready to hand out at once" checkbox, which is preserved between scans.
     ready: bool,
+    /// The scan, if it can be taken back.
+    undo: Option<undo::Scan>,
 }
 
 impl ScanOutcome {
@@ -60,11 +65,13 @@ impl ScanOutcome {
             }
             Err(error) => return Err(error),
         };
-        Ok(Self { note: Some(note), ready: false })
+        Ok(Self { note: Some(note), ..Self::default() })
     }
 
     fn render(&self, l: Language) -> Markup {
-        html! { @if let Some((good, words)) = &self.note { div #said { (note(l, *good, words)) } } }
+        html! { @if let Some((good, words)) = &self.note {
+            div #said { (note(l, *good, words)) @if let Some(scan) = &self.undo { (scan.button(l)) } }
+        } }
     }
 }
 
@@ -146,7 +153,10 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
         reference: back.reference,
         make_ready: ready,
     };
-    let done = signed.call(request).await.map(|answer| {
+    let answer = signed.call(request).await;
+    let undo =
+        answer.as_ref().ok().and_then(|answer| undo::Scan::of(signed, answer, transfer_id.is_empty(), ready));
+    let done = answer.map(|answer| {
         let (transfer, line) = (answer.transfer.unwrap_or_default(), answer.line.unwrap_or_default());
         format!(
             "{}: {}. {} {}, {} {}",
@@ -162,7 +172,7 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
             transfer.out,
         )
     });
-    Ok(ScanOutcome { ready, ..ScanOutcome::of(l, &back.case, done)? })
+    Ok(ScanOutcome { ready, undo, ..ScanOutcome::of(l, &back.case, done)? })
 }
 
 fn title(l: Language, transfer: &v1::Transfer) -> String {

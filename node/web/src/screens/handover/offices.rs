@@ -1,6 +1,6 @@
 //! Registers between offices: their sections of the overview, and receiving their cases.
 
-use super::{ReturnForm, ScanOutcome, overview::ready, register, scanner_field, title};
+use super::{ReturnForm, ScanOutcome, overview::ready, register, scanner_field, title, undo};
 use crate::{
     error::PageResult,
     forms,
@@ -132,7 +132,9 @@ async fn receive(
         make_ready: ready,
         ..Default::default()
     };
-    let done = signed.call(request).await.map(|answer| {
+    let answer = signed.call(request).await;
+    let undo = answer.as_ref().ok().and_then(|answer| undo::Scan::of(&signed, answer, false, ready));
+    let done = answer.map(|answer| {
         let line = answer.line.unwrap_or_default();
         let (state, case) = (line.state(), line.case.unwrap_or_default());
         let words = match (state, case.state()) {
@@ -149,5 +151,6 @@ async fn receive(
             l.t("Осталось принять:", "Left to receive:")
         )
     });
-    register::render(&signed, &id, &ScanOutcome { ready, ..ScanOutcome::of(l, &form.case, done)? }).await
+    register::render(&signed, &id, &ScanOutcome { ready, undo, ..ScanOutcome::of(l, &form.case, done)? })
+        .await
 }

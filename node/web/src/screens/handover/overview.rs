@@ -71,7 +71,7 @@ pub async fn ready(
     ))
 }
 
-async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> {
+pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = unfinished(office);

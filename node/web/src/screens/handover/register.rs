@@ -229,7 +229,7 @@ fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Marku
     };
     html! {
         section #hand-over.panel.unprinted {
-            h2 { (l.t("Передать", "Hand over")) }
+            h2 { (l.t("Печать и подписи", "Printing and signing")) }
             @if transfer.cases == 0 { p { (l.t("Внесите дела, затем напечатайте реестр.", "Add cases, then print the register.")) } } @else {
                 @if !printed { p { (l.t("Напечатайте реестр и подпишите его вместе с тем, кто забирает документы. Если дела в нём изменятся, печатать надо заново.", "Print the register, and sign it together with whoever takes the paper. If its cases change, it is printed anew.")) } }
                 (action_form(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print anew") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed { "small" } else { "" }, html! {}))
@@ -314,7 +314,7 @@ async fn add_all(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fi
     }
     let count = format!("{} {added}", l.t("Внесено дел:", "Cases added:"));
     let note = refused.map_or((true, count.clone()), |why| (false, format!("{count}, {why}")));
-    render(&signed, &id, &ScanOutcome { note: Some(note), ready: false }).await
+    render(&signed, &id, &ScanOutcome { note: Some(note), ..Default::default() }).await
 }
 
 async fn remove(
