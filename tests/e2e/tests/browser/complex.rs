@@ -1,4 +1,5 @@
-//! A clerk takes a complex request and then a complaint about it, which the director answers.
+//! A clerk takes a complex request and then a complaint about it, which the director answers. She also
+//! registers a complaint about herself.
 
 use super::{centre_with, home, officer, reception::fill_application, scans};
 use okno_client::v1::{self as proto, advance_case_request::Step};
@@ -17,6 +18,7 @@ async fn a_complex_request_has_one_receipt_and_a_complaint_gets_its_answer() {
     complex_request(&cluster, &browser).await;
     complain(&cluster, &browser).await;
     answer(&cluster, &browser).await;
+    complain_about_the_clerk(&cluster, &browser).await;
 }
 
 async fn complex_request(cluster: &Cluster, clerk: &Browser) {
@@ -111,4 +113,32 @@ async fn answer(cluster: &Cluster, director: &Browser) {
     director.fill("means", "Заказным письмом").await;
     director.press("Отметить отправку").await;
     director.see("#decision", "Ответ отправлен").await;
+}
+
+async fn complain_about_the_clerk(cluster: &Cluster, browser: &Browser) {
+    let home = home(cluster, 1);
+    browser.sign_in(&home, people::OFFICER).await;
+    browser.go(&format!("{home}/complaints/new")).await;
+    for (name, text) in [("complainant", "Соседова Зоя"), ("against", "Липова"), ("text", "Нагрубила")]
+    {
+        browser.fill(name, text).await;
+    }
+    browser.choose("ground", &i32::from(proto::ComplaintGround::Other).to_string()).await;
+    browser.choose("respondent", &i32::from(proto::ComplaintRespondent::Employee).to_string()).await;
+    browser.press("Зарегистрировать").await;
+    browser.see("#withheld", "напечатать заявителю расписку").await;
+    browser.is_accessible().await;
+    let title = browser.text("h1").await;
+    assert!(!browser.text("main").await.contains("Нагрубила"));
+
+    // A colleague finds it by that number and prints the acknowledgement.
+    browser.sign_in(&home, people::HEAD).await;
+    browser.menu("/complaints").await;
+    browser.click("#complaints a").await;
+    browser.see("#complaint", "Нагрубила").await;
+    assert_eq!(title, format!("{} зарегистрирована", browser.text("h1").await));
+    browser.count_prints().await;
+    browser.press("Напечатать расписку").await;
+    browser.has_printed(1).await;
+    assert!(browser.printed_text().await.contains("Соседова Зоя"));
 }

@@ -1,6 +1,6 @@
 //! The form that records a complaint or corrects one.
 
-use super::{GROUNDS, Outcome, RESPONDENTS, drop_down, load, to_page};
+use super::{GROUNDS, Outcome, RESPONDENTS, drop_down, load, to_numbered_page};
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -98,7 +98,8 @@ pub async fn record(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult
         registered_on: form.get("registered_on"),
         respondent: form.number("respondent"),
     };
-    Ok(to_page(signed.call(record).await.map_err(attach_to_field)?.complaint_id))
+    let recorded = signed.call(record).await.map_err(attach_to_field)?;
+    Ok(to_numbered_page(recorded.complaint_id, &recorded.number))
 }
 
 pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> {
@@ -108,6 +109,7 @@ pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> 
         h1 { (title) }
         form.panel.slim #complaint method="post" action=(format!("/complaints/{id}/correct")) {
             input type="hidden" name="seen" value=(corrections.len());
+            input type="hidden" name="number" value=(one.number);
             input type="hidden" name="case_before" value=(one.case_number);
             (fields(&signed, &one))
             (field(Field { name: "reason", label: l.t("Причина исправления", "Reason for the correction"), hint: l.t("Прежняя запись останется в истории", "The earlier record stays in the history"), required: true, ..Field::default() }))
@@ -146,5 +148,5 @@ pub async fn correct(
         if error.details.contains_key("seen_corrections") { error } else { attach_to_field(error) }
     };
     signed.call(correct).await.map_err(placed)?;
-    Ok(to_page(id))
+    Ok(to_numbered_page(id, &form.get("number")))
 }

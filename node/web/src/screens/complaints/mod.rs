@@ -88,6 +88,11 @@ fn to_page(id: impl std::fmt::Display) -> Redirect {
     Redirect::to(&format!("/complaints/{id}"))
 }
 
+/// Like [`to_page`], but passes the number to a user who may no longer read the complaint.
+fn to_numbered_page(id: impl std::fmt::Display, number: &str) -> Redirect {
+    Redirect::to(&super::url_with(&format!("/complaints/{id}"), &[("number", number)]))
+}
+
 /// Returns true if the user may correct what `author` recorded.
 fn may_correct(signed: &SignedIn, author: Option<&v1::Actor>) -> bool {
     signed.has_editions() && (!signed.is("officer") || author.is_some_and(|author| author.id == signed.me.id))

@@ -12,7 +12,7 @@ use crate::{
     },
     ui::{
         Language, labels, page,
-        parts::{Field, choice, field, request},
+        parts::{Field, choice, field, note, request},
         time,
     },
     visit::SignedIn,
@@ -113,8 +113,44 @@ fn correction(l: Language, correction: &v1::ComplaintCorrection, place: &Place) 
     }
 }
 
-pub async fn show(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> {
-    let (l, (one, corrections)) = (signed.l, load(&signed, id).await?);
+/// Renders all that the person whom a complaint is against may know of it. `number` is empty if it is unknown.
+fn withheld(signed: &SignedIn, number: &str) -> Markup {
+    let l = signed.l;
+    let title = match (number, l) {
+        ("", _) => l.t("Жалоба зарегистрирована", "The complaint is registered").to_owned(),
+        (_, Language::Russian) => format!("Жалоба № {number} зарегистрирована"),
+        (_, Language::English) => format!("Complaint № {number} is registered"),
+    };
+    let content = html! {
+        h1 { (title) }
+        section.panel.slim #withheld {
+            (note(l, true, l.t("Записывать её ещё раз не нужно.", "There is no need to record it again.")))
+            p { (l.t(
+                "Жалоба подана на вас или вашего однофамильца, поэтому читают и рассматривают её другие.",
+                "The complaint is against you or your namesake, so others read and decide it.",
+            )) }
+            p { (l.t(
+                "Попросите другого сотрудника офиса открыть её в разделе «Жалобы», приложить сканы и напечатать заявителю расписку.",
+                "Ask a colleague in the office to open it under “Complaints”, attach the scans and print the acknowledgement.",
+            )) }
+            p { a href="/complaints" { (l.t("Вернуться к жалобам", "Return to the complaints")) } }
+        }
+    };
+    page::full(signed, &title, content)
+}
+
+pub async fn show(
+    signed: SignedIn,
+    Path(id): Path<Uuid>,
+    Query(query): Query<FormPairs>,
+) -> PageResult<Markup> {
+    let l = signed.l;
+    let (one, corrections) = match load(&signed, id).await {
+        Err(error) if error.is("COMPLAINT_AGAINST_CALLER") => {
+            return Ok(withheld(&signed, &query.get("number")));
+        }
+        loaded => loaded?,
+    };
     let office = v1::GetOfficeRequest { read: None, code: one.office.clone() };
     let (office, mut people) =
         tokio::try_join!(signed.call(office), names::people(&signed.visit, &one.office))?;
