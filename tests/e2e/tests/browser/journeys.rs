@@ -76,6 +76,23 @@ async fn check_layout(browser: &Browser) {
     browser.is_accessible().await;
 }
 
+/// A clerk is told at once that the head must extend the term, and the head gets the form. Ends on the case's page.
+async fn only_the_head_extends_the_term(browser: &Browser, home: &str, case: &str) {
+    let page = format!("{home}/cases/{case}");
+    browser.sign_in(home, people::OFFICER).await;
+    browser.go(&page).await;
+    browser.tab("Исправления").await;
+    browser.see("#corrections", "только руководитель офиса").await;
+    browser.see_not("#corrections [href$='/term']").await;
+    browser.go(&format!("{page}/corrections/term")).await;
+    browser.see("main .note", "только руководитель офиса").await;
+    browser.see_not("#confirm").await;
+    browser.sign_in(home, people::HEAD).await;
+    browser.go(&format!("{page}/corrections/term")).await;
+    browser.see("#confirm", "Продлить срок").await;
+    browser.go(&page).await;
+}
+
 async fn hand_out_to_a_representative(browser: &Browser) {
     browser.click("#next-step").await;
     browser.see("#package", "Выписка № 17").await;
@@ -136,6 +153,7 @@ async fn an_overdue_case_survives_stray_clicks_and_goes_to_a_representative() {
         desk.call(request).await.expect("a document");
     }
 
+    only_the_head_extends_the_term(&browser, &home, &case).await;
     click_leaves_nothing_to_hit(&browser, "#next-step").await;
     browser.see(".confirmation", "Посетителев Пример").await;
     browser.is_accessible().await;

@@ -62,7 +62,12 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
             @if case.revocable_step == 0 { p { (case.revoke_obstacle) "." } } @else {
                 p { a href=(path(case, "revoke")) { (revoke::title(l, case)) } }
             }
-            @if is_undecided { p { a href=(path(case, "term")) { (term::title(l)) } } }
+            @if is_undecided {
+                @match term::obstacle(signed, case) {
+                    Some(obstacle) => p { (obstacle) },
+                    None => p { a href=(path(case, "term")) { (term::title(l)) } },
+                }
+            }
             @if has_result { p { a href=(path(case, "result")) { (result::title(l)) } } }
             @if case.documents.iter().any(|document| is_correctable(signed, case, document)) {
                 p { a href="#documents" { (l.t("Исправить или вычеркнуть документ", "Correct or strike out a document")) } }

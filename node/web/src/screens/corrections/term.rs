@@ -4,10 +4,10 @@ use super::{back_to, frame, load, path};
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::cases::CASE_ROLES,
+    screens::cases::{self, CASE_ROLES},
     ui::{
         Language,
-        parts::{Field, choice, field, request},
+        parts::{Field, choice, field, note, request},
         time,
     },
     visit::SignedIn,
@@ -21,8 +21,21 @@ pub const fn title(l: Language) -> &'static str {
     l.t("Продлить срок", "Extend the term")
 }
 
+/// Says why this user cannot extend the term, if it is overdue and they are not the head.
+pub fn obstacle(signed: &SignedIn, case: &v1::Case) -> Option<&'static str> {
+    let today = time::today(cases::offset(signed, &case.office)).to_string();
+    let is_overdue = case.deadline.as_ref().is_some_and(|deadline| deadline.date < today);
+    (is_overdue && !signed.is("head")).then_some(signed.l.t(
+        "Срок уже нарушен. Продлить его может только руководитель офиса.",
+        "The term is overdue. Only the head of the office may extend it.",
+    ))
+}
+
 pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     let (l, case) = (signed.l, load(&signed, &id).await?);
+    if let Some(obstacle) = obstacle(&signed, &case) {
+        return Ok(frame(&signed, &case, title(l), note(l, false, obstacle)));
+    }
     let kinds = [("working", l.t("рабочие", "working")), ("calendar", l.t("календарные", "calendar"))];
     let content = html! {
         form.panel method="post" action=(path(&case, "term")) data-steps {
