@@ -84,9 +84,12 @@ async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
     browser.see("#outcome", "исполнено").await;
 
     browser.press("Сроки хранения").await;
+    browser.choose("scope", people::SERVICE).await;
     browser.fill("term", "5").await;
     browser.click("#change button").await;
     browser.see("main .note", "число и единицу").await;
+    assert_eq!(browser.value("scope").await, people::SERVICE);
+    browser.choose("scope", "").await;
     browser.fill("term", "1 день").await;
     browser.click("#change button").await;
     browser.see("#preview", "Срок необычно короткий").await;

@@ -186,7 +186,7 @@ fn table(l: Language, tickets: &[v1::Ticket], params: &ListParams, services: &na
     html! {
         table.queue {
             thead { tr {
-                th { (l.t("Талон", "Ticket")) } th { (l.t("Зачем", "Purpose")) } th { (l.t("Ждёт", "Waits")) }
+                th { (l.t("Талон", "Ticket")) } th { (l.t("Цель визита", "Purpose")) } th { (l.t("Ждёт", "Waits")) }
                 th { (l.t("Заметка", "Note")) } th { span.unseen { (l.t("Действия", "Actions")) } }
             } }
             tbody { @for ticket in tickets { (row(l, ticket, params, services)) } }

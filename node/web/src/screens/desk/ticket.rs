@@ -86,7 +86,7 @@ async fn facts(signed: &SignedIn, ticket: &v1::Ticket, offset: i32) -> PageResul
                 @if !ticket.window.is_empty() { ", " (l.t("окно", "window")) " " (ticket.window) }
                 @if ticket.back_at.is_some() { " " (l.t("до", "until")) " " (time::clock(ticket.back_at.as_ref(), offset)) }
             }
-            dt { (l.t("Зачем пришёл", "Purpose")) } dd { (labels::purpose(l, ticket.purpose())) }
+            dt { (l.t("Цель визита", "Purpose")) } dd { (labels::purpose(l, ticket.purpose())) }
             @if !ticket.service.is_empty() { dt { (l.t("Услуга", "Service")) } dd { (names::named(&services, &ticket.service)) } }
             @if !ticket.category.is_empty() { dt { (l.t("Льгота", "Priority")) } dd { (category(l, &ticket.category)) } }
             dt { (l.t("Талон взят в", "Taken at")) } dd { (time::clock(ticket.taken_at.as_ref(), offset)) }

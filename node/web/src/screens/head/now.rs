@@ -131,7 +131,7 @@ impl Now<'_> {
         let l = self.l;
         html! {
             table {
-                thead { tr { th { (l.t("Талон", "Ticket")) } th { (l.t("Зачем", "Purpose")) } th { (l.t("Взят в", "Taken at")) } th { (l.t("Ждёт, мин:с", "Waits, min:s")) } } }
+                thead { tr { th { (l.t("Талон", "Ticket")) } th { (l.t("Цель визита", "Purpose")) } th { (l.t("Взят в", "Taken at")) } th { (l.t("Ждёт, мин:с", "Waits, min:s")) } } }
                 tbody { @for ticket in late {
                     tr { th scope="row" { (ticket.number) } td { (labels::purpose(l, ticket.purpose())) }
                         td { (self.clock(ticket.taken_at.as_ref())) } td { (time::running(ticket.waits_from.as_ref())) } }

@@ -5,7 +5,7 @@ use crate::{
     error::{PageError, PageResult},
     forms,
     screens::{
-        names::clipped,
+        names::{self, clipped},
         registers::{FormPairs, attach_to_field, next_page_link},
         url_with,
     },
@@ -46,6 +46,19 @@ fn term_of(form: &FormPairs) -> Option<v1::RetentionTerm> {
     })
 }
 
+/// Returns what a term can be limited to, as codes and labels: the services by name, and then the registers.
+async fn scopes(signed: &SignedIn) -> PageResult<Vec<(String, String)>> {
+    let (services, listed) = tokio::try_join!(
+        names::service_titles(&signed.visit),
+        signed.call(v1::ListRegistersRequest::default())
+    )?;
+    let mut scopes: Vec<_> = services.iter().map(|(code, name)| (code.clone(), name.clone())).collect();
+    scopes.sort_by(|one, other| one.1.cmp(&other.1));
+    let register = signed.l.t("Реестр", "Register");
+    scopes.extend(listed.registers.into_iter().map(|one| (one.code, format!("{register}: {}", one.name))));
+    Ok(scopes)
+}
+
 pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let top = if query.has("term") {
@@ -64,13 +77,17 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
             (list(l, &policy.terms, query.number("page")))
         }
     };
+    let scopes = scopes(&signed).await?;
+    let scopes = [("", l.t("Все, у которых нет своего срока", "All without a term of their own"))]
+        .into_iter()
+        .chain(scopes.iter().map(|(code, name)| (code.as_str(), name.as_str())));
     let content = html! {
         @if query.has("saved") { (note(l, true, l.t("Срок сохранён", "The term is saved"))) }
         (top)
         form.panel #change method="get" action=(TERMS) {
             h2 { (l.t("Задать срок", "Set a term")) }
             (choice("kind", l.t("Что хранится", "What is kept"), &query.get("kind"), kinds(l)))
-            (input(&query, "scope", l.t("Код услуги или реестра", "Code of the service or register"), l.t("Пусто: все услуги, у которых нет своего срока", "Empty: every service without a term of its own")))
+            (choice("scope", l.t("Услуга или реестр", "Service or register"), &query.get("scope"), scopes))
             (input(&query, "term", l.t("Срок", "Term"), l.t("5 лет, 18 месяцев, 90 дней или постоянно. Пусто: убрать срок", "5 years, 18 months, 90 days or forever. Empty: remove the term")))
             button { (l.t("Показать, что будет уничтожено", "Show what would be erased")) }
         }
@@ -91,7 +108,7 @@ fn list(l: Language, terms: &[v1::RetentionTerm], first: usize) -> Markup {
                 thead { tr { th { (l.t("Что хранится", "What is kept")) } th { (l.t("Услуга или реестр", "Service or register")) } th { (l.t("Срок", "Term")) } } }
                 tbody { @for one in terms.iter().skip(first).take(PAGE as usize) { tr {
                     th scope="row" { (kind(one)) }
-                    td { @if one.scope.is_empty() { (l.t("все", "all")) } @else { (clipped(&one.scope_name, 60)) " " small { (one.scope) } } }
+                    td { @if one.scope.is_empty() { (l.t("все", "all")) } @else if one.scope_name.is_empty() { (one.scope) } @else { (clipped(&one.scope_name, names::TITLE_MAX)) } }
                     td { (one.term_text) }
                 } } }
             }
