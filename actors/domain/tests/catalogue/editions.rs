@@ -232,7 +232,7 @@ fn an_unknown_life_situation_is_refused() {
         region.changed(|service| service.details.situations = vec!["family".into(), "famly".into()]);
     let refusal = region.run(&Command::Publish(publication(service, &Form::default(), None))).unwrap_err();
     let keys: Vec<_> = refusal.details.keys().collect();
-    assert!(matches!(keys[..], [key] if key.starts_with("fns.inn situations")), "{keys:?}");
+    assert_eq!(keys, ["service[0].situations[1]"]);
 }
 
 #[test]

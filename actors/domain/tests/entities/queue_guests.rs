@@ -27,6 +27,7 @@ fn office(change: impl FnOnce(&mut QueueSettings)) -> World {
     let mut settings = QueueSettings { office: OFFICE.into(), ..QueueSettings::default() };
     settings.booking.capacity.by_windows = true;
     change(&mut settings);
+    world.origin = origin("admin", "root", "");
     world.directory(&directory::Command::PutQueueSettings(Box::new(settings))).unwrap();
     world.origin = origin("node", "1", "");
     world.directory(&directory::Command::CreateKey([7; 32].into())).unwrap();
@@ -37,7 +38,9 @@ fn office(change: impl FnOnce(&mut QueueSettings)) -> World {
 fn with_gateway() -> World {
     let mut world = office(|_| ());
     let rules = Rules::read(include_str!("../../../../ops/notices/rules.toml")).unwrap();
+    let visitor = std::mem::replace(&mut world.origin, origin("admin", "root", ""));
     world.load(catalogue::Command::LoadNotices(Arc::new(rules))).unwrap();
+    world.origin = visitor;
     world
 }
 

@@ -10,7 +10,7 @@
 //! - A visit's length has an Erlang distribution whose standard deviation is half its mean. The mean is 70 to 90 %
 //!   of the slot, depending on the day, and varies by 10 % between the kinds of visit. The queue knows none of this.
 
-use crate::entities::world::{World, moment};
+use crate::entities::world::{World, moment, origin};
 use okno_domain::{
     directory::{self, DayHours, PlannedBreak, QueueSettings, ServiceSlots},
     entity::{Context, Entity, EntityRef, EventMeta, Kind, Refusal},
@@ -59,6 +59,7 @@ fn break_minute(window: u16) -> u16 {
 fn office(windows: u16) -> World {
     let mut world = World::with_office();
     world.level = level::VISITORS;
+    let officer = std::mem::replace(&mut world.origin, origin("admin", "root", ""));
     let hours = vec![DayHours { weekday: 1, opens_minute: 9 * 60, closes_minute: 18 * 60 }];
     let mut settings = QueueSettings { office: OFFICE.into(), hours, ..QueueSettings::default() };
     settings.booking.services = vec![ServiceSlots { service: "in-person".into(), step_minutes: 30 }];
@@ -82,6 +83,7 @@ fn office(windows: u16) -> World {
         });
     }
     world.directory(&directory::Command::PutQueueSettings(Box::new(settings))).unwrap();
+    world.origin = officer;
     world
 }
 

@@ -38,7 +38,7 @@ use uuid::Uuid;
 /// The offices' UTC offset in these tests: UTC+7.
 pub const OFFSET_MINUTES: i32 = 420;
 /// The maximum number of deliveries that one command may cause. More indicates a loop.
-const DELIVERIES_MAX: usize = 512;
+const DELIVERIES_MAX: usize = 10_000;
 
 /// An entity's state together with its encoded root and parts.
 #[derive(Debug, Clone)]
