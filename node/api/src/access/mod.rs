@@ -454,7 +454,8 @@ mod tests {
         // An auditor reads everything and changes nothing.
         for rule in RULES.iter().filter(|rule| rule.kinds.contains(Auditor)) {
             let name = rule.method.rsplit('/').next().unwrap_or_default();
-            let reads = ["Get", "List", "Show", "Watch", "Check", "PlaceMarker", "ServerReflectionInfo"];
+            let reads =
+                ["Get", "List", "Show", "Watch", "Check", "Export", "PlaceMarker", "ServerReflectionInfo"];
             assert!(reads.iter().any(|read| name.starts_with(read)), "{name}");
         }
     }

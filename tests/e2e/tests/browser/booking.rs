@@ -170,6 +170,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     walk.check(".place", &number).await;
     phone.see(".expected", "").await;
     hall.enrol(&cluster, &second, "board", "board-tikhaya").await;
+    hall.go(&format!("{second}/board?office={}", people::QUIET_OFFICE)).await;
     hall.see("#waiting", &number).await;
     hall.is_accessible().await;
 
@@ -178,6 +179,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     clerk.keys(key::F2).await;
     clerk.see("#strip .ticket[data-state=called]", &number).await;
     clerk.keys(key::F8).await;
+    clerk.click("[name=comer]").await;
     clerk.press("Личность проверена").await;
     assert_eq!(clerk.path().await, format!("/handing-out/{}", case.case_id));
     clerk.count_prints().await;

@@ -271,6 +271,7 @@ impl Scene {
         clerk.click("#other-asks a[href*='/gmp.charges-by-uin/']").await;
         clerk.fill("f.uin", "1881 0000 0000 0000 0095").await;
         clerk.keys(key::CTRL_ENTER).await;
+        clerk.click("#confirm").await;
         clerk.see("#ask-1", "уйдёт, когда появится связь").await;
         clerk.is_accessible().await;
 

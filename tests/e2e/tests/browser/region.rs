@@ -117,7 +117,7 @@ async fn an_applicant_is_known_everywhere_and_collects_in_another_office() {
     clerk.fill("number", &number).await;
     clerk.fill("code", &code).await;
     clerk.keys(key::ENTER).await;
-    clerk.see("main dd", FAR).await;
+    clerk.see("#office h2", FAR).await;
 
     other.go(&format!("{home}/handing-out")).await;
     other.count_prints().await;

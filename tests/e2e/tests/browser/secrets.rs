@@ -69,7 +69,8 @@ async fn searches_stay_out_of_urls_and_a_kiosk_asks_for_the_code() {
     browser.client.refresh().await.expect("the search");
     browser.see("#found > table", &name).await;
     browser.click("#found tbody a").await;
-    browser.press("Другие дела заявителя").await;
+    browser.tab("Заявление").await;
+    browser.press("Найти другие дела заявителя").await;
     browser.see("#found > table", &name).await;
     assert_no_search_in_urls(&browser).await;
     drop(browser);

@@ -134,7 +134,7 @@ async fn a_step_sends_an_email_and_a_failing_gateway_blocks_nothing() {
         .utc_offset_minutes;
     let hour = (jiff::Timestamp::now().as_second() / 60 + i64::from(offset)) / 60;
     let night = format!("[sms]\nquiet = '{}:00-{}:00'", hour % 24, (hour + 3) % 24);
-    region.load(&own.replace("[sms]", &night), &[]).await.result().expect("loaded");
+    region.load(&own.replacen("[sms]", &night, 1), &[]).await.result().expect("loaded");
     officer.call(choice(&case, "", "+7 900 000-00-02")).await.expect("kept");
     all.push("ready sms waiting");
     let until = wait_notices(&officer, &case, &all).await[5].waits_until.expect("the morning");

@@ -50,6 +50,8 @@ const LAST: [&str; 8] = [
 /// These services answer from data that trails the commits, so the table does not say whether it was foreign.
 const TRAILING: [&str; 5] =
     ["AuditService", "ClusterService", "OperationsService", "ReportService", "TroubleService"];
+/// These methods exist to show an officer the cases of other offices. The audit trail records each call.
+const REGION_LOOKUPS: [&str; 2] = ["SearchRegion", "GetRegionCase"];
 /// These refusals pass by themselves, and say nothing about access.
 const PASSING: [&str; 5] = ["NO_LEADER", "NODE_BEHIND", "OVERLOADED", "REPORTS_BEHIND", "REPORTS_BUSY"];
 /// These refusals hide an object from a caller who may not know of it.
@@ -143,6 +145,7 @@ impl Table {
         let leaks = match reach {
             // The audit trail names cases and people by design.
             _ if identity == "operator/security" && service == "AuditService" => false,
+            Reach::OwnOffice if REGION_LOOKUPS.contains(&method.name()) => queue,
             Reach::OwnOffice | Reach::OwnObjects => case || queue,
             Reach::Queues => case,
             Reach::Region => false,
