@@ -11,10 +11,10 @@ const SAMPLE_BYTES: usize = 64 << 10;
 const END: &str = "\0";
 
 pub(crate) fn read(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error> {
-    let text = decode(bytes)?.replace("\r\n", "\n");
+    let text = decode(bytes).map_err(|_| unreadable(bytes))?.replace("\r\n", "\n");
     let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\0', '\u{1a}']);
     if text.contains('\0') {
-        return Err(Error::Encoding);
+        return Err(unreadable(bytes));
     }
     let start: String = text.trim_start().chars().take(9).flat_map(char::to_lowercase).collect();
     if ["<?xml", "<html", "<!doctype", "<table"].iter().any(|tag| start.starts_with(tag)) {
@@ -57,6 +57,19 @@ impl Sheet {
             lines.push(row.cells.iter().map(quoted).collect::<Vec<_>>().join(";"));
         }
         lines.join("\n")
+    }
+}
+
+/// Names the line of a stray NUL in a text. A binary file has other control bytes too, and UTF-16 has many NULs.
+fn unreadable(bytes: &[u8]) -> Error {
+    let is_text = bytes.iter().all(|byte| *byte >= b' ' || b"\0\t\r\n".contains(byte));
+    let pieces = || bytes.split(|byte| *byte == 0);
+    let nuls = pieces().count() - 1;
+    match pieces().next() {
+        Some(before) if is_text && (1..=bytes.len() / 10).contains(&nuls) => {
+            Error::Nul(before.split(|byte| *byte == b'\n').count())
+        }
+        _ => Error::Encoding,
     }
 }
 

@@ -24,6 +24,8 @@ pub enum Error {
     NotATable(&'static str),
     #[error("the file is no table, or its encoding is unknown: save it as XLSX or as CSV in UTF-8")]
     Encoding,
+    #[error("line {0} has an invisible NUL character: retype that line's text")]
+    Nul(usize),
     #[error("a quotation mark in row {0} is never closed")]
     UnclosedQuote(u32),
     #[error("the file is damaged or incomplete: open it and save it again ({0})")]
@@ -70,6 +72,9 @@ impl Error {
             Self::Encoding => {
                 "это не таблица, или её кодировка неизвестна: сохраните файл как XLSX или как CSV в UTF-8"
                     .to_owned()
+            }
+            Self::Nul(line) => {
+                format!("в строке {line} есть невидимый нулевой символ (NUL): наберите её текст заново")
             }
             Self::UnclosedQuote(row) => format!("в строке {row} не закрыта кавычка"),
             Self::Damaged(cause) => {

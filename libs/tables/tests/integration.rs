@@ -110,6 +110,9 @@ fn other_files_are_refused_with_their_cause() {
     assert_eq!(read(b"%PDF-1.7"), Err(Error::NotATable("PDF")));
     assert_eq!(read(b"<html><table>"), Err(Error::NotATable("HTML / XML")));
     assert_eq!(read(b"name\nJos\xe9 M\xfcller"), Err(Error::Encoding));
+    for mark in ["", "\u{feff}"] {
+        assert_eq!(read(format!("{mark}код;имя\n1;Анна\n2;Ве\0ра\n").as_bytes()), Err(Error::Nul(3)));
+    }
     assert_eq!(read(b"a;b\n1;\"2\n3;4\n"), Err(Error::UnclosedQuote(2)));
     assert_eq!((read(b""), read(b";;\n\n")), (Err(Error::Empty), Err(Error::Empty)));
     for file in ["list.xlsx", "list.xls", "list.ods"] {

@@ -189,7 +189,17 @@ impl OldCase {
         let deadlines = match self.deadline {
             Some(date) => both(Deadline { date, provisional: None }),
             None => {
-                place.catalogue.service_deadlines(place.service, self.accepted_on, &place.office.region)?
+                match place.catalogue.service_deadlines(place.service, self.accepted_on, &place.office.region)
+                {
+                    Err(CatalogueError::YearMissing { year, .. }) if year < place.date(now_ms).year() => {
+                        return Err(invalid(
+                            "accepted_on",
+                            "Проверьте год. Если дело и правда такое давнее, укажите его срок",
+                            "Check the year. If the case really is that old, give its deadline",
+                        ));
+                    }
+                    counted => counted?,
+                }
             }
         };
         Ok(DueDates {

@@ -133,6 +133,7 @@ fn an_impossible_row_names_its_field_and_an_officer_may_not_import() {
     for (field, row) in [
         ("accepted_on", OldCase { accepted_on: date(2026, 3, 3), ..good() }),
         ("accepted_on", OldCase { accepted_on: date(1926, 2, 10), ..good() }),
+        ("accepted_on", OldCase { accepted_on: date(2012, 2, 10), deadline: None, ..good() }),
         ("deadline", OldCase { deadline: Some(date(2026, 2, 9)), ..good() }),
         ("until", OldCase { until: Some(date(2026, 2, 24)), ..good() }),
         ("state_since", OldCase { since: None, ..good() }),

@@ -119,7 +119,8 @@ pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::CaseRow {
     let typed_state = cells.text("state").to_lowercase();
     if CLOSED.iter().any(|word| typed_state.starts_with(word)) {
         cells.fault("state", "закрытые дела не переносятся", "closed cases are not imported");
-        return v1::CaseRow::default();
+        // The row still counts in its office's totals.
+        return v1::CaseRow { office: known.office_names.read(cells, "office"), ..Default::default() };
     }
     let (state, variant) = cells.choice("state", &STATES).unwrap_or_default();
     let office = known.office_names.read(cells, "office");

@@ -16,6 +16,8 @@ use std::collections::HashMap;
 /// The day from which spreadsheets count dates.
 const EPOCH: Date = date(1899, 12, 30);
 const DAY_MINUTES: f64 = 1_440.0;
+/// The columns of digits, which some programs write as numbers with a fraction of zeros.
+const WHOLE_NUMBERS: [&str; 8] = ["inn", "kpp", "ogrn", "snils", "region", "phone", "series", "identity"];
 
 /// The cells of an exported row, by the names of their columns.
 pub(super) type Written = Vec<(&'static str, String)>;
@@ -48,6 +50,10 @@ impl<T: Copy + PartialEq> Choices<T> {
 pub(super) struct Cells {
     table: Table,
     values: Written,
+    /// The names of the columns that the sheet has.
+    columns: Vec<&'static str>,
+    /// The names of the columns whose cell has a ditto mark.
+    dittos: Vec<&'static str>,
     /// The reasons why the row cannot be taken.
     pub faults: Vec<Message>,
     pub remarks: Vec<Message>,
@@ -56,15 +62,33 @@ pub(super) struct Cells {
 impl Cells {
     /// `columns` has the index of each recognised field, with its position in the row.
     pub fn new(table: Table, columns: &[(usize, usize)], row: &Row) -> Self {
-        let mut cells = Self { table, values: Vec::new(), faults: Vec::new(), remarks: Vec::new() };
+        let mut cells = Self {
+            table,
+            values: Vec::new(),
+            columns: columns.iter().map(|(field, _)| table.fields()[*field].name).collect(),
+            dittos: Vec::new(),
+            faults: Vec::new(),
+            remarks: Vec::new(),
+        };
         for (field, position) in columns {
             let field = &table.fields()[*field];
+            if let Some(mark) = row.cells.get(*position).filter(|value| is_ditto(value)) {
+                let mark = quoted(&clean(mark));
+                cells.dittos.push(field.name);
+                cells.fault(
+                    field.name,
+                    &format!("знак повтора {mark} не переносится: впишите само значение"),
+                    &format!("the ditto mark {mark} is not imported: write the value itself"),
+                );
+                continue;
+            }
             let Some(value) = row.cells.get(*position).filter(|value| value.contains(char::is_alphanumeric))
             else {
                 continue;
             };
             let shown = if field.kind == Kind::Moment { Some(value.as_str()) } else { row.shown(*position) };
             let text = shown.unwrap_or(value);
+            let text = if WHOLE_NUMBERS.contains(&field.name) { without_zero_fraction(text) } else { text };
             let separator = if field.name == "offices" { ";" } else { " " };
             cells.values.push((field.name, clean(&text.replace('\n', separator))));
             if is_damaged(text) || (shown.is_none() && values::date(value).is_some()) {
@@ -122,7 +146,20 @@ impl Cells {
     }
 
     pub fn missing(&mut self, name: &str) {
-        self.fault(name, "не заполнено", "the cell is empty");
+        if self.dittos.contains(&name) {
+            return;
+        }
+        let substitute = match name {
+            "service" => "service_code",
+            "applicant" | "name" => "last_name",
+            _ => name,
+        };
+        if self.columns.iter().any(|column| *column == name || *column == substitute) {
+            self.fault(name, "не заполнено", "the cell is empty");
+        } else {
+            let ru = "в файле нет такого столбца: сверьте заголовки с шаблоном";
+            self.fault(name, ru, "the file has no such column: compare its headers with the template");
+        }
     }
 
     pub fn choice<T: Copy + PartialEq>(&mut self, name: &str, choices: &Choices<T>) -> Option<T> {
@@ -150,6 +187,20 @@ impl Cells {
 
 pub(super) fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns true for a mark such as `-//-` or `—"—`, which means "as in the row above".
+fn is_ditto(text: &str) -> bool {
+    let bare = text.trim_matches(|letter: char| letter.is_whitespace() || "-–—".contains(letter));
+    ["//", "\"", "»", "〃", "то же", "То же"].contains(&bare)
+}
+
+/// Turns `7707083893.0` into `7707083893`, and leaves any other text as it is.
+fn without_zero_fraction(text: &str) -> &str {
+    match text.trim().split_once(['.', ',']) {
+        Some((whole, "0" | "00")) if is_digits(whole) => whole,
+        _ => text,
+    }
 }
 
 /// Returns true for a number that lost digits to an exponent, and for the error of a formula.

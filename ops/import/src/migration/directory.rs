@@ -89,6 +89,10 @@ pub(super) fn read_office(cells: &mut Cells, known: &Known) -> v1::Office {
             "kpp" => cells.identifier(name, |text| text.len() == 9),
             _ => cells.optional(name),
         };
+        if name == "inn" && !given.is_empty() && typed::inn_of_entity(&given).is_none() {
+            let ru = "нужен ИНН организации: 10 цифр с верной контрольной";
+            cells.fault(name, ru, "expected an organisation's ИНН: 10 digits with a valid check digit");
+        }
         overwrite(stored, given);
     }
     match present {

@@ -44,12 +44,23 @@ impl Names {
         }
     }
 
+    /// Returns a key of `codes` that has these words among its own, if all such keys mean the same.
+    fn containing(&self, wanted: &str) -> Option<&String> {
+        let words = format!(" {wanted} ");
+        let mut keys =
+            self.codes.iter().filter(|(key, _)| key.contains(wanted) && format!(" {key} ").contains(&words));
+        let (first, codes) = keys.next()?;
+        (codes.len() == 1 && keys.all(|(_, others)| others == codes)).then_some(first)
+    }
+
     /// Returns the Russian and English ends of a message about an unknown text. They suggest the nearest name whose
     /// code `fits`, and are empty if there is none.
     pub fn suggestion(&self, text: &str, fits: impl Fn(&str) -> bool) -> (String, String) {
         let mut cache = self.nearest.lock().unwrap_or_else(PoisonError::into_inner);
         let key = cache.entry(fold(text)).or_insert_with_key(|wanted| {
-            typed::nearest(wanted, self.codes.keys().map(|key| (key, key))).cloned()
+            typed::nearest(wanted, self.codes.keys().map(|key| (key, key)))
+                .or_else(|| self.containing(wanted))
+                .cloned()
         });
         let mut codes = key.as_ref().and_then(|key| self.codes.get(key)).into_iter().flatten();
         let Some(code) = codes.find(|code| fits(code)) else { return Default::default() };
@@ -153,7 +164,12 @@ impl Known {
     pub(super) fn add_person(&mut self, person: v1::OfficePerson) {
         let (last, rest) = person.name.split_once(' ').unwrap_or_default();
         let initials: String = rest.split(' ').flat_map(|word| word.chars().take(1).chain(['.'])).collect();
-        let names = [person.name.clone(), format!("{last} {initials}"), format!("{initials} {last}")];
+        let names = [
+            person.name.clone(),
+            format!("{last} {initials}"),
+            format!("{initials} {last}"),
+            last.to_owned(),
+        ];
         self.people_names.add(&person.person_id, &names);
         self.people.insert(person.person_id.clone(), person);
     }

@@ -100,11 +100,18 @@ impl Plan {
                 Row::Booking(booking) => (booking.office.as_str(), String::new()),
                 Row::Office(_) | Row::Person(_) => ("", String::new()),
             };
+            // A value that was not recognised has its own totals, under the words of the file.
+            let or_typed = |recognised: String, name: &str| match cells.text(name) {
+                typed if recognised.is_empty() && !typed.is_empty() => quoted(&typed),
+                _ => recognised,
+            };
+            let office = format!("{office} {}", known.office_names.title(office)).trim().to_owned();
+            let (office, state) = (or_typed(office, "office"), or_typed(state, "state"));
             let mut line = Line {
                 sheet: sheet.to_owned(),
                 row: record.number,
                 key: cells.text(if table == Table::Bookings { "code" } else { table.required()[0] }),
-                office: format!("{office} {}", known.office_names.title(office)).trim().to_owned(),
+                office,
                 state,
                 fate: Fate::Unconfirmed,
                 number: String::new(),

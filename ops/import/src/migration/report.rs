@@ -119,9 +119,9 @@ impl Report {
                 }] += 1;
             }
             let (header, other) = if english {
-                ([title.of(true), "In the file", "New", "Unchanged", "Not taken"], "other")
+                ([title.of(true), "In the file", "New", "Unchanged", "Not taken"], "not given")
             } else {
-                ([title.of(false), "В файле", "Новые", "Уже есть", "Не приняты"], "прочие")
+                ([title.of(false), "В файле", "Новые", "Уже есть", "Не приняты"], "не указано")
             };
             let rows = counts.iter().map(|(name, count)| {
                 let [all, new, same, rest] = count.map(|count| count.to_string());

@@ -75,7 +75,7 @@ async fn send(
     Ok(outcome.unwrap_or_default())
 }
 
-fn record(line: &mut Line, outcome: v1::ImportOutcome, table: Table) {
+pub(super) fn record(line: &mut Line, outcome: v1::ImportOutcome, table: Table) {
     line.fate = match outcome.effect() {
         ImportEffect::Created => Fate::Created,
         ImportEffect::Changed => Fate::Changed,
@@ -88,8 +88,12 @@ fn record(line: &mut Line, outcome: v1::ImportOutcome, table: Table) {
     line.number = outcome.number;
     line.messages.extend(outcome.remarks.iter().map(|remark| Message::plain(remark)));
     // A warning is a reason code, a field's path, a colon and what was expected.
-    for path in outcome.warnings.iter().filter_map(|warning| warning.split([' ', ':']).nth(1)) {
-        line.messages.push(match table.column(path) {
+    for warning in &outcome.warnings {
+        let Some(path) = warning.split([' ', ':']).nth(1) else { continue };
+        // A document's series and number get one remark, and an absent value is not an invalid one.
+        let column =
+            table.column(path.trim_end_matches(".series")).filter(|_| !warning.ends_with(": not empty"));
+        line.messages.push(match column {
             Some(column) => Message::new(
                 "не проходит проверку, переносится как есть",
                 "the value is invalid, and is imported as it is",

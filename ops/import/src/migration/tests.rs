@@ -102,6 +102,7 @@ fn a_mistyped_name_gets_the_nearest_one() {
         ("Выдача копи;42-01;02.03.2026;16.03.2026;", "нет в каталоге; возможно, «Выдача копии» (copy)"),
         ("copy;МФЦ 1 Образцво;02.03.2026;16.03.2026;", "возможно, «МФЦ № 1, Образцово» (42-01)"),
         ("copy;42-01;02.03.2026;16.03.2026;Образцва А.П.", "возможно, «Образцова Анна Примеровна» (anna)"),
+        ("copy;Образцово;02.03.2026;16.03.2026;", "возможно, «МФЦ № 1, Образцово» (42-01)"),
         ("Полёт;42-01;02.03.2026;16.03.2026;", "нет в каталоге"),
     ] {
         let report = plan(Table::Cases, format!("{HEADER};принято;А-1;Пробный Пётр;{row}")).report;
@@ -137,4 +138,65 @@ fn a_bookings_time_is_local_in_every_form() {
             "{moment}"
         );
     }
+}
+
+fn russian(line: &Line) -> Vec<&str> {
+    line.messages.iter().map(|message| message.ru.as_str()).collect()
+}
+
+#[test]
+fn a_rejected_row_counts_under_its_own_office_and_state() {
+    let rows = [";Выдано;А-1;Пробный;copy;42-01;02.03.2026", ";принято;А-2;Пробный;copy;Луна;02.03.2026"];
+    let totals = plan(Table::Cases, format!("{HEADER}{}", rows.join("\n"))).report.totals(false);
+    let groups: Vec<_> = totals.iter().flat_map(|table| &table[1..]).map(|row| row[0].as_str()).collect();
+    assert_eq!(groups, ["42-01 МФЦ № 1, Образцово", "«Луна»", "«Выдано»", "принято"]);
+}
+
+#[test]
+fn a_ditto_mark_and_an_absent_column_are_named() {
+    let report = plan(Table::Cases, format!("{HEADER};принято;А-1;Пробный;copy;-//-;02.03.2026")).report;
+    assert_eq!(
+        russian(&report.lines[0]),
+        ["Офис: знак повтора «-//-» не переносится: впишите само значение"]
+    );
+    for (table, text, column) in [
+        (
+            Table::Cases,
+            "Номер дела;Офис;Дата приёма;Статус;Заявитель\nА-1;42-01;02.03.2026;принято;Пробный",
+            "Услуга",
+        ),
+        (Table::Staff, "Логин;Роль;Офис\nvera;специалист;42-01", "ФИО"),
+    ] {
+        let cause = format!("{column}: в файле нет такого столбца: сверьте заголовки с шаблоном");
+        assert_eq!(russian(&plan(table, text).report.lines[0]), [cause.as_str()]);
+    }
+}
+
+#[test]
+fn a_surname_names_an_officer_and_an_identifier_may_have_a_zero_fraction() {
+    let rows =
+        plan(Table::Cases, format!("{HEADER};принято;А-1;Пробный;copy;42-01;02.03.2026;;Образцова")).rows;
+    let [(_, Row::OpenCase(case))] = &rows[..] else { panic!("{rows:?}") };
+    assert_eq!(case.officer, "anna");
+    let offices =
+        plan(Table::Offices, "Код;Название;ИНН\n42-01;Первый;7707083893.0\n42-02;Второй;7707083894");
+    let [(_, Row::Office(office))] = &offices.rows[..] else { panic!("{offices:?}") };
+    assert_eq!(office.details.as_ref().unwrap().inn, "7707083893");
+    assert!(russian(&offices.report.lines[1])[0].contains("10 цифр"));
+}
+
+#[test]
+fn a_document_gets_one_remark_and_an_absent_identifier_is_not_called_invalid() {
+    let row = ";принято;А-1;Пробный;copy;42-01;02.03.2026;16.03.2026";
+    let mut line = plan(Table::Cases, format!("{HEADER}{row}")).report.lines.remove(0);
+    let warnings = ["identity.series: 4 digits", "identity.number: 6 digits", "inn: not empty"];
+    let outcome = v1::ImportOutcome {
+        effect: v1::ImportEffect::Created.into(),
+        warnings: warnings.map(|warning| format!("FIELD_INVALID applicants[0].{warning}")).into(),
+        ..Default::default()
+    };
+    send::record(&mut line, outcome, Table::Cases);
+    let remarks = russian(&line);
+    assert_eq!(remarks.len(), 2, "{remarks:?}");
+    assert!(remarks[0].starts_with("Серия и номер: ") && remarks[1].contains("не хватает"), "{remarks:?}");
 }
