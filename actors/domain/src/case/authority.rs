@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     access,
-    catalogue::{Catalogue, Service},
+    catalogue::{Catalogue, Route, Service},
     directory::{Person, Role},
     entity::{Context, Decision, Refusal},
     refusal::{SET_UNKNOWN, refuse},
@@ -94,6 +94,8 @@ impl Case {
             AuthorityAction::Refusal { reason, reference } => Step::ReceiveRefusal { reason, reference },
         };
         self.then_step(&mut decision, &step, context)?;
-        Ok(self.with_report(decision, context))
+        // A register awaits the paper until the office checks it off, unless the authority issues the result itself.
+        let stays = self.route() == Route::IssuedByAuthority && step.kind() != StepKind::ReturnForCorrection;
+        Ok(if stays { self.with_report(decision, context) } else { decision })
     }
 }

@@ -8,7 +8,8 @@
 //! - Steps ordered by a register are recorded in the name of the officer who gave the register the command.
 
 use super::{
-    Case, Event, GroupState, Lifecycle, Reply, RequestBody, State, Step, StepKind,
+    Case, Event, GroupState, Lifecycle, Outcome, Reply, RequestBody, State, Step, StepKind,
+    amend::explained,
     decide::{done, known},
     inbox::Review,
     location::{Located, Location},
@@ -150,6 +151,20 @@ impl Case {
         matches!(state, State::Accepted | State::Interagency)
     }
 
+    /// Returns true if the authority has decided or returned the case, and its register still awaits the paper.
+    pub fn awaits_paper(&self) -> bool {
+        let is_out = |own: &Placement| own.purpose == Purpose::Sets && own.stands == LineStatus::Out;
+        self.placement().is_some_and(is_out) && (self.has_result() || self.awaits_transfer())
+    }
+
+    /// Returns the status of a line on which the case's result or refusal has come back.
+    fn outcome_back(&self) -> LineStatus {
+        match self.outcome() {
+            Outcome::Result => LineStatus::ResultBack,
+            Outcome::Refusal => LineStatus::RefusalBack,
+        }
+    }
+
     /// Returns the authority's reason and the time of the return, while the case is back for correction.
     pub fn returned(&self) -> Option<(&str, i64)> {
         let latest = self.steps.iter().rev().find_map(|(_, record)| match &record.step {
@@ -191,10 +206,20 @@ impl Case {
             _ => {}
         }
         if self.suits(purpose) {
-            Ok(())
-        } else {
-            Err(refuse(CASE_NOT_READY).with("state", self.state().name()))
+            return Ok(());
         }
+        let refusal = match (purpose, self.state()) {
+            (Purpose::Sets, State::AtAuthority) => explained(
+                CASE_NOT_READY,
+                "Дело уже передано в ведомство",
+                "The case is already with the authority",
+            ),
+            (Purpose::Sets, _) if self.has_result() => {
+                explained(CASE_NOT_READY, "По делу уже есть решение", "The case has already been decided")
+            }
+            _ => refuse(CASE_NOT_READY),
+        };
+        Err(refusal.with("state", self.state().name()))
     }
 
     fn suits(&self, purpose: Purpose) -> bool {
@@ -253,7 +278,8 @@ impl Case {
 
     /// Notifies the transfer register that holds the case if a decision changes the case's state without that
     /// register's order. A listed case that no longer suits the register is taken off it. For a case at the
-    /// authority, the arrival of its result or refusal, or its return for correction, is reported.
+    /// authority, the arrival of its result or refusal, or its return for correction, is reported. If the
+    /// authority's own staff entered the decision, the paper counts as back once an officer makes it ready.
     pub(super) fn with_report(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         let Some(placement) = self.placement().filter(|placement| placement.stands.holds()) else {
             return decision;
@@ -262,6 +288,8 @@ impl Case {
         let stands = match (placement.stands, after.state()) {
             (LineStatus::Listed, _) if !after.suits(placement.purpose) => LineStatus::Off,
             _ if placement.purpose == Purpose::Office => return decision,
+            (LineStatus::Out, State::ReadyForIssue) => after.outcome_back(),
+            (LineStatus::Out, _) if self.awaits_paper() => return decision,
             (LineStatus::Out, State::ResultReceived) => LineStatus::ResultBack,
             (LineStatus::Out, State::Refused) => LineStatus::RefusalBack,
             (LineStatus::Out, State::Accepted) => LineStatus::PapersBack,
@@ -406,15 +434,23 @@ impl Case {
         decision: &mut Decision<Self>,
         context: &Context<'_>,
     ) -> Result<LineStatus, Refusal> {
-        if matches!(self.state(), State::Withdrawn | State::Archived) {
+        if matches!(self.state(), State::Withdrawn | State::Archived) || self.awaits_transfer() {
             return Ok(LineStatus::PapersBack);
         }
         let reference = back.reference.clone();
-        let (step, stands) = match back.refusal.clone() {
-            None => (Step::ReceiveResult { reference, note: String::new() }, LineStatus::ResultBack),
-            Some(reason) => (Step::ReceiveRefusal { reason, reference }, LineStatus::RefusalBack),
+        let stands = match (self.state(), back.refusal.clone()) {
+            // The authority's own staff have entered the decision, and only its paper was missing.
+            (State::ResultReceived, None) => LineStatus::ResultBack,
+            (State::Refused, _) => LineStatus::RefusalBack,
+            (_, None) => {
+                self.then_step(decision, &Step::ReceiveResult { reference, note: String::new() }, context)?;
+                LineStatus::ResultBack
+            }
+            (_, Some(reason)) => {
+                self.then_step(decision, &Step::ReceiveRefusal { reason, reference }, context)?;
+                LineStatus::RefusalBack
+            }
         };
-        self.then_step(decision, &step, context)?;
         let is_collected_here = self.holding_office() == self.issuing_office();
         // An authority that issues the result itself leaves nothing to prepare.
         if back.ready

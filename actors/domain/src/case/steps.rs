@@ -390,7 +390,7 @@ impl Case {
         Change { life, due: self.root.due.clone(), warnings, ..Change::default() }
     }
 
-    fn outcome(&self) -> Outcome {
+    pub(super) fn outcome(&self) -> Outcome {
         match &self.root.life {
             Lifecycle::Refused { .. } => Outcome::Refusal,
             Lifecycle::ReadyForIssue { outcome, .. }

@@ -8,6 +8,7 @@ use crate::entities::{
 use okno_domain::{
     case::{
         self, Case, DocumentForm, GroupState, Opening, RequestBody, State, Step,
+        authority::AuthorityAction,
         handover::{Dispatch, SET_KIND},
         inbox::ReviewResult,
         scans::{Action, Change},
@@ -17,6 +18,7 @@ use okno_domain::{
         self, Catalogue, GroupSpec, Process, RequestSpec, Route, SendOrder, SourceFile, Text, Wait, files,
     },
     channel::{self, MessageState, Settings, Take, VerdictKind},
+    directory::{self, Person, Position, Role},
     entity::{Decision, Entity, EntityRef, EventMeta, Kind, Refusal},
     exchange::Content,
     file::{File, FileId, FileRef, Media},
@@ -580,4 +582,65 @@ fn a_check_off_is_revoked_but_the_handover_of_the_paper_is_not() {
     assert!(refusal.reason == "PAPER_LEFT" && refusal.text_ru.ends_with("по реестру № 1"), "{refusal:?}");
     desk.check_off(&case, Some("нет оснований"), false).unwrap();
     assert_eq!(desk.statuses(ONE), [LineStatus::RefusalBack]);
+}
+
+/// Sends a case for each action on a register, and lets the authority's employee take that action.
+fn decided_by_the_authority(route: Route, actions: &[AuthorityAction]) -> (Desk, Vec<String>) {
+    let mut desk = Desk { world: world_on(route), prints: 0 };
+    let cases: Vec<_> = actions.iter().map(|_| desk.accepted(COMPLETE)).collect();
+    desk.open(ONE, Purpose::Sets);
+    cases.iter().for_each(|case| desk.add(ONE, case, "").unwrap());
+    desk.print(ONE).unwrap();
+    desk.hand_over(ONE).unwrap();
+    let officer = std::mem::replace(&mut desk.world.origin, origin("admin", "root", ""));
+    let inspector = Person {
+        id: "inspector".into(),
+        name: "Примеров".into(),
+        role: Role::Authority,
+        offices: vec!["tikhaya".into()],
+        position: Position { post: String::new(), authority: "bureau".into(), department: String::new() },
+    };
+    desk.world.directory(&directory::Command::PutPerson(inspector)).unwrap();
+    desk.world.origin = origin("operator", "inspector", "");
+    for (case, action) in cases.iter().zip(actions) {
+        desk.world.case(case, &case::Command::Authority(Box::new(action.clone()))).unwrap();
+    }
+    desk.world.origin = officer;
+    (desk, cases)
+}
+
+#[test]
+fn the_paper_stays_out_after_the_authority_has_entered_its_decision() {
+    use LineStatus::{Out, PapersBack, RefusalBack, ResultBack};
+    let result = AuthorityAction::Result { reference: "№ 1".into() };
+    let refusal =
+        AuthorityAction::Refusal { reason: "нет оснований".into(), reference: String::new() };
+    let correction = AuthorityAction::Return { reason: "нет подписи".into() };
+    let actions = [result.clone(), refusal.clone(), correction.clone(), refusal];
+    let (mut desk, cases) = decided_by_the_authority(Route::Authority, &actions);
+    assert_eq!(desk.statuses(ONE), [Out; 4]);
+    assert!(cases.iter().all(|case| desk.case(case).awaits_paper()));
+    desk.open(TWO, Purpose::Sets);
+    assert_eq!(desk.add(TWO, &cases[2], ""), no("CASE_ON_TRANSFER"));
+    assert_eq!(desk.check_off(&cases[0], Some("нет оснований"), true), no("CASE_STEP_IMPOSSIBLE"));
+
+    cases[..3].iter().for_each(|case| desk.check_off(case, None, true).unwrap());
+    desk.step(&cases[3], Step::MakeReady { note: String::new() });
+    assert_eq!(desk.statuses(ONE), [ResultBack, RefusalBack, PapersBack, RefusalBack]);
+    let states: Vec<_> = cases.iter().map(|case| desk.case(case).state()).collect();
+    assert_eq!(states, [State::ReadyForIssue, State::ReadyForIssue, State::Accepted, State::ReadyForIssue]);
+    assert!(!cases.iter().any(|case| desk.case(case).awaits_paper()));
+    desk.add(TWO, &cases[2], "").unwrap();
+
+    let (mut desk, _) = decided_by_the_authority(Route::IssuedByAuthority, &[result, correction]);
+    assert_eq!(desk.statuses(ONE), [ResultBack, Out], "this result never comes to the office");
+}
+
+#[test]
+fn a_case_at_the_authority_is_refused_with_that_cause() {
+    let mut desk = Desk::new();
+    let case = desk.accepted(COMPLETE);
+    desk.step(&case, Step::SendToAuthority { register_number: String::new() });
+    let refusal = desk.case(&case).expect_free_for(Purpose::Sets).unwrap_err();
+    assert_eq!([&refusal.reason, &refusal.text_ru], ["CASE_NOT_READY", "Дело уже передано в ведомство"]);
 }

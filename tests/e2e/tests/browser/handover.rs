@@ -160,6 +160,15 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.see("#unfinished", "Таких реестров нет").await;
     assert_eq!(desk.case(&cases[0].0).await.expect("the case").state(), proto::CaseState::ReadyForIssue);
 
+    // A case that left on no register, as an imported one did, is scanned like the others.
+    desk.step(&cases[2].0, Step::SendToAuthority(Default::default())).await.expect("sent");
+    scan(&clerk, third).await;
+    clerk.see("#said .good", "без реестра").await;
+    assert_eq!(desk.case(&cases[2].0).await.expect("the case").state(), proto::CaseState::ReadyForIssue);
+    clerk.press("Отменить отметку").await;
+    clerk.see("#said .good", "отметка отменена").await;
+    assert_eq!(desk.case(&cases[2].0).await.expect("the case").state(), proto::CaseState::AtAuthority);
+
     // The applicant never collects the result.
     desk.step(&cases[0].0, Step::MarkUnclaimed(proto::MarkUnclaimedStep {})).await.expect("unclaimed");
     clerk.press("Передача").await;
@@ -171,6 +180,7 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.see("#lines .stands", "Возвращено в ведомство").await;
     clerk.click("#lines a").await;
     clerk.see("#history", "Реестр № 2: результат возвращён в ведомство").await;
+    clerk.see("#history", "По реестру № 1").await;
     check_page(&clerk, "case-returned").await;
 
     let module =

@@ -257,6 +257,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         old_number: case.old_number().to_owned(),
         opened_on: date_text(case.imported().map(|imported| imported.due.accepted_on)),
         documents_unknown: case.imported().is_some(),
+        awaits_paper: case.awaits_paper(),
         consent_withdrawn: case.restrictions().consent_withdrawn_ms.is_some(),
         next_steps: case.next_steps().into_iter().map(|step| step.name().to_owned()).collect(),
     }

@@ -302,7 +302,12 @@ pub async fn check_off(
     let own = case.placement().filter(|placement| placement.stands != LineStatus::Off);
     let id = match (message.transfer_id.trim(), own) {
         ("", Some(placement)) => placement.transfer.clone(),
-        ("", None) => return Err(Failure::Refused(refuse(CASE_NOT_ON_TRANSFER))),
+        ("", None) => {
+            let mut refusal = refuse(CASE_NOT_ON_TRANSFER).with("case_id", case.id());
+            refusal.text_ru = "Дело не передавалось по реестру: откройте его и внесите результат".to_owned();
+            refusal.text_en = "The case left on no register: advance the case itself".to_owned();
+            return Err(Failure::Refused(refusal));
+        }
         (named, _) => id_from(&backend, named)?,
     };
     if case.office_placement().is_some_and(|placement| placement.transfer == id) {

@@ -167,7 +167,7 @@ fn describe(
                 }
                 @match internal {
                     Some(one) => p { (internal::recipient(l, one, catalogue, people)) ": " (one.subject) },
-                    None => p { (remark(step, detail("note"), catalogue)) },
+                    None => p { (remark(l, step, detail("note"), catalogue)) },
                 }
             }
         }
@@ -199,10 +199,14 @@ fn step_label(route: Route, step: &str, internal: bool) -> Option<Label> {
 }
 
 /// Formats a step's note, replacing codes with names.
-fn remark(step: &str, note: &str, catalogue: &Catalogue) -> String {
+fn remark(l: Language, step: &str, note: &str, catalogue: &Catalogue) -> String {
     match (step, note.split_once("; ")) {
         ("recount", _) if !note.is_empty() => {
             note.split(" → ").map(time::day).collect::<Vec<_>>().join(" → ")
+        }
+        // A set that went through a channel has the channel's code instead of a register's number.
+        ("send-to-authority", _) if note.starts_with(|letter: char| letter.is_ascii_digit()) => {
+            format!("{} {note}", l.t("По реестру №", "On register"))
         }
         ("suspend", _) => catalogue.suspension(note).to_owned(),
         ("request-interagency", Some((to, about))) => format!("{}: {about}", catalogue.authority(to)),

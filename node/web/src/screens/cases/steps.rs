@@ -108,6 +108,12 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: 
         section #steps.panel.unprinted {
             h2 { (l.t("Следующий шаг", "Next step")) }
             (complex::waiting_note(l, case))
+            @if case.awaits_paper {
+                p.note #awaits-paper role="status" {
+                    (l.t("Бумаги ещё в ведомстве. Когда они придут, ", "The papers are still with the authority. When they arrive, "))
+                    a href="/transfers" { (l.t("отметьте их возврат", "check them off")) }
+                }
+            }
             @match usual {
                 Some(usual) => a #next-step.button href=(path(usual)) { (step_label(l, case.route(), usual)) },
                 None if case.waiting => {},

@@ -3,7 +3,7 @@
 //! `overview` lists waiting cases and unfinished transfer registers, `register` shows one register, `inbox`
 //! lists electronic applications, and `case` renders the related panels on a case's page.
 //! `offices` has what only registers between offices need, and `courier` the courier's pages. `undo` takes back a
-//! barcode scan.
+//! barcode scan, and `unlisted` takes the scan of a case that left on no register.
 
 pub mod case;
 mod courier;
@@ -12,6 +12,7 @@ mod offices;
 mod overview;
 mod register;
 mod undo;
+mod unlisted;
 
 use super::cases::CASE_ROLES;
 use crate::{
@@ -81,6 +82,14 @@ fn refusal_text(l: Language, error: &PageError) -> String {
         "CASE_ON_TRANSFER" => {
             format!("{} {}", l.t("уже в реестре №", "already on register"), detail("transfer"))
         }
+        "CASE_NOT_ON_TRANSFER" => format!(
+            "{}. {}",
+            error.text,
+            l.t(
+                "Если оно пришло из ведомства, отметьте его на странице «Передача»",
+                "If it came from an authority, check it off on the page of transfers",
+            )
+        ),
         "SET_INCOMPLETE" => l
             .t(
                 "комплект неполон, дело не внесено. Дополните его или укажите причину в его строке ниже",
@@ -149,11 +158,17 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
         transfer_id: transfer_id.to_owned(),
         case: back.case.clone(),
         outcome: outcome.into(),
-        reason: back.refusal,
-        reference: back.reference,
+        reason: back.refusal.clone(),
+        reference: back.reference.clone(),
         make_ready: ready,
     };
     let answer = signed.call(request).await;
+    if let Err(error) = &answer
+        && error.is("CASE_NOT_ON_TRANSFER")
+        && let Some(id) = error.details.get("case_id")
+    {
+        return unlisted::check_off(signed, id, &back).await;
+    }
     let undo =
         answer.as_ref().ok().and_then(|answer| undo::Scan::of(signed, answer, transfer_id.is_empty(), ready));
     let done = answer.map(|answer| {

@@ -33,8 +33,9 @@ const REOPEN_PAUSE: Duration = Duration::from_millis(100);
 pub struct Scan {
     request: String,
     case_id: String,
+    /// Empty if the case left on no register.
     transfer_id: String,
-    /// True if the scan received the case from a courier. The arrival stands, and only the readiness is revoked.
+    /// True if the scan only recorded the paper's arrival. That stands, and only the readiness is revoked.
     arrival: bool,
     /// True if the scan was made on the overview rather than on the register's page.
     overview: bool,
@@ -61,6 +62,11 @@ impl Scan {
         Some(Self { request: String::new(), case_id, transfer_id, arrival, overview, ready })
     }
 
+    /// Describes the scan of a case that left on no register.
+    pub fn unlisted(case_id: &str, arrival: bool, ready: bool) -> Self {
+        Self { case_id: case_id.to_owned(), arrival, overview: true, ready, ..Self::default() }
+    }
+
     pub fn button(&self, l: Language) -> Markup {
         let label = match self.arrival {
             true => l.t("Отменить готовность к выдаче", "Undo the readiness"),
@@ -78,8 +84,8 @@ impl Scan {
 }
 
 /// Returns the numbers of the steps that a scan by `person` took and that are still in force, last first. Returns
-/// `None` if the case has moved on since.
-fn scanned_steps(case: &v1::Case, person: &str, arrival: bool) -> Option<Vec<u32>> {
+/// `None` if the case has moved on since. A scan of a `listed` case, which is on a register, takes its steps at once.
+fn scanned_steps(case: &v1::Case, person: &str, arrival: bool, listed: bool) -> Option<Vec<u32>> {
     let mut moves = case.steps.iter().rev().filter(|step| step.from != step.to).peekable();
     let mut steps = Vec::from_iter(moves.next_if(|step| step.step == "make-ready"));
     if arrival && steps.is_empty() {
@@ -91,11 +97,18 @@ fn scanned_steps(case: &v1::Case, person: &str, arrival: bool) -> Option<Vec<u32
         }
         steps.push(moves.next_if(|step| matches!(step.step.as_str(), "receive-result" | "receive-refusal"))?);
     }
-    // One scan takes its steps at the same instant.
     let is_scanned = |step: &&v1::StepRecord| {
-        step.time == steps[0].time && step.actor.as_ref().is_some_and(|actor| actor.id == person)
+        (!listed || step.time == steps[0].time) && step.actor.as_ref().is_some_and(|actor| actor.id == person)
     };
     steps.iter().all(is_scanned).then(|| steps.iter().map(|step| step.number).collect())
+}
+
+/// Returns true if the case is ready, and somebody else, such as the authority's employee, entered its decision.
+fn is_ready_on_decision_of_another(case: &v1::Case, person: &str) -> bool {
+    let decision =
+        case.steps.iter().rfind(|step| matches!(step.step.as_str(), "receive-result" | "receive-refusal"));
+    case.state() == CaseState::ReadyForIssue
+        && decision.and_then(|step| step.actor.as_ref()).is_some_and(|actor| actor.id != person)
 }
 
 /// Waits until the register expects the case again, so that the page shows it and the case can be scanned at once.
@@ -116,7 +129,9 @@ async fn await_reopening(signed: &SignedIn, scan: &Scan) -> PageResult<()> {
 
 async fn revoke(signed: &SignedIn, scan: &Scan, case: &v1::Case) -> PageResult<String> {
     let l = signed.l;
-    let steps = scanned_steps(case, &signed.me.id, scan.arrival).ok_or_else(|| {
+    let (me, listed) = (signed.me.id.as_str(), !scan.transfer_id.is_empty());
+    let arrival = scan.arrival || is_ready_on_decision_of_another(case, me);
+    let steps = scanned_steps(case, me, arrival, listed).ok_or_else(|| {
         PageError::new(
             l,
             l.t(
@@ -130,10 +145,12 @@ async fn revoke(signed: &SignedIn, scan: &Scan, case: &v1::Case) -> PageResult<S
         let (meta, case_id) = (forms::meta(&scan.request, step_number), scan.case_id.clone());
         signed.call(v1::RevokeStepRequest { meta, case_id, step_number, reason: REASON.to_owned() }).await?;
     }
-    let text = if scan.arrival {
+    let text = if arrival {
         l.t("готовность отменена, документы остаются в офисе", "no longer ready; the papers stay here")
     } else {
-        await_reopening(signed, scan).await?;
+        if listed {
+            await_reopening(signed, scan).await?;
+        }
         l.t("отметка отменена, дело снова у ведомства", "undone; the case is with the authority again")
     };
     Ok(format!("{}: {text}", labels::number(&case.number)))
@@ -178,7 +195,7 @@ mod tests {
         let sent = ("send-to-authority", AtAuthority, "anna", 1);
         let result = ("receive-result", ResultReceived, "anna", 2);
         let ready = ("make-ready", ReadyForIssue, "anna", 2);
-        let undone = |taken: &[_], arrival| scanned_steps(&case(taken), "anna", arrival);
+        let undone = |taken: &[_], arrival| scanned_steps(&case(taken), "anna", arrival, true);
         assert_eq!(undone(&[sent, result, ready], false), Some(vec![3, 2]));
         assert_eq!(undone(&[sent, result], false), Some(vec![2]));
         assert_eq!(undone(&[sent], false), Some(vec![]), "the form was resubmitted");
@@ -186,6 +203,10 @@ mod tests {
         assert_eq!(undone(&[sent, result], true), Some(vec![]), "the form was resubmitted");
         assert_eq!(undone(&[sent, result, ("make-ready", ReadyForIssue, "anna", 3)], false), None);
         assert_eq!(undone(&[sent, ("receive-result", ResultReceived, "vera", 2)], false), None);
+        let slower = case(&[result, ("make-ready", ReadyForIssue, "anna", 3)]);
+        assert_eq!(scanned_steps(&slower, "anna", false, false), Some(vec![2, 1]));
+        assert!(is_ready_on_decision_of_another(&slower, "vera"));
+        assert!(!is_ready_on_decision_of_another(&slower, "anna"));
         for arrival in [false, true] {
             assert_eq!(undone(&[sent, result, ready, ("issue", Issued, "anna", 3)], arrival), None);
         }

@@ -120,10 +120,11 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     let Some(names) = names else { return html! {} };
     let (l, location) = (signed.l, location(&case.office, case.location.as_ref()));
     let is_holder = works_in(signed, &location.holding_office);
+    let paper_state = if case.awaits_paper { CaseState::AtAuthority } else { case.state() };
     html! {
         section #offices.panel.handover {
             h2 { (l.t("Офисы", "Offices")) }
-            dl { (facts(l, &case.office, case.state(), &location, &names)) }
+            dl { (facts(l, &case.office, paper_state, &location, &names)) }
             @if !location.transfer_id.is_empty() && (is_holder || works_in(signed, &location.in_transit_to)) {
                 p { a href=(format!("/transfers/{}", location.transfer_id)) { (l.t("Открыть реестр", "Open the register")) } }
             } @else if is_collected && is_holder && location.holding_office != location.issuing_office {

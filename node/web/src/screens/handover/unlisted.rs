@@ -1,0 +1,77 @@
+//! Takes the barcode scan of a case that comes back from the authority without having left on a register, because it
+//! was imported or sent from its own page. The scan takes the same steps as a register would order.
+
+use super::{ReturnForm, ScanOutcome, undo::Scan};
+use crate::{
+    error::{PageError, PageResult},
+    forms,
+    screens::{cases, region},
+    ui::labels,
+    visit::SignedIn,
+};
+use okno_client::v1::{self, CaseState, advance_case_request::Step};
+
+/// The numbers from which [`forms::meta`] derives the request ids of the two steps.
+const DECISION_CALL: u32 = 1;
+const READY_CALL: u32 = 2;
+
+pub async fn check_off(signed: &SignedIn, id: &str, back: &ReturnForm) -> PageResult<ScanOutcome> {
+    let (l, ready) = (signed.l, !back.ready.is_empty());
+    let before = cases::case(signed, id).await?;
+    let after = take_steps(signed, before.clone(), back).await;
+    let has_moved = after.as_ref().is_ok_and(|after| after.state != before.state);
+    let undo = (has_moved && signed.has_editions())
+        .then(|| Scan::unlisted(id, before.state() != CaseState::AtAuthority, ready));
+    let done = after.map(|case| {
+        format!(
+            "{}: {}. {}",
+            labels::number(&case.number),
+            labels::case(l, case.state()).to_lowercase(),
+            l.t("Дело передавалось без реестра", "The case left on no register"),
+        )
+    });
+    Ok(ScanOutcome { ready, undo, ..ScanOutcome::of(l, &back.case, done)? })
+}
+
+/// Enters the decision unless the case has it, and makes it ready if the form asks for that. Returns the case afterwards.
+async fn take_steps(signed: &SignedIn, mut case: v1::Case, back: &ReturnForm) -> PageResult<v1::Case> {
+    let (l, reason, reference) = (signed.l, back.refusal.trim().to_owned(), back.reference.trim().to_owned());
+    match case.state() {
+        CaseState::AtAuthority => {
+            let step = if reason.is_empty() {
+                Step::ReceiveResult(v1::ReceiveResultStep { reference, note: String::new() })
+            } else {
+                Step::ReceiveRefusal(v1::ReceiveRefusalStep { reason, reference, grounds: Vec::new() })
+            };
+            case = advance(signed, &case.case_id, forms::meta(&back.request, DECISION_CALL), step).await?;
+        }
+        CaseState::ResultReceived if reason.is_empty() => {}
+        CaseState::Refused => {}
+        state => {
+            let text = format!(
+                "{} «{}». {}",
+                l.t("дело сейчас в состоянии", "the case's state is"),
+                labels::case(l, state),
+                l.t("Откройте его и проверьте", "Open it and check"),
+            );
+            return Err(PageError::new(l, text));
+        }
+    }
+    let may_be_ready = case.next_steps.iter().any(|step| step == "make-ready")
+        && !region::blocks(signed, &case, "make-ready");
+    if may_be_ready && !back.ready.is_empty() {
+        let step = Step::MakeReady(v1::MakeReadyStep::default());
+        case = advance(signed, &case.case_id, forms::meta(&back.request, READY_CALL), step).await?;
+    }
+    Ok(case)
+}
+
+async fn advance(
+    signed: &SignedIn,
+    id: &str,
+    meta: Option<v1::RequestMeta>,
+    step: Step,
+) -> PageResult<v1::Case> {
+    signed.call(v1::AdvanceCaseRequest { meta, case_id: id.to_owned(), step: Some(step) }).await?;
+    cases::case(signed, id).await
+}
