@@ -3,10 +3,10 @@
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::{names, url_with},
+    screens::{cases::answers, names, url_with},
     server::App,
     ui::{
-        Language, labels, page,
+        Language, application, labels, page,
         parts::{Field, empty_message, field, note, request},
         time,
     },
@@ -138,7 +138,7 @@ fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Mark
                 th { (l.t("Откуда", "From")) } th { (l.t("Срок решения", "Decision due")) }
             } }
             tbody { @for set in sets { @if let Some(case) = &set.case { tr {
-                th scope="row" { a href=(format!("/authority/{}", case.case_id)) { (labels::number(&case.number)) } }
+                th scope="row" { a href=(format!("/authority/{}", case.case_id)) { (labels::number(&case.number)) } @if !case.old_number.is_empty() { br; small { (case.old_number) } } }
                 td { (case.applicant) } td { (names::clipped(&set.service_name, names::TITLE_MAX)) }
                 td { (set.office_name) br; small { (sending(l, set)) } } td { (due(l, set)) }
             } } } }
@@ -154,11 +154,16 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
     let case = set.case.clone().unwrap_or_default();
     let path = format!("/authority/{}", case.case_id);
     let title = format!("{} {}", l.t("Комплект по делу", "The set of case"), labels::number(&case.number));
+    let filled = match found.answers_json.as_str() {
+        "" => None,
+        json => Some(answers::parse(l, &found.form_json, json)?),
+    };
     let content = html! {
         p { a href="/authority" { "← " (l.t("Ко всем комплектам", "To all sets")) } }
         h1 { (title) }
         @if !found.incomplete_reason.is_empty() { (note(l, false, &format!("{}: {}", l.t("Комплект неполон", "The set is incomplete"), found.incomplete_reason))) }
         dl.panel {
+            @if !case.old_number.is_empty() { dt { (l.t("Прежний номер", "Old number")) } dd { (case.old_number) } }
             dt { (l.t("Заявитель", "Applicant")) } dd { (case.applicant) }
             dt { (l.t("Услуга", "Service")) } dd { (set.service_name) }
             dt { (l.t("Офис", "Office")) } dd { (set.office_name) @if !set.office_phone.is_empty() { ", " (set.office_phone) } }
@@ -166,7 +171,10 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
             @if set.received_at.is_some() { dt { (l.t("Получен", "Received")) } dd { (time::moment(set.received_at.as_ref(), set.utc_offset_minutes)) } }
             dt { (l.t("Срок решения", "Decision due")) } dd { (due(l, &set)) }
         }
-        (documents(l, &case.case_id, &found.documents))
+        (documents(l, &case, &found.documents))
+        @if let Some((form, given)) = &filled {
+            details #answers.panel { summary { (l.t("Сведения из заявления", "Answers in the application")) } (application::view(l, form, given)) }
+        }
         @if found.actions.contains(&query.action) { (confirmation(l, &path, query.action())) }
         @else { p #actions { @for (n, action) in found.actions().enumerate() {
             a.button.second[n > 0] href=(format!("{path}?step={}", i32::from(action))) { (words(l, action).0) } " "
@@ -175,18 +183,23 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
     Ok(page::full(&signed, &title, content))
 }
 
-fn documents(l: Language, case: &str, documents: &[v1::SetDocument]) -> Markup {
+fn documents(l: Language, case: &v1::CaseSummary, documents: &[v1::SetDocument]) -> Markup {
+    let is_imported = !case.old_number.is_empty();
     html! {
         h2 { (l.t("Документы", "Documents")) }
-        @if documents.is_empty() { (empty_message(l.t("Бумажных документов в комплекте нет", "The set has no paper documents"))) }
+        @if is_imported { p { (l.t(
+            "Дело перенесено из прежней системы МФЦ без описи документов. Сверьтесь с описью, которая пришла с бумагами.",
+            "The case was imported from the centre's old system without its list of documents. Check the list that came with the papers.",
+        )) } }
+        @if documents.is_empty() { @if !is_imported { (empty_message(l.t("Бумажных документов в комплекте нет", "The set has no paper documents"))) } }
         @else { table #documents {
             thead { tr { th { (l.t("Документ", "Document")) } th { (l.t("Реквизиты", "Details")) } th { (l.t("Вид", "Form")) } th { (l.t("Листов", "Sheets")) } th { (l.t("Скан", "Scan")) } } }
             tbody { @for document in documents { tr {
                 th scope="row" { (document.name) } td { (document.reference) }
-                td { @if document.form() == v1::DocumentForm::Original { (l.t("подлинник", "original")) } @else { (l.t("копия", "copy")) } }
+                td { @if document.form() == v1::DocumentForm::Original { (l.t("оригинал", "original")) } @else { (l.t("копия", "copy")) } }
                 td { (document.sheets) }
                 td { @for file in document.files.iter().flat_map(|one| one.file.iter().chain(&one.signatures)) {
-                    p { a download href=(url_with(&format!("/files/{}", file.id), &[("name", &file.name), ("case", case)])) {
+                    p { a download href=(url_with(&format!("/files/{}", file.id), &[("name", &file.name), ("case", &case.case_id)])) {
                         @if file.name.is_empty() { (l.t("Скачать", "Download")) } @else { (file.name) }
                     } }
                 } }
@@ -208,7 +221,7 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
         }
         p {
             @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
-            @else { (l.t("Это увидят МФЦ и заявитель, а комплект уйдёт из вашего списка.", "The centre and the applicant will see this, and the set will leave your list.")) }
+            @else { (l.t("Это увидят МФЦ и заявитель, а комплект уйдёт из вашего списка. Возврат бумаг МФЦ отметит, когда получит их.", "The centre and the applicant will see this, and the set will leave your list. The centre checks the papers off when they arrive.")) }
         }
         button #confirm { (label) } " " a href=(path) { (l.t("Вернуться без изменений", "Go back without a change")) }
     } }
@@ -234,4 +247,19 @@ async fn handle(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Field
         }
     })?;
     Ok(Redirect::to(&format!("/authority?step={}", form.action)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_documents_of_an_imported_case_are_unknown_rather_than_absent() {
+        let shown = |old_number: &str| {
+            let case = v1::CaseSummary { old_number: old_number.to_owned(), ..Default::default() };
+            let text = documents(Language::Russian, &case, &[]).into_string();
+            ["без описи", "в комплекте нет"].map(|words| text.contains(words))
+        };
+        assert_eq!([shown("МФЦ-1/26"), shown("")], [[true, false], [false, true]]);
+    }
 }

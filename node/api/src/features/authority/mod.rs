@@ -142,8 +142,18 @@ async fn get(
         (v1::AuthorityAction::Refusal, steps.contains(&StepKind::ReceiveRefusal)),
         (v1::AuthorityAction::Return, steps.contains(&StepKind::ReturnForCorrection)),
     ];
+    let (mut answers_json, mut form_json) = (String::new(), String::new());
+    if let Some((edition, answers)) = backend.case_answers(case)?
+        && let Some(asked) = catalogue.edition(&case.head().service, edition.number)
+        && asked.details.form.is_some()
+    {
+        answers_json = serde_json::Value::Object(answers).to_string();
+        form_json = backend.service_form(asked)?.to_json();
+    }
     Ok(v1::GetAuthoritySetResponse {
         meta,
+        answers_json,
+        form_json,
         set: Some(convert(&backend, case, context.language)),
         documents: documents.iter().map(|one| set_document(case, one, service, context.language)).collect(),
         incomplete_reason: case.incomplete_reason(&catalogue).to_owned(),

@@ -43,11 +43,15 @@ async fn stored(signed: &SignedIn, case: &v1::Case) -> PageResult<(Form, Answers
     if !case.has_answers {
         return Ok((Form::default(), Answers::new()));
     }
-    let l = signed.l;
     let found = signed.call(v1::GetAnswersRequest { read: None, case_id: case.case_id.clone() }).await?;
-    let answers = okno_application::parse_answers(&found.answers_json);
+    parse(signed.l, &found.form_json, &found.answers_json)
+}
+
+/// Reads a form and its answers that the cluster returned.
+pub fn parse(l: Language, form_json: &str, answers_json: &str) -> PageResult<(Form, Answers)> {
+    let answers = okno_application::parse_answers(answers_json);
     let answers = answers.map_err(|problem| PageError::new(l, application::message(l, &problem)))?;
-    Ok((parse_form(l, &found.form_json)?, answers))
+    Ok((parse_form(l, form_json)?, answers))
 }
 
 fn is_correctable(case: &v1::Case) -> bool {
