@@ -253,6 +253,8 @@ pub struct Case {
     pub documents: Vec<Document>,
     /// True if the case was imported. `documents` then has only those added since, and `accepted.at` is a date.
     pub documents_unknown: bool,
+    /// The number that an imported case had in the previous system.
+    pub old_number: String,
     /// The names of required documents that the applicant did not submit.
     pub missing: Vec<String>,
     /// The date on which the result is due.

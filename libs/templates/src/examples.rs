@@ -231,6 +231,7 @@ pub fn case(form: Form) -> Case {
         issued_by_authority: false,
         on_the_spot: false,
         documents_unknown: false,
+        old_number: String::new(),
         collect_in: String::new(),
     }
 }

@@ -1,6 +1,8 @@
 //! Tests the default templates and the errors for invalid ones.
 
-use okno_templates::{Error, Form, data, examples, pages, render_html, render_text, text_of};
+use okno_templates::{
+    Error, Form, complaint, complex, data, examples, pages, render_html, render_text, text_of,
+};
 use serde_json::json;
 
 fn refused(source: &str) -> Error {
@@ -238,7 +240,9 @@ fn the_wording_fits_the_route_and_the_party() {
     assert!(printed(Form::Application, &case).contains("КПП: 000001001"));
     assert!(printed(Form::Receipt, &case).contains("Дата и время приёма"));
     (case.documents_unknown, case.documents) = (true, Vec::new());
+    case.old_number = "МФЦ-12/26".into();
     let imported = printed(Form::Receipt, &case);
+    assert!(imported.contains("Прежний номер: МФЦ-12/26"), "{imported}");
     assert!(imported.contains("Дата приёма") && imported.contains("в прежней расписке"), "{imported}");
     assert!(!imported.contains("Листов"), "{imported}");
 }
@@ -252,4 +256,33 @@ fn the_consent_names_the_legal_entity_and_the_real_term() {
     let text = printed(Form::Consent, &case);
     assert!(text.contains(&format!("Оператор: {}", case.office.name)), "{text}");
     assert!(text.contains("до окончания срока хранения дела"), "{text}");
+}
+
+#[test]
+fn the_complex_receipt_gives_each_case_its_barcode_and_issuing_office() {
+    let here = examples::case(Form::Receipt);
+    let elsewhere = data::Case {
+        collect_in: "МФЦ «Дальний», ул. Дальняя, 1".into(), ..here.clone()
+    };
+    let at_authority = data::Case { issued_by_authority: true, ..here.clone() };
+    let own = format!("Где получить: {}", here.office.name);
+    let cases = [here, elsewhere, at_authority].map(|case| complex::Case { case, ..Default::default() });
+    let receipt = complex::Receipt { cases: cases.into(), ..Default::default() };
+    let sheet = render_html(Form::ComplexReceipt.shipped(), &receipt).expect("renders");
+    let text = text_of(&sheet);
+    assert!(text.contains(&own) && text.contains("Где получить: МФЦ «Дальний»"), "{text}");
+    assert_eq!(text.matches("Где получить").count(), 2, "{text}");
+    assert_eq!(sheet.matches("class=\"barcode\"").count(), 3);
+}
+
+#[test]
+fn an_upheld_complaint_promises_a_day_only_if_it_has_one() {
+    let answer = |remedy_by: &str| {
+        let decision =
+            complaint::Decision { outcome: "upheld", remedy_by: remedy_by.into(), ..Default::default() };
+        let complaint = complaint::Complaint { decision, ..Default::default() };
+        text_of(&render_html(Form::ComplaintAnswer.shipped(), &complaint).expect("renders"))
+    };
+    assert!(answer("12.03.2026").contains("устранено до 12.03.2026."));
+    assert!(!answer("").contains("устранено до"));
 }

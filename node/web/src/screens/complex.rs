@@ -187,14 +187,28 @@ fn table(l: Language, own: &str, cases: &[v1::ComplexRequestCase], services: &Na
     }
 }
 
-/// Renders the request that a case belongs to, or nothing.
-pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
-    let Ok(Some(found)) = of(signed, &case.case_id).await else { return html! {} };
+/// Renders the reminder to add the results that a case has waited for, until the case is passed on.
+fn reminder(l: Language, case: &v1::ComplexRequestCase) -> Markup {
+    let arrived = case.predecessors.iter().filter(|one| one.status() == PredecessorStatus::Result);
+    let numbers: Vec<_> = arrived.map(|one| labels::number(&one.number)).collect();
+    html! {
+        @if case.state() == CaseState::Accepted && !case.waiting && !case.waived && !numbers.is_empty() {
+            p.note.unprinted #awaited-result {
+                (l.t("Перед передачей добавьте в документы результат дела ", "Before passing the case on, add to its documents the result of case "))
+                (numbers.join(", "))
+            }
+        }
+    }
+}
+
+/// Renders the request that a case belongs to, and the reminder for its next step. Both are empty without a request.
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> (Markup, Markup) {
+    let Ok(Some(found)) = of(signed, &case.case_id).await else { return (html! {}, html! {}) };
     let (l, id) = (signed.l, &case.case_id);
     let services = names::service_titles(&signed.visit).await.unwrap_or_default();
     let acts = signed.require_role(CASE_ROLES).is_ok() && !case.blocked;
     let own = found.cases.iter().find(|one| one.case_id == *id);
-    html! {
+    let section = html! {
         section #complex.panel {
             h2 { (l.t("Комплексный запрос № ", "Complex request ")) (labels::number(&found.number)) }
             @if let Some(text) = own.and_then(|own| advice(l, own)) { (note(l, false, text)) }
@@ -221,7 +235,8 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
                 }
             }
         }
-    }
+    };
+    (section, html! { @if let Some(own) = own { (reminder(l, own)) } })
 }
 
 async fn stop_waiting(
@@ -234,4 +249,23 @@ async fn stop_waiting(
     let stop = v1::StopWaitingRequest { meta, case_id: id.to_string(), reason: form.get("reason") };
     signed.call(stop).await.map_err(attach_to_field)?;
     Ok(Redirect::to(&format!("/cases/{id}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_case_is_reminded_of_the_awaited_result_until_it_is_passed_on() {
+        let shown = |state: CaseState, status: PredecessorStatus| {
+            let predecessors = vec![v1::Predecessor { number: "10000000018".into(), status: status.into() }];
+            let case = v1::ComplexRequestCase { state: state.into(), predecessors, ..Default::default() };
+            reminder(Language::Russian, &case).into_string()
+        };
+        assert!(
+            shown(CaseState::Accepted, PredecessorStatus::Result).contains("результат дела 100 0000 0018")
+        );
+        assert_eq!(shown(CaseState::Accepted, PredecessorStatus::Refused), "");
+        assert_eq!(shown(CaseState::AtAuthority, PredecessorStatus::Result), "");
+    }
 }

@@ -15,26 +15,34 @@ async fn a_complex_request_has_one_receipt_and_a_complaint_gets_its_answer() {
     let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     let browser = officer(&cluster, 1, 1).await;
-    complex_request(&cluster, &browser).await;
+    let case = complex_request(&cluster, &browser).await;
     complain(&cluster, &browser).await;
     answer(&cluster, &browser).await;
     complain_about_the_clerk(&cluster, &browser).await;
+    read_as_the_authority(&cluster, &browser, &case).await;
 }
 
-async fn complex_request(cluster: &Cluster, clerk: &Browser) {
+/// Returns the id of the second case, whose application is filled in.
+async fn complex_request(cluster: &Cluster, clerk: &Browser) -> String {
     let (desk, home) = (cluster.officer(), home(cluster, 1));
     let first = desk.open(1).await.unwrap();
     desk.step(&first, Step::Accept(Default::default())).await.unwrap();
+    let office = people::BUSY_OFFICE.into();
+    desk.call(proto::ChooseIssuingOfficeRequest { meta: None, case_id: first.clone(), office })
+        .await
+        .unwrap();
     clerk.go(&format!("{home}/cases/{first}/receipt")).await;
     clerk.press("Добавить услугу в комплексный запрос").await;
     clerk.click(&format!("[name=service][value='{}']", people::SERVICE)).await;
     fill_application(clerk).await;
     clerk.press("Дальше: проверка").await;
     clerk.click(&format!("[name='after.{first}']")).await;
+    assert_eq!(clerk.value("issuing_office").await, people::BUSY_OFFICE);
     clerk.is_accessible().await;
     clerk.click("#accept [data-next]").await;
     clerk.see(".receipt", "после результата дела").await;
     clerk.see("#overall-term", "").await;
+    clerk.see(".receipt dl:last-of-type", &people::offices()[1].name).await;
     clerk.is_accessible().await;
     let second = clerk.path().await.split('/').nth(2).unwrap().to_owned();
 
@@ -55,6 +63,7 @@ async fn complex_request(cluster: &Cluster, clerk: &Browser) {
     clerk.press("Снять ожидание").await;
     clerk.see("#steps", "Передать в ведомство").await;
     clerk.see("#history", "Заявитель принёс выписку").await;
+    second
 }
 
 async fn complain(cluster: &Cluster, clerk: &Browser) {
@@ -141,4 +150,21 @@ async fn complain_about_the_clerk(cluster: &Cluster, browser: &Browser) {
     browser.press("Напечатать расписку").await;
     browser.has_printed(1).await;
     assert!(browser.printed_text().await.contains("Соседова Зоя"));
+}
+
+async fn read_as_the_authority(cluster: &Cluster, browser: &Browser, case: &str) {
+    cluster.officer().step(case, Step::SendToAuthority(Default::default())).await.unwrap();
+    let mut person = proto::OfficePerson {
+        person_id: "yasenev".into(),
+        name: "Ясенев Пётр Примерович".into(),
+        role: "authority".into(),
+        ..Default::default()
+    };
+    person.position.get_or_insert_default().authority = "rosreestr".into();
+    cluster.admin().call(proto::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
+    accounts::open(cluster, "yasenev").await;
+    browser.sign_in(&home(cluster, 1), "yasenev").await;
+    browser.click("#sent a").await;
+    browser.click("#answers summary").await;
+    browser.see("#answers table", "Кадастровый номер").await;
 }

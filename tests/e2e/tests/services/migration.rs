@@ -89,7 +89,7 @@ async fn a_region_moves_in_once_and_its_export_is_read_back() {
     let print = proto::PrintCaseFormRequest { case_id, form: "receipt".into(), ..Default::default() };
     let receipt = officer.call(print).await.unwrap().sheet;
     assert!(receipt.contains(&format!("<dd>{}</dd>", accepted.strftime("%d.%m.%Y"))), "{receipt}");
-    assert!(!receipt.contains("Нужно донести"), "{receipt}");
+    assert!(!receipt.contains("Нужно донести") && receipt.contains("Прежний номер"), "{receipt}");
 
     for table in ["offices", "staff", "cases", "bookings"] {
         let rows = oknoctl(&cluster, &format!("export {table} {table}.xlsx"), 0)["rows"].as_u64().unwrap();

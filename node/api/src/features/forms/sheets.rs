@@ -222,6 +222,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
     let grounds = || case.grounds(catalogue).into_iter().map(|ground| ground.name.ru.clone()).collect();
     if let Some(imported) = case.imported() {
         sheet.documents_unknown = true;
+        sheet.old_number.clone_from(&imported.old_number);
         sheet.accepted = data::Act { at: day(Some(imported.due.accepted_on)), ..Default::default() };
         match imported.outcome() {
             Some(okno_domain::case::Outcome::Result) => sheet.outcome.name = "Результат услуги".to_owned(),

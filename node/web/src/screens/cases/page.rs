@@ -172,7 +172,7 @@ async fn working_panels(
         application_tab(signed, case, catalogue, offset),
         guides::panel(signed, &case.service, false),
     );
-    let (handover, region, work, corrections, complex) = tokio::join!(
+    let (handover, region, work, corrections, (complex, awaited_result)) = tokio::join!(
         handover::case::panel(signed, case),
         region::panel(signed, case),
         work::panel(signed, case),
@@ -190,6 +190,7 @@ async fn working_panels(
     let draft = case.state() == CaseState::Draft;
     let next = html! {
         (steps::section(signed, case, catalogue, &related_actions(l, case)))
+        (awaited_result)
         @if asked.are_needed() { p.note.unprinted { a href="#asks" { (l.t("Нужно запросить сведения", "Data must be requested")) } } }
         // The review of an electronic application belongs beside its acceptance.
         @if draft { (handover) }

@@ -1,7 +1,10 @@
 //! The receipt for accepted documents. It is printed at acceptance and can be reprinted at any time, exactly
 //! as it was signed. A case of a complex request shows the request's common receipt instead.
 
-use super::{draft::Reception, people, visits};
+use super::{
+    draft::{ISSUING_OFFICE, Reception},
+    people, visits,
+};
 use crate::{
     error::{PageError, PageResult},
     screens::{complex, handover, prints},
@@ -120,6 +123,9 @@ pub async fn again(mut reception: Reception, Form(form): Form<AgainForm>) -> Pag
         let mut fields = case.applicants.first().map(people::write).unwrap_or_default();
         if form.complex {
             fields.set("complex", case.case_id);
+            if let Some(location) = case.location {
+                fields.set(ISSUING_OFFICE, location.issuing_office);
+            }
         }
         reception.save(&reception.base(), "", fields).await?;
     }
