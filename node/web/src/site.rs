@@ -43,6 +43,11 @@ impl Site {
         Self { secure, authority: authority.map(str::to_ascii_lowercase) }
     }
 
+    /// Returns the scheme, host and port in the browser's address bar, unless a proxy has hidden them.
+    pub fn origin(&self) -> Option<String> {
+        Some(format!("{}://{}", if self.secure { "https" } else { "http" }, self.authority.as_ref()?))
+    }
+
     /// Returns false if the browser would drop a cookie for `domain`, because the site is not under it.
     pub fn is_under(&self, domain: &str) -> bool {
         let Some(authority) = &self.authority else { return true };

@@ -80,6 +80,13 @@ impl Visit {
         })
     }
 
+    /// Returns the beginning of a link to the public site that this visitor can keep, if any address is known.
+    pub fn public_origin(&self) -> Option<String> {
+        let settings = &self.app.settings;
+        let own = Some(settings.public_address.clone()).filter(|address| !address.is_empty());
+        own.or_else(|| self.site.origin()).or_else(|| settings.addresses.first().cloned())
+    }
+
     /// Returns true if an offline office server is serving the page from its replica.
     pub fn is_offline(&self) -> bool {
         self.app.settings.offline_since_ms().is_some()

@@ -37,11 +37,14 @@ impl Backend {
         self.query.world().directory.office(code).map(office)
     }
 
+    /// Returns the name under which the site lists a service: its short name, if it has one.
     fn appointment_service(&self, code: &str) -> Option<v1::Text> {
         let world = self.query.world();
         let service =
             world.catalogue.service_on(code, self.catalogue_day()).or(world.catalogue.service(code))?;
-        Some(v1::Text { ru: service.name.of(false).to_owned(), en: service.name.of(true).to_owned() })
+        let name =
+            Some(&service.details.short_name).filter(|name| !name.ru.is_empty()).unwrap_or(&service.name);
+        Some(v1::Text { ru: name.of(false).to_owned(), en: name.of(true).to_owned() })
     }
 
     /// Returns true if the cluster's feature level lets visitors book on the public pages.
@@ -170,6 +173,9 @@ pub(super) async fn get_place(
                 let own = queue.forecast(hall).waiting.into_iter().find(|(one, _)| one.ticket == name);
                 wait.expected_minutes = own.and_then(|(_, minutes)| minutes);
                 wait.ahead = queue.ahead_of(ticket, hall);
+                if ticket.booking.is_some() && ticket.wait_from_ms > hall.now_ms {
+                    place.booked_for = timestamp(ticket.wait_from_ms);
+                }
             }
         }
         Some(v1::GetPlaceResponse { wait: Some(wait), ..place })

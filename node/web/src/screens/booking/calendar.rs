@@ -4,6 +4,7 @@
 use super::{Guest, address, explain, service_name};
 use crate::{
     error::PageResult,
+    look::Look,
     ui::{Language, time},
 };
 use axum::{extract::Path, response::IntoResponse};
@@ -17,9 +18,7 @@ const LINE_BYTES_MAX: usize = 75;
 
 pub async fn serve(Guest(visit): Guest, Path(link): Path<String>) -> PageResult {
     let found = visit.call(v1::GetAppointmentRequest { link: link.clone() }).await.map_err(explain)?;
-    let site = &visit.app.settings.public_address;
-    let page =
-        if site.is_empty() { String::new() } else { format!("{site}{}", address(visit.l, &link, "", &[])) };
+    let page = visit.public_origin().map(|site| site + &address(visit.l, &link, "", &[])).unwrap_or_default();
     let headers = [
         (header::CONTENT_TYPE, "text/calendar; charset=utf-8"),
         (header::CONTENT_DISPOSITION, "attachment; filename=\"visit.ics\""),
@@ -65,7 +64,15 @@ fn file(
     let summary =
         text(&format!("{}: {}", l.t("МФЦ", "Service centre"), service_name(l, found.service_name.as_ref())));
     let code = booking.booking.as_ref().map_or("", |name| name.code.as_str());
-    let description = format!("{}: {code}\n{page}", l.t("Код записи", "Booking code"));
+    let look = Look::current();
+    let phone = if office.phone.is_empty() { &look.identity.brand.phone } else { &office.phone };
+    let facts = [
+        (l.t("Код записи", "Booking code"), code),
+        (l.t("Телефон", "Telephone"), phone.as_str()),
+        (l.t("Перенести или отменить запись", "Move or cancel the booking"), page),
+    ];
+    let known = facts.iter().filter(|(_, value)| !value.is_empty());
+    let description: Vec<String> = known.map(|(name, value)| format!("{name}: {value}")).collect();
     let lines = [
         "BEGIN:VCALENDAR".to_owned(),
         "VERSION:2.0".to_owned(),
@@ -79,7 +86,8 @@ fn file(
         format!("STATUS:{}", if off { "CANCELLED" } else { "CONFIRMED" }),
         format!("SUMMARY:{summary}"),
         format!("LOCATION:{}", text(&format!("{}, {}", office.name, office.address))),
-        format!("DESCRIPTION:{}", text(description.trim_end())),
+        format!("DESCRIPTION:{}", text(&description.join("\n"))),
+        if page.is_empty() { String::new() } else { format!("URL:{page}") },
         "BEGIN:VALARM".to_owned(),
         "ACTION:DISPLAY".to_owned(),
         "TRIGGER:-PT2H".to_owned(),
@@ -88,7 +96,7 @@ fn file(
         "END:VEVENT".to_owned(),
         "END:VCALENDAR".to_owned(),
     ];
-    lines.iter().map(|line| folded(line)).collect()
+    lines.iter().filter(|line| !line.is_empty()).map(|line| folded(line)).collect()
 }
 
 #[cfg(test)]
@@ -115,6 +123,17 @@ mod tests {
         let unfolded = written.replace("\r\n ", "");
         assert!(unfolded.contains("DTSTART:20261223T042640Z\r\nDTEND:20261223T044140Z\r\n"), "{unfolded}");
         assert!(unfolded.contains("офиса\\; первый этаж\\nEND:VEVENT\\, ул. Тихая\r\n"), "{unfolded}");
-        assert!(!unfolded.contains("secret"));
+        assert!(!unfolded.contains("secret") && !unfolded.contains("URL:") && !unfolded.contains("\r\n\r\n"));
+    }
+
+    #[test]
+    fn a_calendar_file_has_the_link_and_the_telephone() {
+        let office = v1::AppointmentOffice { phone: "+7 000 000-00-01".into(), ..Default::default() };
+        let found = v1::GetAppointmentResponse { office: Some(office), ..Default::default() };
+        let page = "https://mfc.example/public/booking/secret";
+        let unfolded = file(Language::Russian, &found, ("secret", page), 0).replace("\r\n ", "");
+        let lines =
+            format!("Телефон: +7 000 000-00-01\\nПеренести или отменить запись: {page}\r\nURL:{page}\r\n");
+        assert!(unfolded.contains(&lines), "{unfolded}");
     }
 }

@@ -152,6 +152,7 @@ pub(super) fn times_page(
         @if !warning.is_empty() { (note(l, false, warning)) }
         p.lead { (service_name(l, free.service_name.as_ref())) }
         p { strong { (office.name) } br; (office.address) }
+        @if is_move { p #new-code { (l.t("После переноса вы получите новый код записи.", "After the move, you will get a new booking code.")) } }
         @if let Ok(day) = free.day.parse::<Date>() {
             form.days method=(days_method) action=(days_action) aria-label=(l.t("День", "Day")) {
                 (choices.subject_fields()) (language_field(l))
@@ -161,6 +162,9 @@ pub(super) fn times_page(
                     }
                 }
             }
+            @if skips_days(&free.days) {
+                p #skipped { small { (l.t("Нерабочие, праздничные и полностью занятые дни не показаны.", "Days off, holidays and fully booked days are not shown.")) } }
+            }
             form.times method="post" action=(action) {
                 (request()) (choices.subject_fields())
                 input type="hidden" name="day" value=(day);
@@ -169,7 +173,7 @@ pub(super) fn times_page(
                     button hidden disabled {}
                     (phone_field(l, choices))
                 }
-                h2 { (time::long_day(day, l)) }
+                h2 { (day_heading(l, day)) }
                 section.slots { @for slot in free.slots.iter().step_by(free.slots.len().div_ceil(TIMES_MAX).max(1)) {
                     button.second name="slot" value=(slot.seconds) { (time::clock(Some(slot), office.utc_offset_minutes)) }
                 } }
@@ -207,6 +211,17 @@ fn phone_field(l: Language, choices: &Choices) -> Markup {
     })
 }
 
+/// Returns true if some day between the first and the last of these is missing.
+fn skips_days(days: &[String]) -> bool {
+    let dates: Vec<Date> = days.iter().filter_map(|day| day.parse().ok()).collect();
+    dates.iter().zip(dates.iter().skip(1)).any(|(day, next)| day.tomorrow().ok() != Some(*next))
+}
+
+fn day_heading(l: Language, day: Date) -> String {
+    let text = time::long_day(day, l);
+    text.chars().take(1).flat_map(char::to_uppercase).chain(text.chars().skip(1)).collect()
+}
+
 fn weekday(l: Language, date: Date) -> String {
     const DAYS: [&str; 7] = ["пн", "вт", "ср", "чт", "пт", "сб", "вс"];
     match l {
@@ -214,5 +229,29 @@ fn weekday(l: Language, date: Date) -> String {
             DAYS[usize::from(date.weekday().to_monday_zero_offset().unsigned_abs())].to_owned()
         }
         Language::English => date.strftime("%a").to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn page(link: &str, days: [&str; 2]) -> String {
+        let free = v1::ListAppointmentTimesResponse {
+            days: days.map(str::to_owned).into(),
+            day: days[0].to_owned(),
+            ..Default::default()
+        };
+        times_page(Language::Russian, &Choices { link: link.to_owned(), ..Choices::default() }, &free, "").0
+    }
+
+    #[test]
+    fn the_page_of_times_explains_missing_days_and_a_new_code() {
+        let (first, moved) =
+            (page("", ["2026-12-29", "2026-12-30"]), page("secret", ["2026-12-30", "2027-01-09"]));
+        assert!(first.contains("<h2>Вторник, 29 декабря</h2>"), "{first}");
+        for words in ["праздничные", "новый код"] {
+            assert!(moved.contains(words) && !first.contains(words), "{words}");
+        }
     }
 }

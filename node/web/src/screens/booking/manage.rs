@@ -55,17 +55,27 @@ pub async fn show(
             h1 { (title) }
             @if let Some(words) = hindrance {
                 (note(l, false, words))
-                p { (l.t("Приносим извинения. Пожалуйста, выберите другое время.", "We are sorry. Please choose another time.")) }
+                p {
+                    (l.t("Приносим извинения. ", "We are sorry. "))
+                    @if movable { (l.t("Пожалуйста, перенесите запись на другое время.", "Please move the booking to another time.")) }
+                    @else { (l.t("Пожалуйста, запишитесь снова.", "Please book again.")) }
+                }
+            }
+            @if holds && found.moves > 0 {
+                (note(l, false, l.t(
+                    "После переноса у записи новый код, прежний не действует. Если запись есть в вашем календаре, добавьте её заново.",
+                    "Since the move, the booking has a new code, and the old one is void. If it is in your calendar, add it again.",
+                )))
             }
             dl.facts {
                 @if found.office.is_some() {
-                    dt { (l.t("Когда", "When")) } dd { strong #when { (moment(l, booking.slot.as_ref(), office.utc_offset_minutes)) } }
+                    dt { @if holds { (l.t("Когда", "When")) } @else { (l.t("Вы были записаны на", "It was booked for")) } } dd { strong #when { (moment(l, booking.slot.as_ref(), office.utc_offset_minutes)) } }
                     dt { (l.t("Где", "Where")) }
                     dd { (office.name) br; (office.address) @if !office.phone.is_empty() { br; (telephone(&office.phone)) } }
                 }
                 dt { (l.t("Услуга", "Service")) } dd { (service_name(l, found.service_name.as_ref())) }
                 @if holds {
-                    dt { (l.t("Код записи", "Booking code")) }
+                    dt { @if found.moves > 0 { (l.t("Новый код записи", "New booking code")) } @else { (l.t("Код записи", "Booking code")) } }
                     dd { strong.code { (booking.booking.as_ref().map_or("", |name| name.code.as_str())) } }
                 }
             }

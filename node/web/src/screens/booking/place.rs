@@ -26,9 +26,36 @@ pub fn ahead_text(l: Language, ahead: u32) -> String {
     }
 }
 
+/// The booked time of a visitor who has checked in before it. Others may still be called first, so such a visitor is
+/// told this time instead of a place in the queue.
+pub struct Early {
+    clock: String,
+    minutes_left: i64,
+}
+
+impl Early {
+    fn of(slot: Option<&prost_types::Timestamp>, offset_minutes: i32, now_ms: i64) -> Option<Self> {
+        let left_ms = time::millis(slot)? - now_ms;
+        (left_ms > 0)
+            .then(|| Self { clock: time::clock(slot, offset_minutes), minutes_left: left_ms / 60_000 })
+    }
+
+    pub fn of_ticket(ticket: &v1::Ticket, offset_minutes: i32, now_ms: i64) -> Option<Self> {
+        let came_early = ticket.booking.is_some() && ticket.waits_from != ticket.taken_at;
+        Self::of(ticket.waits_from.as_ref().filter(|_| came_early), offset_minutes, now_ms)
+    }
+
+    pub fn booked_text(&self, l: Language) -> String {
+        format!("{} {}", l.t("Вы записаны на", "Your appointment is at"), self.clock)
+    }
+}
+
 /// Words an expected wait, as in `Ожидание: около 12 мин`.
-pub fn wait_text(l: Language, minutes: u32) -> String {
+pub fn wait_text(l: Language, minutes: u32, early: Option<&Early>) -> String {
     match minutes {
+        _ if early.is_some_and(|early| i64::from(minutes) < early.minutes_left) => {
+            l.t("Вас могут вызвать и раньше", "You may be called earlier").to_owned()
+        }
         0 | 1 => l.t("Вас скоро вызовут", "You will be called soon").to_owned(),
         _ => format!("{} {minutes} {}", l.t("Ожидание: около", "Expected wait: about"), l.t("мин", "min")),
     }
@@ -39,8 +66,11 @@ pub async fn show(Guest(visit): Guest, Path(secret): Path<String>) -> PageResult
     let place = visit.call(v1::GetPlaceRequest { link: secret.clone() }).await.map_err(explain)?;
     let (wait, office) = (place.wait.clone().unwrap_or_default(), place.office.clone().unwrap_or_default());
     let (state, window) = (place.state(), &place.window);
+    let early = Early::of(place.booked_for.as_ref(), office.utc_offset_minutes, time::now_ms());
     let news = match state {
-        TicketState::Waiting => ahead_text(l, wait.ahead),
+        TicketState::Waiting => {
+            early.as_ref().map_or_else(|| ahead_text(l, wait.ahead), |early| early.booked_text(l))
+        }
         TicketState::Called => format!("{} {window}", l.t("Вас вызывают: окно", "You are called: window")),
         TicketState::InService => {
             format!("{} {window}", l.t("Идёт приём: окно", "You are being served: window"))
@@ -61,7 +91,7 @@ pub async fn show(Guest(visit): Guest, Path(secret): Path<String>) -> PageResult
         section.state.place data-state=(state.as_str_name()) {
             h1 { (l.t("Талон", "Ticket")) " " strong { (wait.number) } }
             p.news { (news) }
-            @if let Some(minutes) = wait.expected_minutes { p.expected { (wait_text(l, minutes)) } }
+            @if let Some(minutes) = wait.expected_minutes { p.expected { (wait_text(l, minutes, early.as_ref())) } }
             @if state == TicketState::Waiting {
                 @if wait.expected_minutes.is_some_and(|minutes| minutes > RETURN_MINUTES) {
                     p { (l.t("Можно подождать на улице. Время примерное, поэтому не уходите далеко.", "You can wait outside. The time is an estimate, so do not go far.")) }
@@ -84,6 +114,25 @@ pub async fn show(Guest(visit): Guest, Path(secret): Path<String>) -> PageResult
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_early_visitor_reads_the_booked_time() {
+        let (l, slot) = (Language::Russian, 1_798_000_000);
+        let at = |seconds| Some(prost_types::Timestamp { seconds, nanos: 0 });
+        let ticket = v1::Ticket {
+            booking: Some(v1::BookingRef::default()),
+            taken_at: at(slot - 1_200),
+            waits_from: at(slot),
+            ..Default::default()
+        };
+        let now_ms = (slot - 1_200) * 1_000;
+        let early = Early::of_ticket(&ticket, 7 * 60, now_ms).unwrap();
+        assert_eq!(early.booked_text(l), "Вы записаны на 11:26");
+        assert_eq!(wait_text(l, 0, Some(&early)), "Вас могут вызвать и раньше");
+        assert_eq!(wait_text(l, 25, Some(&early)), "Ожидание: около 25 мин");
+        assert!(Early::of_ticket(&ticket, 0, slot * 1_000).is_none(), "the booked time has come");
+        assert!(Early::of_ticket(&v1::Ticket { booking: None, ..ticket }, 0, now_ms).is_none());
+    }
 
     #[test]
     fn visitors_read_how_many_are_before_them() {

@@ -5,7 +5,7 @@ use super::{choose::title, frame, keys, office, prints, refusal, screen};
 use crate::{
     error::PageResult,
     forms,
-    screens::booking::place::{ahead_text, wait_text},
+    screens::booking::place::{Early, ahead_text, wait_text},
     screens::names,
     screens::prints::sheet,
     server::App,
@@ -60,7 +60,7 @@ async fn booking(device: Device) -> Markup {
     let content = html! {
         form.code method="post" action="/kiosk/booking" {
             (request())
-            label for="code" { (l.t("Шесть цифр из сообщения или талона записи", "Six digits, from the message or the slip")) }
+            label for="code" { (l.t("Это 6 цифр со страницы записи на сайте, из СМС или из талона", "It is the 6 digits on the booking's web page, in the message or on the slip")) }
             input #code name="code" inputmode="none" autocomplete="off" autofocus;
             (keys::digits(l))
         }
@@ -92,8 +92,8 @@ async fn check_in(device: Device, Form(check): Form<CheckIn>) -> PageResult {
         } else if error.is("BOOKING_UNKNOWN") {
             error.text = l
                 .t(
-                    "На сегодня такой записи нет. Проверьте цифры.",
-                    "There is no such appointment today. Check the digits.",
+                    "На сегодня такой записи нет. Проверьте цифры. Если вы переносили запись, нужен её новый код.",
+                    "There is no such appointment today. Check the digits. If you moved it, type its new code.",
                 )
                 .to_owned();
         }
@@ -210,16 +210,18 @@ async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: b
                 .map_or_else(|| code.to_owned(), |service| title(l, service, names::TITLE_MAX).into_owned())
         }
     };
-    let ahead = match ticket.window.as_str() {
-        "" => ahead.map(|ahead| ahead_text(l, ahead)).unwrap_or_default(),
-        window => format!("{} {window}", l.t("Вас уже ждут: окно", "You are awaited: window")),
+    let early = Early::of_ticket(ticket, office.utc_offset_minutes, time::now_ms());
+    let ahead = match (ticket.window.as_str(), &early) {
+        ("", Some(early)) => early.booked_text(l),
+        ("", None) => ahead.map(|ahead| ahead_text(l, ahead)).unwrap_or_default(),
+        (window, _) => format!("{} {window}", l.t("Вас уже ждут: окно", "You are awaited: window")),
     };
     // The ticket is valid without the forecast, which a node of the previous release does not give.
     let asked =
         v1::GetWaitsRequest { read: None, office: office.code.clone(), number: ticket.number.clone() };
     let v1::GetWaitsResponse { waiting, place_url, .. } = device.call(asked).await.unwrap_or_default();
     let minutes = waiting.iter().find(|one| one.number == ticket.number).and_then(|one| one.expected_minutes);
-    let wait = minutes.map(|minutes| wait_text(l, minutes)).unwrap_or_default();
+    let wait = minutes.map(|minutes| wait_text(l, minutes, early.as_ref())).unwrap_or_default();
     let request = v1::RenderTicketRequest {
         office: office.code.clone(),
         number: ticket.number.clone(),
