@@ -67,6 +67,7 @@ const posted = (search) => (search ? { method: 'POST', body: new URLSearchParams
 /** Opens a page. Its history entry retains `search`, so going back repeats the search. */
 async function go(path, push = true, search = null) {
   if (push && /^\/kiosk(\/over)?$/.test(path)) taps = {};
+  if (path === '/kiosk/over') document.documentElement.removeAttribute('data-poor-sight');
   const own = ++turn;
   await keepNow();
   const answer = await ask(path, posted(search));
@@ -323,6 +324,11 @@ document.addEventListener('click', (event) => {
   const field = $('input:not([type=hidden])', key.form);
   field.value = key.dataset.type ? field.value + key.dataset.type : field.value.slice(0, -1);
   field.dispatchEvent(new Event('input', { bubbles: true }));
+});
+
+/** `data-sight` switches a kiosk to the version for poor sight, which lasts until the visitor leaves. */
+document.addEventListener('click', (event) => {
+  if (event.target.closest('[data-sight]')) document.documentElement.toggleAttribute('data-poor-sight');
 });
 
 // ---- Autosave to the cluster ----

@@ -76,8 +76,10 @@ const QUESTIONS: [Question; 4] = [
         ],
     },
 ];
-/// The position of the colour scheme among the questions.
+/// The positions of the text size, the colour scheme and the spacing among the questions.
+const SIZE: usize = 0;
 const SCHEME: usize = 1;
+const SPACING: usize = 2;
 
 /// The position of the chosen answer to each question.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -100,7 +102,14 @@ impl Sight {
 
     pub fn style(self) -> String {
         let scheme = if self.0[SCHEME] == 0 { "" } else { include_str!("../../assets/style/schemes.css") };
-        QUESTIONS.iter().zip(self.0).map(|(question, at)| question.choices[at].2).chain([scheme]).collect()
+        let is_large = self.0[SIZE] > 0 || self.0[SPACING] > 0;
+        let large = if is_large { include_str!("../../assets/style/large.css") } else { "" };
+        QUESTIONS
+            .iter()
+            .zip(self.0)
+            .map(|(question, at)| question.choices[at].2)
+            .chain([large, scheme])
+            .collect()
     }
 }
 

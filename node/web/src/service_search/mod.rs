@@ -65,6 +65,14 @@ pub fn situation_name(l: Language, situation: &Situation) -> &'static str {
     l.t(situation.ru, situation.en)
 }
 
+/// Returns the note above results of which none matches every word of the query.
+pub fn inexact(l: Language, hits: &[Hit]) -> Option<&'static str> {
+    (!hits.is_empty() && !hits.iter().any(|hit| hit.is_complete)).then_some(l.t(
+        "Точного совпадения нет. Возможно, вам подойдёт одна из этих услуг.",
+        "Nothing matches exactly. One of these services may suit you.",
+    ))
+}
+
 /// Returns the refusal of a query that has more than [`QUERY_CHARS_MAX`] characters.
 pub fn too_long(l: Language, query: &str) -> Option<&'static str> {
     query.chars().nth(QUERY_CHARS_MAX).map(|_| {

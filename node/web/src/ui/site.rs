@@ -56,12 +56,18 @@ pub(super) fn wordmark(l: Language, look: &Look) -> Markup {
     }
 }
 
+/// Renders the region's emblem and name with an office's name, for a kiosk or a board.
+pub fn hall_name(l: Language, office: &str) -> Markup {
+    let look = Look::current();
+    html! { div.wordmark { img src=(look.emblem()) alt=""; span { strong { (office) } " " small { (look.name(l)) } } } }
+}
+
 pub(super) fn header(l: Language, look: &Look) -> Markup {
     let path = look.address.split('?').next().unwrap_or_default();
     let sections = [
         ("/public/services", l.t("Услуги", "Services")),
         ("/public/offices", l.t("Офисы", "Offices")),
-        ("/status", l.t("Моё дело", "My case")),
+        ("/status", l.t("Статус дела", "Case status")),
     ];
     let back = if path == sight::PATH { "" } else { look.address.as_str() };
     let other = l.other();

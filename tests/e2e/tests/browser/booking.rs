@@ -130,11 +130,13 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
             && calendar.contains(&format!("T{:02}0000Z\r\n", 10 - offset_hours)),
         "{calendar}"
     );
+    assert!(calendar.contains(&format!("\r\nURL:{second}/public/booking/")), "{calendar}");
     phone.press("Перенести запись").await;
     walk.check("h1", "На какое время").await;
     phone.click(".slots button:last-of-type").await;
     walk.check("h1", "Запись перенесена").await;
     phone.see("#when", "23:45").await;
+    phone.see(".visit .note", "новый код").await;
     phone.press("Отменить запись").await;
     phone.press("Да, отменить").await;
     walk.check("h1", "Запись отменена").await;
@@ -157,6 +159,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     scan(&hall, "number", &case.number).await;
     scan(&hall, "code", &case.receipt_code).await;
     hall.see(".instead", "Взять талон на выдачу").await;
+    hall.see("#case", &case.number[7..]).await;
     hall.is_accessible().await;
     hall.go(&format!("{second}/kiosk/booking")).await;
     hall.count_prints().await;

@@ -119,7 +119,7 @@ impl Scene {
             window.tones += 1; setTimeout(() => this.onended?.()); }; OscillatorNode.prototype.stop = () => {};
             window.recordings = 0; AudioBufferSourceNode.prototype.start = function () {
             window.recordings += 1; setTimeout(() => this.onended?.()); }";
-        board.see("#calls .idle", "Ждите").await;
+        board.see("#calls .idle", "Когда вас вызовут").await;
         board.client.execute(count, Vec::new()).await.expect("a page");
         board.click(".hall").await;
         board.client.execute("document.getElementById('sound').click()", Vec::new()).await.expect("a page");

@@ -172,8 +172,8 @@ fn waiting(l: Language, waits: &v1::GetWaitsResponse, called: &[&BoardEntry]) ->
     };
     html! {
         p {
-            span { (l.t("В очереди: ", "Waiting: ")) (tickets.len()) }
-            @if let Some(newcomer) = waits.newcomer_minutes { " " span.expected { (l.t("С новым талоном вызовут: ", "A new ticket is called: ")) (minutes(newcomer)) } }
+            span { @if tickets.is_empty() { (l.t("Очереди нет", "There is no queue")) } @else { (l.t("В очереди: ", "Waiting: ")) (tickets.len()) } }
+            @if let Some(newcomer) = waits.newcomer_minutes.filter(|minutes| *minutes > 1) { " " span.expected { (l.t("Ожидание с новым талоном: ", "The wait with a new ticket: ")) (minutes(newcomer)) } }
         }
         @if !tickets.is_empty() {
             ol { @for ticket in tickets.iter().take(WAITING_MAX) {
@@ -186,7 +186,7 @@ fn waiting(l: Language, waits: &v1::GetWaitsResponse, called: &[&BoardEntry]) ->
 /// Renders the board's rows: called tickets first, newest on top, followed by the tickets being served.
 fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Markup {
     if entries.is_empty() {
-        return html! { p.idle { (l.t("Ждите: ваш номер появится здесь", "Wait: your number will appear here")) } };
+        return html! { p.idle { (l.t("Когда вас вызовут, здесь появятся номер талона и окно", "When you are called, your number and window will appear here")) } };
     }
     let called = |entry: &BoardEntry| entry.state() == BoardState::Called;
     let fresh = |entry: &BoardEntry| {
@@ -260,6 +260,16 @@ mod tests {
         assert_eq!(html.matches("fresh").count(), 1);
         let words: Vec<Value> = announcements(&entries).iter().map(|call| call["words"].clone()).collect();
         assert_eq!(words, ["талон А001", "талон А002"]);
+    }
+
+    #[test]
+    fn an_empty_hall_announces_no_wait() {
+        let line = |minutes| {
+            let waits = v1::GetWaitsResponse { newcomer_minutes: Some(minutes), ..Default::default() };
+            waiting(Language::Russian, &waits, &[]).into_string()
+        };
+        assert_eq!(line(0), "<p><span>Очереди нет</span></p>");
+        assert!(line(7).contains("Ожидание с новым талоном: ≈ 7 мин"));
     }
 
     #[test]

@@ -14,6 +14,7 @@ use crate::{
     ui::{
         page,
         parts::{Field, choice, field},
+        site,
     },
     visit::Device,
 };
@@ -80,7 +81,7 @@ async fn show(device: Device, Query(config): Query<BoardConfig>) -> PageResult {
     };
     let content = html! {
         h1.unseen { (l.t("Табло", "Board")) }
-        div.hall { span { (office.name) } span #clock {} }
+        div.hall { (site::hall_name(l, &office.name)) span #clock {} }
         div #calls { p.idle { (l.t("Загружаем вызовы…", "Loading…")) } }
         div #waiting {}
         p #mute hidden role="alert" {

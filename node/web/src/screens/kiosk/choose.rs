@@ -6,7 +6,7 @@ use crate::{
     error::PageResult,
     screens::names::{self, ServiceList},
     server::App,
-    service_search::{Counts, SITUATIONS, Situation, icon, situation_name, too_long},
+    service_search::{Counts, SITUATIONS, Situation, icon, inexact, situation_name, too_long},
     ui::{Language, parts::request},
     visit::Device,
 };
@@ -158,7 +158,7 @@ async fn search(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<
     let l = device.l;
     let place = KioskOffice::of(&device).await?;
     let content = html! {
-        form.search action="/kiosk/search" {
+        form.spelling action="/kiosk/search" {
             label.unseen for="find" { (l.t("Напишите своими словами", "Say it in your own words")) }
             input #find name="find" value=(query.find) placeholder=(l.t("Например: прописка", "Such as: passport")) inputmode="none"
                 autocomplete="off" spellcheck="false" data-find="/kiosk/found" data-into="#found";
@@ -184,6 +184,7 @@ async fn matches(device: &Device, typed: &str) -> PageResult<Markup> {
     let (office, list) = (super::office(device)?, names::device_service_list(device).await?);
     let hits = list.hits(&office.code, typed);
     Ok(html! {
+        @if let Some(words) = inexact(l, &hits) { p { (words) } }
         @for hit in hits.iter().take(FOUND_MAX) { (choice(l, &list, hit.position)) }
         @if hits.len() > FOUND_MAX {
             p { (l.t("Есть и другие услуги. Если нужной нет, добавьте ещё слово.", "There are more services. If yours is missing, add another word.")) }

@@ -16,7 +16,7 @@ use crate::{
     error::{PageError, PageResult},
     server::App,
     service_search::icon,
-    ui::{Language, labels, page, parts::request, time},
+    ui::{Language, labels, page, parts::request, site, time},
     visit::Device,
 };
 use axum::{
@@ -136,7 +136,12 @@ async fn begin(device: Device) -> PageResult<Markup> {
     };
     let content = html! {
         header.place {
-            p { (place.office.name) }
+            (site::hall_name(l, &place.office.name))
+            button.second type="button" data-sight {
+                (icon("eye"))
+                span.off { (l.t("Для слабовидящих", "For poor sight")) }
+                span.on { (l.t("Обычная версия", "Usual version")) }
+            }
             form method="post" action="/language" {
                 input type="hidden" name="to" value="/kiosk";
                 button.second name="language" value=(l.other().tag()) lang=(l.other().tag()) { (l.t("English", "По-русски")) }

@@ -3,9 +3,12 @@
 use super::{KioskOffice, frame, keys, screen};
 use crate::{
     error::PageResult,
-    screens::applicant::{check_digits, progress::case_state},
+    screens::{
+        applicant::{check_digits, progress::case_state},
+        names,
+    },
     server::App,
-    ui::Language,
+    ui::{Language, labels},
     visit::Device,
 };
 use axum::{Form, Router, routing::get};
@@ -113,7 +116,10 @@ async fn show(device: Device, Form(Receipt { number, code }): Form<Receipt>) -> 
         ticket(&place, VisitPurpose::AskStatus, ask_staff(l))
     };
     let content = html! {
-        div.sorry { (case_state(l, &progress)) }
+        div.sorry {
+            p #case { (l.t("Дело № ", "Case ")) (labels::number(&progress.number)) br; small { (names::clipped(&progress.service_name, names::TITLE_MAX)) } }
+            (case_state(l, &progress))
+        }
         (next)
         nav.steps data-back="/kiosk/over" data-after="30" aria-label=(l.t("Шаги", "Steps")) {
             a.button href="/kiosk/over" { (l.t("Готово", "Done")) }
