@@ -108,17 +108,24 @@ impl PageError {
         }
     }
 
-    /// Renders the message with a link to `home`. `posted` says that the user came from a form.
-    fn content(&self, home: &str, posted: bool) -> Markup {
-        let l = self.l;
+    /// Renders the message alone, in the element that the script moves above the submitted form.
+    pub fn message(&self) -> Markup {
         html! {
-            h1 { (self.title()) }
             div #trouble role="alert" data-reason=(self.reason) {
                 p { (self.text) }
                 @for (field, text) in &self.fields {
                     p data-field=(field) { (text) }
                 }
             }
+        }
+    }
+
+    /// Renders the message with a link to `home`. `posted` says that the user came from a form.
+    fn content(&self, home: &str, posted: bool) -> Markup {
+        let l = self.l;
+        html! {
+            h1 { (self.title()) }
+            (self.message())
             @if self.status == StatusCode::UNAUTHORIZED {
                 p { a.button href="/sign-in" { (l.t("Войти", "Sign in")) } }
             } @else {

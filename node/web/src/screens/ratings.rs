@@ -4,7 +4,7 @@
 //! The chosen ratings are sent in form bodies, never in a URL, so the next visitor cannot find them in the
 //! browser history.
 
-use super::applicant::frame;
+use super::applicant::{ReceiptPage, frame};
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -128,30 +128,27 @@ struct Link {
     number: String,
 }
 
-async fn begin(visit: Visit, Query(link): Query<Link>) -> Markup {
-    let l = visit.l;
-    let title = l.t("Оцените услугу", "Rate the service");
-    let content = html! {
-        h1 { (title) }
-        p.lead { (l.t("Введите номер дела и код с расписки, которую вам выдали в МФЦ.", "Enter the case number and the code from the receipt that the centre gave you.")) }
-        form.panel method="post" action="/mark" {
-            (field(Field {
-                name: "number", label: l.t("Номер дела", "Number of the case"), hint: l.t("11 цифр", "11 digits"),
-                value: &link.number, digits: true, required: true, ..Field::default()
-            }))
-            (field(Field {
-                name: "code", label: l.t("Код", "Code"), hint: l.t("6 цифр рядом с номером", "6 digits beside the number"),
-                digits: true, required: true, ..Field::default()
-            }))
-            button { (l.t("Дальше", "Next")) }
-        }
-    };
-    frame(l, title, content)
+fn receipt_page(l: Language) -> ReceiptPage {
+    ReceiptPage {
+        l,
+        title: l.t("Оцените услугу", "Rate the service"),
+        action: "/mark",
+        button: l.t("Дальше", "Next"),
+    }
 }
 
-async fn show_questions(visit: Visit, Form(sent): Form<RatingForm>) -> PageResult<Markup> {
+async fn begin(visit: Visit, Query(link): Query<Link>) -> Markup {
+    receipt_page(visit.l).render(&link.number, "", None)
+}
+
+async fn show_questions(visit: Visit, Form(sent): Form<RatingForm>) -> PageResult {
+    let next = questions_page(&visit, &sent).await;
+    receipt_page(visit.l).or_again(&sent.number, &sent.code, next)
+}
+
+async fn questions_page(visit: &Visit, sent: &RatingForm) -> PageResult<Markup> {
     let l = visit.l;
-    refuse_staff(&visit)?;
+    refuse_staff(visit)?;
     super::applicant::check_digits(l, &sent.number, &sent.code)?;
     let checked = visit.call(sent.check()).await?;
     let title = l.t("Оцените услугу", "Rate the service");

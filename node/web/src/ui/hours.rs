@@ -25,6 +25,23 @@ fn on(days: &[OpenDay], day: Date) -> Option<&OpenDay> {
     days.iter().find(|open| open.day == day)
 }
 
+fn is_whole_day(open: &OpenDay) -> bool {
+    open.opens_minute == 0 && open.closes_minute >= 24 * 60
+}
+
+/// Returns true if the office is open for all 24 hours of this day.
+pub fn is_open_all_day(days: &[OpenDay], day: Date) -> bool {
+    on(days, day).is_some_and(is_whole_day)
+}
+
+fn of_day(l: Language, open: Option<&OpenDay>) -> String {
+    match open {
+        None => l.t("выходной", "closed").to_owned(),
+        Some(open) if is_whole_day(open) => l.t("круглосуточно", "24 hours").to_owned(),
+        Some(open) => format!("{}–{}", clock(open.opens_minute), clock(open.closes_minute)),
+    }
+}
+
 /// Returns the minute at which the office closes, if it is open at this local time.
 pub fn open_until(days: &[OpenDay], now: DateTime) -> Option<u32> {
     let today = on(days, now.date())?;
@@ -55,7 +72,7 @@ pub fn week(l: Language, days: &[OpenDay], offset_minutes: i32) -> Markup {
         ul.hours { @for day in (0..DAYS).map(|ahead| today.saturating_add(ahead.days())) {
             li {
                 span { (time::long_day(day, l)) } " "
-                span { @if let Some(open) = on(days, day) { (clock(open.opens_minute)) "–" (clock(open.closes_minute)) } @else { (l.t("выходной", "closed")) } }
+                span { (of_day(l, on(days, day))) }
             }
         } }
     }
@@ -65,6 +82,17 @@ pub fn week(l: Language, days: &[OpenDay], offset_minutes: i32) -> Markup {
 mod tests {
     use super::*;
     use jiff::civil::date;
+
+    #[test]
+    fn a_whole_day_is_named_in_words() {
+        let hours = |opens_minute| {
+            of_day(
+                Language::Russian,
+                Some(&OpenDay { day: String::new(), opens_minute, closes_minute: 1_440 }),
+            )
+        };
+        assert_eq!([hours(0), hours(540)], ["круглосуточно", "09:00–24:00"]);
+    }
 
     #[test]
     fn a_closed_office_names_its_next_opening() {

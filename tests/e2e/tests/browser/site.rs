@@ -97,6 +97,9 @@ impl Walk {
         phone.click(".masthead nav a[href='/status']").await;
         self.check("#number", "").await;
         phone.fill("number", &case.number).await;
+        self.submit("code", "123").await;
+        self.check("#trouble", "В коде 6 цифр").await;
+        assert_eq!(phone.value("number").await, case.number, "a refusal keeps the form");
         self.submit("code", &case.receipt_code).await;
         self.check("#history li:first-child", "Вы получили документы").await;
         phone.see("#history li:last-child", "Мы приняли ваши документы").await;
@@ -182,6 +185,15 @@ async fn a_visitor_reads_the_site_on_a_phone_without_scripts() {
     let look = "return [getComputedStyle(document.documentElement).fontSize, getComputedStyle(document.body).backgroundColor].join() === arguments[0]";
     phone.until("large white text on black", look, vec![json!("32px,rgb(0, 0, 0)")]).await;
     phone.see_not("img").await;
+    phone.go(&format!("{public}/public")).await;
+    let legible = "return document.querySelector('.masthead').offsetHeight < 300
+        && getComputedStyle(document.querySelector('#q'), '::placeholder').color === 'rgb(255, 255, 255)'";
+    phone.until("a low header and a white placeholder", legible, Vec::new()).await;
+    phone
+        .go(&format!("{public}/public/book?service={}&office={}", people::SERVICE, people::QUIET_OFFICE))
+        .await;
+    let inverted = "return getComputedStyle(document.querySelector('.days [aria-current]')).backgroundColor === 'rgb(255, 255, 255)'";
+    phone.until("the chosen day in inverted colours", inverted, Vec::new()).await;
     phone.press("Для слабовидящих").await;
     phone.press("Вернуть обычную версию").await;
     phone.until("the usual version", look, vec![json!("16px,rgb(243, 246, 250)")]).await;

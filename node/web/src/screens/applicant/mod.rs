@@ -21,7 +21,8 @@ use crate::{
     },
     visit::Visit,
 };
-use axum::{Form, Router, routing::get};
+use axum::{Form, Router, response::IntoResponse, routing::get};
+use http::StatusCode;
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;
@@ -71,30 +72,62 @@ pub(super) fn frame(l: Language, title: &str, content: Markup) -> Markup {
     site::page(l, title, "applicant", content)
 }
 
-async fn begin(visit: Visit) -> Markup {
-    let l = visit.l;
-    let title = l.t("Готовы ли мои документы?", "Are my documents ready?");
-    let content = html! {
-        h1 { (title) }
-        p.lead { (l.t("Введите номер дела и код с расписки, которую вам выдали в МФЦ.", "Enter the case number and the code from the receipt that the centre gave you.")) }
-        form.panel method="post" action="/status" {
-            (field(Field {
-                name: "number", label: l.t("Номер дела", "Number of the case"), hint: l.t("11 цифр", "11 digits"),
-                autocomplete: "on", digits: true, required: true, ..Field::default()
-            }))
-            (field(Field {
-                name: "code", label: l.t("Код", "Code"), hint: l.t("6 цифр рядом с номером", "6 digits beside the number"),
-                digits: true, required: true, ..Field::default()
-            }))
-            button { (l.t("Узнать", "Show")) }
-        }
-    };
-    frame(l, title, content)
+/// A page that asks for a receipt's number and code.
+pub(super) struct ReceiptPage {
+    pub l: Language,
+    pub title: &'static str,
+    pub action: &'static str,
+    pub button: &'static str,
 }
 
-async fn show(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup> {
-    check_digits(visit.l, &form.number, &form.code)?;
-    progress::show(&visit, &form, "").await
+impl ReceiptPage {
+    fn of_status(l: Language) -> Self {
+        let title = l.t("Готовы ли мои документы?", "Are my documents ready?");
+        Self { l, title, action: "/status", button: l.t("Узнать", "Show") }
+    }
+
+    pub fn render(&self, number: &str, code: &str, refusal: Option<&PageError>) -> Markup {
+        let l = self.l;
+        let content = html! {
+            h1 { (self.title) }
+            p.lead { (l.t("Введите номер дела и код с расписки, которую вам выдали в МФЦ.", "Enter the case number and the code from the receipt that the centre gave you.")) }
+            @if let Some(refusal) = refusal { (refusal.message()) }
+            form.panel method="post" action=(self.action) {
+                (field(Field {
+                    name: "number", label: l.t("Номер дела", "Number of the case"), hint: l.t("11 цифр", "11 digits"),
+                    value: number, autocomplete: "on", digits: true, required: true, ..Field::default()
+                }))
+                (field(Field {
+                    name: "code", label: l.t("Код", "Code"), hint: l.t("6 цифр рядом с номером", "6 digits beside the number"),
+                    value: code, digits: true, required: true, ..Field::default()
+                }))
+                button { (self.button) }
+            }
+        };
+        frame(l, self.title, content)
+    }
+
+    /// Responds with the next page, or after a refusal with the form as it was filled in.
+    pub fn or_again(&self, number: &str, code: &str, next: PageResult<Markup>) -> PageResult {
+        match next {
+            Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
+                Ok((error.status, self.render(number, code, Some(&error))).into_response())
+            }
+            next => next.map(IntoResponse::into_response),
+        }
+    }
+}
+
+async fn begin(visit: Visit) -> Markup {
+    ReceiptPage::of_status(visit.l).render("", "", None)
+}
+
+async fn show(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult {
+    let next = match check_digits(visit.l, &form.number, &form.code) {
+        Ok(()) => progress::show(&visit, &form, "").await,
+        Err(error) => Err(error),
+    };
+    ReceiptPage::of_status(visit.l).or_again(&form.number, &form.code, next)
 }
 
 /// Checks that the case number and code have the right number of digits. This runs before calling the
@@ -102,12 +135,15 @@ async fn show(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup>
 pub(super) fn check_digits(l: Language, number: &str, code: &str) -> PageResult<()> {
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).count();
     let mut error = PageError::new(l, "");
-    for (name, typed, expected) in [("number", number, NUMBER_DIGITS), ("code", code, CODE_DIGITS)] {
+    for (name, subject, typed, expected) in [
+        ("number", l.t("В номере дела", "The case number"), number, NUMBER_DIGITS),
+        ("code", l.t("В коде", "The code"), code, CODE_DIGITS),
+    ] {
         let found = digits(typed);
         if found != expected {
             let message = match l {
-                Language::Russian => format!("Здесь {expected} цифр, а введено {found}"),
-                Language::English => format!("It has {expected} digits, and {found} were typed"),
+                Language::Russian => format!("{subject} {expected} цифр, а введено {found}"),
+                Language::English => format!("{subject} has {expected} digits, and {found} were typed"),
             };
             error = error.with_field(name, message);
         }

@@ -58,7 +58,7 @@ fn page(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse, do
     frame(l, StatusText::of_case(l, progress).title, content)
 }
 
-/// Renders a case's state, its dates and what to do next, with the page's `h1`. It names no person and no service,
+/// Renders a case's state, its dates and what to do next, with the page's `h1`. It names no person,
 /// so a kiosk may show it in a hall.
 pub fn case_state(l: Language, progress: &v1::GetProgressResponse) -> Markup {
     let (status, state) = (StatusText::of_case(l, progress), progress.state());
@@ -152,6 +152,12 @@ mod tests {
             page_after(&[CaseState::Accepted, end, CaseState::Archived]).contains("action=\"/mark\"")
         };
         assert!(offers_rating(CaseState::Issued) && !offers_rating(CaseState::Withdrawn));
+    }
+
+    #[test]
+    fn an_applicant_does_not_read_of_the_archive() {
+        let page = page_after(&[CaseState::Accepted, CaseState::Issued, CaseState::Archived]);
+        assert!(page.contains("Мы закрыли дело") && !page.contains("архив"), "{page}");
     }
 
     #[test]

@@ -223,7 +223,7 @@ impl StatusText {
             ),
             CaseState::Archived => (
                 l.t("Дело закончено", "The case is closed"),
-                l.t("Дело передано в архив.", "It is in the archive."),
+                l.t("От вас больше ничего не требуется.", "You need not do anything more."),
                 "",
             ),
         };
@@ -273,7 +273,7 @@ pub fn event(
         }
         CaseState::Withdrawn => l.t("Заявление отозвано", "The application was withdrawn"),
         CaseState::Unclaimed => l.t("Срок хранения в офисе истёк", "The office's storage term ended"),
-        CaseState::Archived => l.t("Дело передано в архив", "The case was archived"),
+        CaseState::Archived => l.t("Мы закрыли дело", "We closed the case"),
     }
 }
 

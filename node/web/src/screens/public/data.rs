@@ -1,6 +1,6 @@
 //! Renders the public data as JSON and GeoJSON. Third-party programs read it, so fields may only be added.
 
-use super::{cache::Part, geo::Point, month_name};
+use super::{cache::Part, geo::Point, month_name, services::known_fee};
 use crate::ui::{hours::clock, time};
 use okno_client::v1;
 use serde_json::{Map, Value, json};
@@ -94,7 +94,7 @@ fn service(service: &v1::Service) -> Value {
         "act": service.source.as_ref().map(|source| &source.act),
         "receivers": service.receivers().map(|kind| enum_name(kind.as_str_name(), "RECEIVER_KIND_")).collect::<Value>(),
         "variant_of": (!service.parent.is_empty()).then_some(&service.parent),
-        "fee_kopecks": service.fee.as_ref().map_or(0, |fee| fee.kopecks),
+        "fee_kopecks": known_fee(service),
         "representative": service.representative,
         "documents": service.documents.iter().map(document).collect::<Value>(),
         "storage": term(service.storage.as_ref().and_then(|storage| storage.term.as_ref())),

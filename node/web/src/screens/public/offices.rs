@@ -24,15 +24,18 @@ const PAGE_SIZE: usize = 12;
 pub const PLACE_CHARS_MAX: usize = 200;
 
 pub fn list(l: Language, offices: &[v1::PublishedOffice], page: &str) -> Markup {
+    with_finder(l, "", all(l, offices, page))
+}
+
+fn all(l: Language, offices: &[v1::PublishedOffice], page: &str) -> Markup {
     let mut offices: Vec<_> = offices.iter().collect();
     offices.sort_by(|one, other| one.name.cmp(&other.name));
     let paged = Paged::of(&offices, PAGE_SIZE, page);
-    let found = html! {
+    html! {
         h2 { (l.t("Все офисы", "All offices")) }
         (cards(l, paged.items.iter().map(|office| (*office, None))))
         (paged.links(l, PATH, &[]))
-    };
-    with_finder(l, "", found)
+    }
 }
 
 /// Renders the offices near a position, or else near a typed place.
@@ -46,14 +49,15 @@ pub fn nearby(l: Language, offices: &[v1::PublishedOffice], place: &str, positio
     let found = html! {
         @if found.is_empty() {
             (note(l, false, l.t(
-                "Мы не нашли офис по этому адресу. Попробуйте указать только город или посёлок либо выберите офис из списка.",
-                "We found no office there. Try only the town, or choose an office from the list.",
+                "В адресах наших офисов такого места нет. Укажите только город или посёлок либо выберите офис из списка ниже.",
+                "No office has this place in its address. Give only the town, or choose an office from the list below.",
             )))
+            (all(l, offices, ""))
         } @else {
             h2 { (l.t("Ближайшие офисы", "The nearest offices")) }
             (cards(l, found.iter().copied().take(PAGE_SIZE)))
+            p.data { a href=(link(l, PATH, &[])) { (l.t("Показать все офисы", "Show all offices")) } }
         }
-        p.data { a href=(link(l, PATH, &[])) { (l.t("Показать все офисы", "Show all offices")) } }
     };
     with_finder(l, place, found)
 }
@@ -122,7 +126,9 @@ fn is_open(office: &v1::PublishedOffice) -> Option<bool> {
 fn opening(l: Language, office: &v1::PublishedOffice) -> Markup {
     let now = time::now(office.utc_offset_minutes);
     html! {
-        @if let Some(closes) = hours::open_until(&office.days, now) {
+        @if hours::is_open_all_day(&office.days, now.date()) {
+            span.pill.good { (l.t("Сегодня открыто круглосуточно", "Open 24 hours today")) }
+        } @else if let Some(closes) = hours::open_until(&office.days, now) {
             span.pill.good { (l.t("Открыто до ", "Open until ")) (clock(closes)) }
         } @else if office.has_hours {
             span.pill {
@@ -149,7 +155,7 @@ fn particulars(l: Language, office: &v1::PublishedOffice) -> Markup {
                 } @else if office.waiting > 0 && office.longest_wait_minutes > 0 {
                     (l.t(", ждут до ", "; the longest wait is ")) (office.longest_wait_minutes) (minutes)
                 }
-                " " small { (l.t("на\u{a0}", "at\u{a0}")) (now.strftime("%H:%M")) }
+                " " small { (l.t("(данные на\u{a0}", "(as of\u{a0}")) (now.strftime("%H:%M")) ")" }
             } }
         }
         p.line.slot { (icon("booking")) span {
@@ -186,7 +192,10 @@ pub fn one(l: Language, office: &v1::PublishedOffice) -> Markup {
                 h2 { (l.t("Как нас найти", "How to find us")) }
                 (particulars(l, office))
                 @if let Some(recent) = office.recent_wait_minutes {
-                    p { (l.t("Среднее ожидание за последний час: ", "The mean wait in the last hour: ")) (recent) (l.t(" мин", " min")) }
+                    p {
+                        (l.t("Среднее ожидание за последний час: ", "The mean wait in the last hour: "))
+                        @if recent == 0 { (l.t("меньше минуты", "under a minute")) } @else { (recent) (l.t("\u{a0}мин", "\u{a0}min")) }
+                    }
                 }
                 @if let Some(point) = Point::of(office) {
                     p { small { (l.t("Координаты: ", "Coordinates: ")) (point.latitude) ", " (point.longitude) } }
@@ -202,4 +211,23 @@ pub fn one(l: Language, office: &v1::PublishedOffice) -> Markup {
         }
     };
     frame(l, &office.name, content)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_place_is_followed_by_all_offices() {
+        let offices = [v1::PublishedOffice { code: "tikhaya".into(), ..Default::default() }];
+        let page = nearby(Language::Russian, &offices, "Нигдеево", None).0;
+        assert!(page.contains("такого места нет") && page.contains("data-office=\"tikhaya\""), "{page}");
+    }
+
+    #[test]
+    fn an_empty_office_is_described_in_words() {
+        let office = v1::PublishedOffice { recent_wait_minutes: Some(0), ..Default::default() };
+        let page = one(Language::Russian, &office).0;
+        assert!(page.contains("Очереди нет <small>(данные на") && page.contains("меньше минуты"), "{page}");
+    }
 }

@@ -82,15 +82,38 @@ pub fn home(l: Language, catalogue: Catalogue<'_>, all: &[v1::PublishedOffice]) 
     frame(l, title, content)
 }
 
+/// Names a month, as in `декабрь 2026 года`.
+fn month_label(l: Language, month: Date) -> String {
+    const MONTHS: [&str; 12] = [
+        "январь",
+        "февраль",
+        "март",
+        "апрель",
+        "май",
+        "июнь",
+        "июль",
+        "август",
+        "сентябрь",
+        "октябрь",
+        "ноябрь",
+        "декабрь",
+    ];
+    match l {
+        Language::Russian => {
+            format!("{} {} года", MONTHS[usize::from(month.month().unsigned_abs()) - 1], month.year())
+        }
+        Language::English => month.strftime("%B %Y").to_string(),
+    }
+}
+
 pub fn statistics(l: Language, month: Date, rows: &[v1::PublishedFigures], page: &str) -> Markup {
-    let month_label = |month: Date| month.strftime("%m.%Y").to_string();
-    let all: Vec<_> = months().map(|month| (month_name(month), month_label(month))).collect();
+    let all: Vec<_> = months().map(|month| (month_name(month), month_label(l, month))).collect();
     let value = |figure: &v1::PublishedFigure| {
         figure.value.map_or("—".to_owned(), |value| value.to_string().replace('.', l.t(",", ".")))
     };
     let (name, region) = (month_name(month), rows.first().map_or(&[][..], |row| &row.figures));
     let paged = Paged::of(rows.get(1..).unwrap_or_default(), ROWS_PER_PAGE, page);
-    let title = format!("{} {}", l.t("МФЦ в цифрах за", "The centres in numbers,"), month_label(month));
+    let title = format!("{} {}", l.t("МФЦ в цифрах за", "The centres in numbers,"), month_label(l, month));
     let content = html! {
         h1 { (title) }
         form.inline method="get" action="/public/figures" {
@@ -119,6 +142,12 @@ mod tests {
 
     /// The limit of a page's own markup before compression.
     const PAGE_BYTES_MAX: usize = 50_000;
+
+    #[test]
+    fn the_heading_of_statistics_names_the_month() {
+        let page = statistics(Language::Russian, jiff::civil::date(2026, 12, 1), &[], "").0;
+        assert!(page.contains("<h1>МФЦ в цифрах за декабрь 2026 года</h1>"), "{page}");
+    }
 
     #[test]
     fn pages_of_a_large_region_stay_small() {

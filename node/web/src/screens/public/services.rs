@@ -2,14 +2,20 @@
 
 use super::pages::{data_link, frame, text};
 use crate::{
-    service_search::{QUERY_CHARS_MAX, SITUATIONS, ServiceIndex, Situation, icon, situation_name},
+    service_search::{
+        Hit, QUERY_CHARS_MAX, SITUATIONS, ServiceIndex, Situation, icon, inexact, situation_name,
+    },
     ui::{
-        Language, counted, labels,
+        Language, counted,
+        parts::note,
         site::{Paged, language_field, link},
     },
 };
 use maud::{Markup, html};
-use okno_client::v1::{self, DayKind, DocumentNeed, DocumentPresentation, Route};
+use okno_client::{
+    money,
+    v1::{self, DayKind, DocumentNeed, DocumentPresentation, Route},
+};
 
 pub const PATH: &str = "/public/services";
 /// The number of services on one page.
@@ -18,6 +24,10 @@ const PAGE_SIZE: usize = 25;
 const NAME_CHARS_MAX: usize = 160;
 /// The maximum number of variants that a service's page lists. The search finds the others.
 const VARIANTS_MAX: usize = 30;
+/// The stems by which a document's name shows that the service is paid for.
+const PAYMENT_STEMS: [&str; 4] = ["оплат", "уплат", "пошлин", "квитанц"];
+/// The beginnings of the names of a service's own application.
+const APPLICATION_NAMES: [&str; 3] = ["Заявление", "Запрос", "Анкета"];
 
 /// The published services with their search index.
 #[derive(Clone, Copy)]
@@ -41,22 +51,24 @@ impl Filter<'_> {
     }
 }
 
-impl<'a> Catalogue<'a> {
+impl Catalogue<'_> {
     /// Returns the matching services: by relevance, or without a query the most wanted first and then by name.
-    pub fn find(self, l: Language, filter: Filter<'_>) -> Vec<&'a v1::Service> {
+    fn find(self, l: Language, filter: Filter<'_>) -> Vec<Hit> {
         let is_wanted = |at: usize| {
             let offices = &self.services[at].offices;
             filter.situation.is_none_or(|situation| self.index.situations(at).contains(&situation))
                 && filter.office.is_none_or(|office| offices.is_empty() || offices.contains(&office.code))
         };
-        let mut found: Vec<usize> =
-            self.index.search(filter.query, is_wanted).iter().map(|hit| hit.position).collect();
+        let mut found = self.index.search(filter.query, is_wanted);
         if filter.query.is_empty() {
-            found.sort_by_key(|at| {
-                (self.index.popularity(*at).unwrap_or(usize::MAX), title(l, &self.services[*at]))
+            found.sort_by_key(|hit| {
+                (
+                    self.index.popularity(hit.position).unwrap_or(usize::MAX),
+                    title(l, &self.services[hit.position]),
+                )
             });
         }
-        found.into_iter().map(|at| &self.services[at]).collect()
+        found
     }
 
     /// Renders a tile for each life situation that has services.
@@ -126,8 +138,10 @@ pub fn list(l: Language, catalogue: Catalogue<'_>, filter: Filter<'_>, page: &st
             }
             (catalogue.situations(l))
         } @else {
+            @if let Some(words) = inexact(l, &found) { (note(l, false, words)) }
             p { small { (l.t("Найдено услуг: ", "Services found: ")) (found.len()) } }
-            ul #services.entries { @for service in paged.items {
+            ul #services.entries { @for hit in paged.items {
+                @let service = &catalogue.services[hit.position];
                 li.entry data-service=(service.code) {
                     div {
                         h2 { a href=(address(l, service, office)) { (shortened(title(l, service))) } }
@@ -139,14 +153,15 @@ pub fn list(l: Language, catalogue: Catalogue<'_>, filter: Filter<'_>, page: &st
             } }
             (paged.links(l, PATH, &params))
         }
-        (data_link(l, "services.json", ""))
+        @if params.iter().all(|(_, value)| value.is_empty()) { (data_link(l, "services.json", "")) }
     };
     frame(l, heading, content)
 }
 
 /// Renders links to the services that people ask for most.
 pub fn popular(l: Language, catalogue: Catalogue<'_>, count: usize) -> Markup {
-    let all = catalogue.find(l, Filter::default());
+    let all: Vec<_> =
+        catalogue.find(l, Filter::default()).iter().map(|hit| &catalogue.services[hit.position]).collect();
     html! {
         @if !all.is_empty() {
             ul.chips aria-label=(l.t("Частые услуги", "Common services")) {
@@ -181,19 +196,45 @@ fn term(l: Language, service: &v1::Service) -> Markup {
     html! {
         @if let Some(execution) = execution { (days(l, execution)) } @else { (l.t("в день обращения", "on the same day")) }
         @if let Some(delivery) = delivery { (l.t(" и ", " and ")) (days(l, delivery)) (l.t(" на доставку", " for delivery")) }
-        @if !service.term_verified { " " (l.t("(ориентировочно)", "(an estimate)")) }
+        @if !service.term_verified { " " span.estimate { (l.t("(ориентировочно)", "(an estimate)")) } }
     }
 }
 
 fn sum(l: Language, kopecks: u64) -> String {
-    match kopecks {
-        0 => l.t("Бесплатно", "Free").to_owned(),
-        _ => format!("{}\u{a0}₽", labels::typed_sum(kopecks)),
+    if kopecks == 0 {
+        return l.t("Бесплатно", "Free").to_owned();
     }
+    money::roubles(i64::try_from(kopecks).unwrap_or(i64::MAX)).replace(",00", "").replace("руб.", "₽")
+}
+
+/// Returns a person's fee, or `None` if it is unknown. The catalogue does not tell a free service from one whose fee
+/// was not entered, so a service without a fee is free only if its documents are listed and none proves a payment.
+pub fn known_fee(service: &v1::Service) -> Option<u64> {
+    if let Some(fee) = &service.fee {
+        return Some(fee.kopecks);
+    }
+    let proves_payment = |document: &v1::DocumentKind| {
+        let name = text(Language::Russian, document.name.as_ref()).to_lowercase();
+        PAYMENT_STEMS.iter().any(|stem| name.contains(stem))
+    };
+    // An import without documents gives each service a proof of identity.
+    let is_listed = service.documents.len() > 1 || service.route() == Route::OnTheSpot;
+    (is_listed && !service.documents.iter().any(proves_payment)).then_some(0)
 }
 
 fn price(l: Language, service: &v1::Service) -> String {
-    sum(l, service.fee.as_ref().map_or(0, |fee| fee.kopecks))
+    let unknown = || l.t("Стоимость уточните в офисе", "Ask the office about the fee").to_owned();
+    known_fee(service).map_or_else(unknown, |kopecks| sum(l, kopecks))
+}
+
+/// Returns the document that the officer prints from the service's application form.
+fn application(service: &v1::Service) -> Option<&v1::DocumentKind> {
+    service.documents.iter().find(|document| {
+        let name = text(Language::Russian, document.name.as_ref());
+        service.has_form
+            && document.need() == DocumentNeed::Required
+            && APPLICATION_NAMES.iter().any(|beginning| name.starts_with(beginning))
+    })
 }
 
 fn presentation(l: Language, document: &v1::DocumentKind) -> &'static str {
@@ -265,6 +306,7 @@ pub fn one(l: Language, all: &[v1::Service], service: &v1::Service, office: &str
         ),
     ];
     let (heading, official) = (title(l, service), text(l, service.name.as_ref()));
+    let printed = application(service);
     let exemptions = service.fee.as_ref().map_or(&[][..], |fee| &fee.exemptions[..]);
     let content = html! {
         a.back href=(link(l, PATH, &[("office", office)])) { "← " (l.t("Все услуги", "All services")) }
@@ -279,12 +321,23 @@ pub fn one(l: Language, all: &[v1::Service], service: &v1::Service, office: &str
             div {
                 (variants(l, all, service, office))
                 @for (need, words) in needs {
-                    @let own: Vec<_> = service.documents.iter().filter(|document| document.need() == need).collect();
+                    @let own: Vec<_> = service.documents.iter().filter(|document| document.need() == need && Some(*document) != printed).collect();
                     @if !own.is_empty() {
                         section.panel {
                             h2 { (words) }
-                            ul.checklist { @for document in own { li { (text(l, document.name.as_ref())) " " small { (presentation(l, document)) } } } }
+                            ul.checklist.optional[need != DocumentNeed::Required] { @for document in own {
+                                li {
+                                    (text(l, document.name.as_ref()))
+                                    @if need != DocumentNeed::Interagency { " " small { (presentation(l, document)) } }
+                                }
+                            } }
                         }
+                    }
+                }
+                @if let Some(document) = printed {
+                    section #application.panel {
+                        h2 { (l.t("Заполним вместе в офисе", "We fill it in together at the office")) }
+                        p { (text(l, document.name.as_ref())) ". " (l.t("Вам останется проверить и подписать.", "You only check and sign it.")) }
                     }
                 }
                 @if !exemptions.is_empty() {
@@ -301,4 +354,78 @@ pub fn one(l: Language, all: &[v1::Service], service: &v1::Service, office: &str
         }
     };
     frame(l, heading, content)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const L: Language = Language::Russian;
+
+    fn service(documents: &[(&str, DocumentNeed)]) -> v1::Service {
+        let named = |name: &str| Some(v1::Text { ru: name.to_owned(), en: String::new() });
+        let documents = documents.iter().map(|(name, need)| v1::DocumentKind {
+            name: named(name),
+            need: (*need).into(),
+            ..Default::default()
+        });
+        v1::Service {
+            name: named("Замена паспорта"),
+            documents: documents.collect(),
+            has_form: true,
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn a_fee_that_was_not_entered_is_not_called_free() {
+        let required = |name: &'static str| (name, DocumentNeed::Required);
+        assert_eq!(price(L, &service(&["Заявление", "Паспорт"].map(required))), "Бесплатно");
+        for unknown in
+            [service(&["Паспорт", "Сведения об оплате"].map(required)), service(&[required("Паспорт")])]
+        {
+            assert_eq!(price(L, &unknown), "Стоимость уточните в офисе");
+        }
+    }
+
+    #[test]
+    fn sums_have_spaces_between_thousands() {
+        let shown = [30_000, 4_400_000, 123_456_750].map(|kopecks| sum(L, kopecks).replace('\u{a0}', " "));
+        assert_eq!(shown, ["300 ₽", "44 000 ₽", "1 234 567,50 ₽"]);
+    }
+
+    #[test]
+    fn only_weak_results_have_a_note_and_only_the_whole_list_has_its_file() {
+        let services = [service(&[])];
+        let index = ServiceIndex::of_services(&services);
+        let marks = |query: &str| {
+            let page = list(
+                L,
+                Catalogue { services: &services, index: &index },
+                Filter { query, ..Filter::default() },
+                "",
+            )
+            .0;
+            (page.contains("Точного совпадения нет"), page.contains("services.json"))
+        };
+        let found = ["", "паспорт", "паспорт жираф", "жираф"].map(marks);
+        assert_eq!(found, [(false, true), (false, false), (true, false), (false, false)]);
+    }
+
+    #[test]
+    fn only_what_a_visitor_must_bring_has_a_box_to_tick() {
+        let service = service(&[
+            ("Заявление", DocumentNeed::Required),
+            ("Фотографии", DocumentNeed::Required),
+            ("Доверенность", DocumentNeed::WhenApplies),
+        ]);
+        let page = one(L, &[], &service, "").0;
+        for part in [
+            "\"checklist\"><li>Фотографии",
+            "\"checklist optional\"><li>Доверенность",
+            "<p>Заявление. Вам останется",
+        ] {
+            assert!(page.contains(part), "{part}: {page}");
+        }
+    }
 }
