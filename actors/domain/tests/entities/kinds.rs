@@ -279,7 +279,8 @@ fn typed_fields_are_normalized_and_typos_are_reported() {
         scene.sent("esia.restore", &[("phone", "8 (900) 000-00-01"), ("operator_snils", "112-233-445 95")]);
     let expected = json!({
         "snils": "11223344595", "last_name": "Образцов", "first_name": "Пётр", "document": "passport", "series": "00 01",
-        "number": "000002", "phone": "+79000000001", "operator_snils": "12345678964",
+        "number": "000002", "phone": "+79000000001", "operator_snils": "12345678964", "citizenship": "RUS",
+        "mode": "mobile",
     });
     assert_eq!(account, expected, "the officer's own СНИЛС, whatever is typed");
     let kind = scene.world.catalogue.data_kind("esia.restore").unwrap().1;

@@ -61,6 +61,12 @@ impl Kind {
         &self.declared.connector.namespace
     }
 
+    /// Returns the namespaces of the versions that the kind can use, the newest first. It uses the first whose
+    /// schema is installed, or else the newest.
+    pub fn namespaces(&self) -> &[String] {
+        &self.declared.connector.namespaces
+    }
+
     /// The local name of a request's root element.
     pub fn root(&self) -> &str {
         &self.declared.connector.root

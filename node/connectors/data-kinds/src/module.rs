@@ -67,6 +67,9 @@ pub(crate) struct Field {
 pub(crate) struct ConnectorSpec {
     /// The XML namespace of requests and answers; `{name}` is replaced by the module's setting of that name.
     pub namespace: String,
+    /// The namespace with the setting `version`, and then with `earlier_version` if the kind may fall back to it.
+    #[serde(skip)]
+    pub namespaces: Vec<String>,
     /// The request's root element.
     pub root: String,
     pub request: Option<String>,
@@ -112,6 +115,7 @@ pub(crate) fn read(folder: &Path, setup: &Setup, addresses: &Arc<gar::Register>)
             }
         }
     }
+    let is_pinned = setup.settings.get(&file.module.code).is_some_and(|own| own.contains_key("version"));
     let hours = file.connector.get("utc_offset_hours").map_or(Some(3), toml::Value::as_integer);
     let offset = hours.and_then(|hours| Offset::from_hours(i8::try_from(hours).ok()?).ok());
     let module = Arc::new(Module {
@@ -125,16 +129,27 @@ pub(crate) fn read(folder: &Path, setup: &Setup, addresses: &Arc<gar::Register>)
     });
     let kinds = file.kind.into_iter().map(|mut kind| {
         let spec = &mut kind.connector;
-        for (key, value) in &file.connector {
-            if let Some(value) = value.as_str() {
-                spec.namespace = spec.namespace.replace(&format!("{{{key}}}"), value);
-            }
-        }
+        spec.namespaces = namespaces(&spec.namespace, &file.connector, is_pinned);
+        let installed = spec.namespaces.iter().find(|namespace| module.schemas.is_present(namespace));
+        spec.namespace = installed.or(spec.namespaces.first()).cloned().unwrap_or_default();
         check(spec, &module.templates)
             .map_err(|message| Error::at(&path, format!("kind {}: {message}", kind.code)))?;
         Ok(Kind::new(kind, Arc::clone(&module)))
     });
     kinds.collect()
+}
+
+/// Fills in the settings of a namespace. Unless the region has pinned `version`, the namespace of `earlier_version`
+/// follows, so that a module's new version does not stop a region that has only the earlier schemas.
+fn namespaces(pattern: &str, settings: &toml::Table, is_pinned: bool) -> Vec<String> {
+    let filled = |pattern: String| {
+        let texts = settings.iter().filter_map(|(key, value)| Some((key, value.as_str()?)));
+        texts.fold(pattern, |text, (key, value)| text.replace(&format!("{{{key}}}"), value))
+    };
+    let falls_back = !is_pinned && pattern.contains("{version}");
+    let earlier = settings.get("earlier_version").and_then(toml::Value::as_str).filter(|_| falls_back);
+    let earlier = earlier.map(|version| pattern.replace("{version}", version));
+    std::iter::once(pattern.to_owned()).chain(earlier).map(filled).collect()
 }
 
 fn check(spec: &ConnectorSpec, templates: &Templates) -> Result<(), String> {

@@ -16,6 +16,8 @@ use serde_json::json;
 use std::path::Path;
 
 const MANUAL: &str = include_str!("../../../../docs/administrator/modules.md");
+/// The most requests that one group may have.
+const GROUP_MAX: usize = 16;
 /// The samples' charge, which has no payments in the emulator. `PAID` has one.
 const UNPAID: &str = "18810000000000000001";
 const PAID: &str = "18810000000000000079";
@@ -67,25 +69,36 @@ fn samples() -> Vec<(String, serde_json::Value)> {
 async fn every_shipped_kind_round_trips_with_its_sample() {
     let (cluster, rig) = Rig::start(1).await;
     let (officer, samples) = (cluster.officer(), samples());
-    assert_eq!(samples.len(), 16);
+    assert_eq!(samples.len(), 25);
     // A test-only request definition also covers the kinds that officers never request.
-    let requests: Vec<_> =
-        samples.iter().map(|(code, _)| format!("{{ channel = \"{CHANNEL}\", kind = \"{code}\" }}")).collect();
+    let group = |(number, samples): (usize, &[(String, serde_json::Value)])| {
+        let requests: Vec<_> = samples
+            .iter()
+            .map(|(code, _)| format!("{{ channel = \"{CHANNEL}\", kind = \"{code}\" }}"))
+            .collect();
+        format!(
+            "[[process.ask]]\ncode = \"all-{number}\"\ntitle = {{ ru = \"Все\", en = \"All\" }}\nrequests = [{}]\n",
+            requests.join(", ")
+        )
+    };
     let module = format!(
-        "{}\n[[process]]\nservice = \"{}\"\n[[process.ask]]\ncode = \"all\"\ntitle = {{ ru = \"Все\", en = \"All\" }}\nrequests = [{}]",
+        "{}\n[[process]]\nservice = \"{}\"\n{}",
         std::fs::read_to_string(rig::modules().join("smev.toml")).unwrap(),
         okno_e2e::people::SERVICE,
-        requests.join(", ")
+        samples.chunks(GROUP_MAX).enumerate().map(group).collect::<String>()
     );
     cluster.admin().call(channel::install(&module)).await.unwrap();
     let case = channel::accepted_case(&officer, 1).await.unwrap();
-    let mut ask = channel::outbound_request(&case, "all", b"");
-    let one = ask.bodies.remove(0);
-    for (_, sample) in &samples {
-        ask.bodies.push(one.clone());
-        ask.bodies.last_mut().unwrap().body = sample.to_string().replace(UNPAID, PAID).into_bytes().into();
+    for (number, samples) in samples.chunks(GROUP_MAX).enumerate() {
+        let mut ask = channel::outbound_request(&case, &format!("all-{number}"), b"");
+        let one = ask.bodies.remove(0);
+        for (_, sample) in samples {
+            ask.bodies.push(one.clone());
+            ask.bodies.last_mut().unwrap().body =
+                sample.to_string().replace(UNPAID, PAID).into_bytes().into();
+        }
+        officer.call(ask).await.unwrap();
     }
-    officer.call(ask).await.unwrap();
     let exchanges = eventually("the end of all requests", ANSWERED_WITHIN, async || {
         let all = channel::exchanges(&officer, &case).await.map_err(|error| error.to_string())?.exchanges;
         if all.iter().all(|one| one.state != "sent") { Ok(all) } else { Err(format!("{all:?}")) }

@@ -14,7 +14,8 @@ pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Payload> {
     let only = |known: &str, payload| if version == known { payload } else { unknown() };
     Some(match family {
         _ if family.starts_with("urn://roskazna.ru/gisgmp/xsd/services/export-") => {
-            only(gmp::VERSION, gmp::answer(request, charges)?)
+            let payload = gmp::answer(request, charges)?;
+            if gmp::VERSIONS.contains(&version) { payload } else { unknown() }
         }
         "urn://x-artefacts-fns-vipul-tosmv-ru/311-14" => only("4.0.6", fns::company(request)),
         "urn://x-artefacts-fns-vipip-tosmv-ru/311-15" => only("4.0.5", fns::trader(request)),
