@@ -23,7 +23,27 @@ const GMP_2_4: &str = r#"{"gmp": {"version": "2.4.0"}}"#;
 
 /// Further requests to validate, for the branches that a kind's sample does not take: the kind, and the fields
 /// that replace the sample's.
-const VARIANTS: &[(&str, &str)] = &[];
+const VARIANTS: &[(&str, &str)] = &[
+    ("esia.find", r#"{"middle_name": "Петровна", "email": "anna@example.org"}"#),
+    (
+        "esia.find",
+        r#"{"document": "foreign_passport", "series": "", "number": "AB-123", "snils": "", "phone": ""}"#,
+    ),
+    (
+        "esia.register",
+        r#"{"middle_name": "Петровна", "issuer_code": "000001", "issued_by": "Отдел № 1", "email": "anna@example.org"}"#,
+    ),
+    (
+        "esia.register",
+        r#"{"document": "foreign_passport", "series": "", "expires_on": "2030-01-02", "citizenship": "kaz"}"#,
+    ),
+    ("fns.egrul", r#"{"ogrn": "", "inn": "9900000024"}"#),
+    ("fns.egrip", r#"{"ogrn": "", "inn": "990000000362"}"#),
+    (
+        "gmp.charges-by-payer",
+        r#"{"page": 2, "payers": ["1140000000011223344595", "2009900000017990001001"]}"#,
+    ),
+];
 
 /// An official example of a request. The kind's sample must have the same elements in the same order, and at least
 /// the same attributes.
@@ -78,6 +98,71 @@ struct Reading {
 
 const READINGS: &[Reading] = &[
     Reading {
+        file: "more/elk/bad-parameters.xml",
+        kind: "epgu.status",
+        settings: "{}",
+        outcome: Refused,
+        shows: &["код 5: неверные параметры"],
+    },
+    Reading {
+        file: "more/gisgmp/2.2.0/ExportChargesResponse.xml",
+        kind: "gmp.charges-by-uin",
+        settings: GMP_2_2,
+        outcome: Data,
+        shows: &[
+            r#""uin":"32117072411021588933""#,
+            r#""amount":500000,"to_pay":0"#,
+            r#""account":"03100643000000019500""#,
+        ],
+    },
+    Reading {
+        file: "more/gisgmp/2.2.0/ExportPaymentsResponse.xml",
+        kind: "gmp.payments-by-uin",
+        settings: GMP_2_2,
+        outcome: Data,
+        shows: &[
+            r#""uin":"32117072411021588933""#,
+            r#""amount":500000"#,
+            r#""account":"40101810045250010041""#,
+        ],
+    },
+    Reading {
+        file: "more/gisgmp/2.2.0/ExportQuittancesResponse.xml",
+        kind: "gmp.reconciliation-by-uin",
+        settings: GMP_2_2,
+        outcome: Data,
+        shows: &["Квитанций: 1; сквитировано", "10471020010005233009202000000001"],
+    },
+    Reading {
+        file: "more/gisgmp/2.4.0/ExportChargesResponse.xml",
+        kind: "gmp.charges-by-uin",
+        settings: GMP_2_4,
+        outcome: Data,
+        shows: &[
+            r#""uin":"32117072411021588933""#,
+            r#""amount":500000,"to_pay":0"#,
+            r#""account":"03100643000000019500""#,
+        ],
+    },
+    Reading {
+        file: "more/gisgmp/2.4.0/ExportPaymentsResponse.xml",
+        kind: "gmp.payments-by-uin",
+        settings: GMP_2_4,
+        outcome: Data,
+        shows: &[
+            r#""uin":"32117072411021588933""#,
+            r#""amount":500000"#,
+            r#""account":"40101810045250010041""#,
+        ],
+    },
+    Reading {
+        file: "more/gisgmp/2.4.0/ExportQuittancesResponse.xml",
+        kind: "gmp.reconciliation-by-uin",
+        settings: GMP_2_4,
+        outcome: Data,
+        shows: &["Квитанций: 1; сквитировано", "10471020010005233009202000000001"],
+    },
+    Reading {
         file: "more/elk/created.xml",
         kind: "epgu.status",
         settings: "{}",
@@ -96,11 +181,31 @@ const READINGS: &[Reading] = &[
 pub fn groups(folder: &Path) -> Result<Vec<(&'static str, Outcomes)>> {
     let examples = EXAMPLES.iter().map(|example| (example.file.to_owned(), example.check(folder)));
     let readings = READINGS.iter().map(|reading| (reading.file.to_owned(), reading.check(folder)));
+    let mut readings: Outcomes = readings.collect();
+    readings.extend(unlisted_answers(folder)?);
     Ok(vec![
         ("requests valid against the state's schemas", requests(folder)?),
         ("requests shaped like the state's examples", examples.collect()),
-        ("answers read", readings.collect()),
+        ("answers read", readings),
     ])
+}
+
+/// Returns a failure for each answer of a kind that is in the folder but not in [`READINGS`].
+fn unlisted_answers(folder: &Path) -> Result<Outcomes> {
+    let mut unlisted = Outcomes::new();
+    for path in files(folder)? {
+        let is_listed = READINGS.iter().any(|reading| path.ends_with(reading.file));
+        if is_listed || path.extension().is_none_or(|ending| ending != "xml") {
+            continue;
+        }
+        let bytes = std::fs::read(&path)?;
+        if xml::parse(&bytes)
+            .is_ok_and(|document| document.root_element().tag_name().name().ends_with("Response"))
+        {
+            unlisted.push((path.display().to_string(), Err(anyhow::anyhow!("no kind reads it"))));
+        }
+    }
+    Ok(unlisted)
 }
 
 fn open(settings: &str, schemas: Option<&Path>) -> Result<Kinds> {
