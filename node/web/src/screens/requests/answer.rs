@@ -88,7 +88,10 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
         section.panel data-outcome=(answer.outcome) {
             h2 { (title) @if request.state != "answered" { " " (tag(l, &request, offline_ms)) } }
             @if answer.test { (note(l, false, l.t("Ответ из тестовой среды: к делу он не относится.", "It comes from a test environment, and says nothing about the case."))) }
-            @if request.state != "refused" && !summary.is_empty() { p #summary { strong { (summary) } } }
+            @if request.state != "refused" && !summary.is_empty() {
+                @if request.state == "answered" && answer.outcome != "refused" { p #summary { strong { (summary) } } }
+                @else { div #summary { (crate::ui::failure::failure(l, summary)) } }
+            }
             @if !meaning.is_empty() { p #advice { (meaning) } }
             @if response.forgotten { p { (l.t("Срок хранения сообщений истёк.", "The messages are kept no longer.")) } }
             @if unreadable { p { (l.t("Ответ не удаётся показать: скачайте его ниже.", "The answer cannot be shown: download it below.")) } }
