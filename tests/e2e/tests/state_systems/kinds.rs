@@ -178,6 +178,7 @@ async fn a_region_adds_a_kind_by_the_manual_and_nothing_leaves_without_its_schem
     .await;
     assert!(dead.reason.contains("311-14/4.0.6"), "{dead:?}");
     assert!(command(&rig, &["module", "try", "heads.of-company"]).unwrap_err().contains("is not installed"));
+    assert!(command(&rig, &["--check"]).unwrap_err().contains("have no schema"));
     assert_eq!(rig.received().await.len(), 0);
 
     std::fs::create_dir(rig.keys.join("given")).unwrap();
@@ -204,4 +205,32 @@ async fn a_region_adds_a_kind_by_the_manual_and_nothing_leaves_without_its_schem
     let against = ended(&officer, &case, ask("0000000018").await).await.request.unwrap();
     assert!(against.state == "rejected" && against.summary.contains("не соответствует схеме"), "{against:?}");
     assert_eq!(rig.received().await.len(), 2);
+
+    // A drafted module is offered and answered while the node and the connector keep running.
+    let sample = "<FNSVipULRequest xmlns='urn://x-artefacts-fns-vipul-tosmv-ru/311-14/4.0.6' \
+        ИдДок='00000000-0000-0000-0000-000000000001'><ЗапросЮЛ><ИННЮЛ>9900000024</ИННЮЛ></ЗапросЮЛ></FNSVipULRequest>";
+    std::fs::write(rig.keys.join("given/sample.xml"), sample).unwrap();
+    command(
+        &rig,
+        &["module", "new", "drafted", "--schema", "given/схема.xsd", "--sample", "given/sample.xml"],
+    )
+    .unwrap();
+    command(&rig, &["--check"]).unwrap();
+    let drafted = std::fs::read_to_string(rig.keys.join("modules/drafted/module.toml")).unwrap();
+    admin.call(channel::install(&drafted)).await.unwrap();
+    let offered =
+        officer.call(v1::ProposeRequestsRequest { case_id: case.clone(), read: None }).await.unwrap();
+    assert!(
+        offered.proposals.iter().any(|one| one.kind.as_ref().unwrap().code == "drafted.request"),
+        "{offered:?}"
+    );
+    let request = v1::KindRequest {
+        kind: "drafted.request".into(),
+        values: [("inn".into(), "9900000024".into())].into(),
+        ..Default::default()
+    };
+    let send = v1::AskKindsRequest { case_id: case.clone(), requests: vec![request], ..Default::default() };
+    let number = officer.call(send).await.unwrap().requests[0];
+    let answer = ended(&officer, &case, number).await.answer.unwrap();
+    assert!(answer.sections[0].rows.iter().any(|row| row.value == "ДИРЕКТОР"), "{answer:?}");
 }

@@ -7,6 +7,7 @@
 
 mod addresses;
 mod answers;
+mod drafts;
 mod forms;
 mod requests;
 mod schemas;

@@ -2,6 +2,7 @@
 //! not be redistributed. `xmllint` validates the XML, so the check is independent of our own library. Run it
 //! from the repository root.
 
+mod drafts;
 mod kinds;
 mod transport;
 
@@ -19,6 +20,7 @@ fn main() -> Result<ExitCode> {
     let folder = PathBuf::from(std::env::args_os().nth(1).context("usage: vectors FOLDER")?);
     let mut groups = transport::groups(&folder)?;
     groups.extend(kinds::groups(&folder)?);
+    groups.push(("drafted modules", drafts::outcomes(&folder)));
     groups.push(("payment codes", codes(&folder)?));
     let (mut out, mut counts) = (std::io::stdout(), Vec::new());
     for (group, outcomes) in &groups {
