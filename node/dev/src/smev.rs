@@ -216,11 +216,15 @@ key = "system"
 [kinds]
 modules = {modules}
 without_schemas = true
+settings.epgu.targets.other = "10000000000"
 
 [smev]
 url = "http://{http}/smev/v1.3/ws"
 certificates = ["smev.pem"]
 poll_ms = 300
+answers_a_second = 100
+calls_a_second = 300
+requests_a_second = 100
 lease_ms = 5000
 
 [ftp]
