@@ -1,18 +1,25 @@
 //! Checks the envelopes of SMEV 3 against its schemas and against the messages of other programs.
 
 use crate::{Outcomes, files, name, valid};
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use okno_smev::{
     canonical, dsig,
     envelope::{Attached, Queue, Request, Response, Transport, Unsigned, Writer},
-    ids, xml,
+    fault::{Fault, Reaction},
+    ids,
+    received::{self, Signed},
+    xml, xop,
 };
-use std::path::Path;
+use std::{path::Path, process::Command};
 
 const CONTENT: &str = r#"<x:Asked xmlns:x="urn://example/1.0" Id="a">1</x:Asked>"#;
 
 pub fn groups(folder: &Path) -> Result<Vec<(&'static str, Outcomes)>> {
-    Ok(vec![("envelopes", envelopes(folder)?), ("sample requests", samples(folder)?)])
+    Ok(vec![
+        ("envelopes", envelopes(folder)?),
+        ("sample requests", samples(folder)?),
+        ("real messages", captures(folder)?),
+    ])
 }
 
 /// Returns the operation element of a sealed envelope. The signature is a dummy, because schemas do not check
@@ -116,4 +123,97 @@ fn samples(folder: &Path) -> Result<Outcomes> {
         Ok(())
     };
     Ok(files(&folder.join("smev3-requests"))?.iter().map(|path| (name(path), same(path))).collect())
+}
+
+/// Reads every message that the real SMEV sent. A file without an expectation here fails.
+fn captures(folder: &Path) -> Result<Outcomes> {
+    let mut all = files(&folder.join("more/smev3-real"))?;
+    all.retain(|path| name(path) != "SOURCES");
+    Ok(all.iter().map(|path| (name(path), capture(path))).collect())
+}
+
+fn capture(path: &Path) -> Result<()> {
+    /// The id of the request that the two signed captures are about.
+    const ASKED: &str = "ac9fbf27-8b8c-11eb-9086-e2bf794ac2e9";
+    let bytes = std::fs::read(path)?;
+    // The captures have no HTTP headers, so the boundary comes from the first line.
+    let content_type =
+        match String::from_utf8_lossy(&bytes).lines().next().and_then(|line| line.strip_prefix("--")) {
+            Some(boundary) => {
+                format!("multipart/related; boundary=\"{boundary}\"; start=\"<root.message@cxf.apache.org>\"")
+            }
+            None => "text/xml".to_owned(),
+        };
+    let parts = xop::unpack(&content_type, &bytes::Bytes::from(bytes))?;
+    let document = xml::parse(&parts.envelope)?;
+    let answer =
+        |operation: &str| received::body(&document, operation)?.map_err(|fault| anyhow!(fault.describe()));
+    let fault =
+        |operation: &str| received::body(&document, operation)?.err().context("it is not read as a fault");
+    match name(path).as_str() {
+        "empty-queue.multipart" => {
+            ensure!(
+                Signed::of_queue(answer("GetResponse")?, Queue::Responses)?.is_none(),
+                "a message is found"
+            );
+        }
+        "2021-receipt.xml" => {
+            let signed = Signed::of_receipt(answer("SendRequest")?)?;
+            verify(&signed.claim_by_anyone()?)?;
+            let read = (xml::text_of(signed.element, "MessageId"), xml::text_of(signed.element, "Status"));
+            ensure!(read.0 == ASKED && read.1 == "requestIsQueued", "it is read as {read:?}");
+        }
+        "2021-invalid-content.xml" => {
+            let signed = Signed::of_queue(answer("GetResponse")?, Queue::Responses)?.context("no message")?;
+            verify(&signed.claim_by_anyone()?)?;
+            let holder = xml::only(signed.element, "SenderInformationSystemSignature")?;
+            verify(&dsig::claim(holder, signed.provided().context("no data of the sender")?)?)?;
+            let (id, original) = (signed.id(), signed.original());
+            ensure!(
+                id == "ad1d4183-8b8c-11eb-9ae4-fa163e6269f4" && original == ASKED,
+                "ids {id}, {original}"
+            );
+            expect(
+                &Fault::of_status(signed.status().context("no status")?),
+                "InvalidContent",
+                Reaction::Reject,
+            )?;
+        }
+        "fault-certificate-expired.xml" => {
+            expect(&fault("SendRequest")?, "CertificateIsExpired", Reaction::Anew)?
+        }
+        "fault-target-not-found.xml" => expect(&fault("Ack")?, "TargetMessageIsNotFound", Reaction::Ignore)?,
+        _ => bail!("transport.rs has no expectation for this file"),
+    }
+    Ok(())
+}
+
+fn expect(fault: &Fault, name: &str, reaction: Reaction) -> Result<()> {
+    ensure!(fault.name == name && fault.reaction() == Some(reaction), "it is read as {fault:?}");
+    Ok(())
+}
+
+/// Verifies the value of a signature, whose digest already matches, with the `openssl` program. The certificates
+/// have expired, so the signer would refuse them.
+fn verify(claim: &dsig::Claim) -> Result<()> {
+    const ENGINE: &str = "openssl_conf = a\n[a]\nengines = b\n[b]\ngost = c\n[c]\ndefault_algorithms = ALL\n";
+    let folder = tempfile::tempdir()?;
+    for (file, bytes) in [
+        ("openssl.cnf", ENGINE.as_bytes()),
+        ("certificate", claim.certificate.as_slice()),
+        ("value", claim.value.as_slice()),
+        ("signed", claim.signed_info.as_bytes()),
+    ] {
+        std::fs::write(folder.path().join(file), bytes)?;
+    }
+    for line in [
+        "x509 -inform DER -in certificate -pubkey -noout -out key",
+        "dgst -md_gost12_256 -verify key -signature value signed",
+    ] {
+        let mut openssl = Command::new("openssl");
+        openssl.args(line.split(' ')).current_dir(folder.path()).env("OPENSSL_CONF", "openssl.cnf");
+        let output = openssl.output().context("openssl (with the package libengine-gost-openssl)")?;
+        ensure!(output.status.success(), "openssl {line}: {}", String::from_utf8_lossy(&output.stderr));
+    }
+    Ok(())
 }
