@@ -20,6 +20,8 @@ pub enum Serves {
     Progress,
     /// It submits the request to the cluster as an inbound message and confirms receipt.
     Letter,
+    /// It opens a case that hands out the result in the request, and attaches the request to that case.
+    Result,
 }
 
 /// The local source that answers a kind without SMEV.
@@ -77,6 +79,12 @@ pub(crate) struct ConnectorSpec {
     pub serves: Option<Serves>,
     pub read: Option<String>,
     pub respond: Option<String>,
+    /// The template that writes the optional elements of the SMEV envelope.
+    pub envelope: Option<String>,
+    /// The documents that go with a message in a ZIP archive, each with its signature.
+    pub package: Vec<PackageEntry>,
+    /// The template that reads the XML documents among an answer's attachments.
+    pub files: Option<String>,
     pub local: Option<Local>,
     pub feed: bool,
     /// True if a request changes nothing at the authority, so that a restored cluster may send it again.
@@ -85,6 +93,17 @@ pub(crate) struct ConnectorSpec {
     pub with: toml::Table,
     /// Sample fields for `module try`.
     pub sample: toml::Table,
+}
+
+/// A document of a package.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PackageEntry {
+    /// The file's name in the archive.
+    pub name: String,
+    pub template: String,
+    /// The namespace of the document's root element; `{name}` is replaced by the module's setting of that name.
+    pub namespace: String,
 }
 
 /// The settings, templates and schemas shared by the kinds of one module.
@@ -132,6 +151,10 @@ pub(crate) fn read(folder: &Path, setup: &Setup, addresses: &Arc<gar::Register>)
         spec.namespaces = namespaces(&spec.namespace, &file.connector, is_pinned);
         let installed = spec.namespaces.iter().find(|namespace| module.schemas.is_present(namespace));
         spec.namespace = installed.or(spec.namespaces.first()).cloned().unwrap_or_default();
+        for entry in &mut spec.package {
+            // A pinned pattern has exactly one namespace.
+            entry.namespace = namespaces(&entry.namespace, &file.connector, true).concat();
+        }
         check(spec, &module.templates)
             .map_err(|message| Error::at(&path, format!("kind {}: {message}", kind.code)))?;
         Ok(Kind::new(kind, Arc::clone(&module)))
@@ -169,9 +192,26 @@ fn check(spec: &ConnectorSpec, templates: &Templates) -> Result<(), String> {
     if !paired || !(requests || serves) {
         return Err("expected request and answer; or serves, read and respond; or all five".to_owned());
     }
-    let named =
-        [(&spec.request, ".xml"), (&spec.respond, ".xml"), (&spec.answer, ".j2"), (&spec.read, ".j2")];
-    for (name, ending) in named {
+    for (place, entry) in spec.package.iter().enumerate() {
+        let is_repeated = spec.package[..place].iter().any(|other| other.name == entry.name);
+        if entry.name.is_empty() || is_repeated || entry.namespace.is_empty() || entry.namespace.contains('{')
+        {
+            return Err(format!(
+                "package: {} needs a name of its own and a complete namespace",
+                entry.template
+            ));
+        }
+    }
+    let named = [
+        (spec.request.as_ref(), ".xml"),
+        (spec.respond.as_ref(), ".xml"),
+        (spec.envelope.as_ref(), ".xml"),
+        (spec.answer.as_ref(), ".j2"),
+        (spec.read.as_ref(), ".j2"),
+        (spec.files.as_ref(), ".j2"),
+    ];
+    let packed = spec.package.iter().map(|entry| (Some(&entry.template), ".xml"));
+    for (name, ending) in named.into_iter().chain(packed) {
         match name {
             Some(name) if !name.ends_with(ending) => return Err(format!("{name} should end in {ending}")),
             Some(name) if !templates.has(name) => {

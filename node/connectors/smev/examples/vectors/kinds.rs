@@ -37,6 +37,13 @@ const VARIANTS: &[(&str, &str)] = &[
         "esia.register",
         r#"{"document": "foreign_passport", "series": "", "expires_on": "2030-01-02", "citizenship": "kaz"}"#,
     ),
+    ("snils.by-passport", r#"{"middle_name": "", "issued_by": "ОВД \"Южный\" (№ 2)"}"#),
+    (
+        "inn.by-document",
+        r#"{"document": "foreign_passport", "series": "", "birth_place": "", "issued_by": ""}"#,
+    ),
+    ("mvd.registration", r#"{"document": "birth_certificate", "series": "iv-аб"}"#),
+    ("mvd.registration", r#"{"document": "international_passport", "series": "00", "number": "0000001"}"#),
     ("fns.egrul", r#"{"ogrn": "", "inn": "9900000024"}"#),
     ("fns.egrip", r#"{"ogrn": "", "inn": "990000000362"}"#),
     (
@@ -54,6 +61,8 @@ struct Example {
 }
 
 const EXAMPLES: &[Example] = &[
+    Example { file: "more/snils/by-data-Request0.xml", kind: "snils.by-name", settings: "{}" },
+    Example { file: "more/inn/Request0.xml", kind: "inn.by-document", settings: "{}" },
     Example {
         file: "more/gisgmp/2.2.0/ExportChargesRequest.xml",
         kind: "gmp.charges-by-uin",
@@ -97,6 +106,20 @@ struct Reading {
 }
 
 const READINGS: &[Reading] = &[
+    Reading {
+        file: "more/snils/by-data-Response0.xml",
+        kind: "snils.by-name",
+        settings: "{}",
+        outcome: Data,
+        shows: &[r#""applicant.snils":"112-233-445 95""#, "02.01.1990"],
+    },
+    Reading {
+        file: "more/inn/Response0.xml",
+        kind: "inn.by-document",
+        settings: "{}",
+        outcome: Data,
+        shows: &[r#""applicant.inn":"990000000362""#],
+    },
     Reading {
         file: "more/elk/bad-parameters.xml",
         kind: "epgu.status",

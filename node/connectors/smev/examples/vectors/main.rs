@@ -5,6 +5,7 @@
 mod drafts;
 mod kinds;
 mod transport;
+mod wrapping;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use okno_templates::payment::{self, Account};
@@ -21,6 +22,7 @@ fn main() -> Result<ExitCode> {
     let mut groups = transport::groups(&folder)?;
     groups.extend(kinds::groups(&folder)?);
     groups.push(("drafted modules", drafts::outcomes(&folder)));
+    groups.extend(wrapping::groups(&folder)?);
     groups.push(("payment codes", codes(&folder)?));
     let (mut out, mut counts) = (std::io::stdout(), Vec::new());
     for (group, outcomes) in &groups {
