@@ -112,6 +112,10 @@ async fn every_shipped_kind_round_trips_with_its_sample() {
         let (code, in_russian) = (exchange.kind, answer.summary.contains(|c| ('а'..='я').contains(&c)));
         assert!(answer.outcome == Outcome::Data && in_russian, "{code}: {answer:?}");
         assert!(!answer.signed_by.is_empty(), "{code}: {answer:?}");
+        if code == "egrn.extract" {
+            // The provider found this number in the signed package, and the connector read it in the answer's archive.
+            assert!(answer.summary.starts_with("Помещение 50:00:0000000:1"), "{answer:?}");
+        }
     }
 
     // Now test the inbound kinds.
@@ -134,6 +138,46 @@ async fn every_shipped_kind_round_trips_with_its_sample() {
         v1::GetAnswerRequest { case_id: case.clone(), number: letter.number, letter: true, read: None };
     let result = officer.call(wanted).await.unwrap().answer.unwrap();
     assert!(result.summary.contains("98-000001: услуга оказана"), "{result:?}");
+
+    // A result from the portal opens one case, also if it is delivered twice. One for an unknown centre is parked.
+    rig.order(json!({ "do": "repeat" })).await;
+    rig.order(json!({ "do": "send-portal-result", "order": "4000000001", "centre": "trial" })).await;
+    rig.order(json!({ "do": "send-portal-result", "order": "4000000002", "centre": "unknown" })).await;
+    eventually("both responses and the repeat's Ack", ANSWERED_WITHIN, async || {
+        let received = json!(rig.received().await).to_string();
+        let acknowledged = rig.delivered().await.into_iter().filter(|one| one["accepted"] == true);
+        let ids: Vec<String> = acknowledged.map(|one| one["id"].to_string()).collect();
+        let is_repeated = ids.iter().enumerate().any(|(place, id)| ids[..place].contains(id));
+        let responses =
+            ["4000000001</ns1:OrderNumber><ns1:Code>0<", "4000000002</ns1:OrderNumber><ns1:Code>1<"];
+        let is_done = responses.iter().all(|text| received.contains(text)) && is_repeated;
+        is_done.then_some(()).ok_or(received)
+    })
+    .await;
+    let inbox = v1::ListInboxRequest { office: okno_e2e::people::QUIET_OFFICE.into(), ..Default::default() };
+    let [entry] = <[v1::InboxEntry; 1]>::try_from(officer.call(inbox).await.unwrap().entries).unwrap();
+    let case_id = entry.case.unwrap().case_id;
+    let letter = eventually("the result in its case", ANSWERED_WITHIN, async || {
+        officer
+            .call(v1::GetAnswerRequest { case_id: case_id.clone(), number: 1, letter: true, read: None })
+            .await
+            .map_err(|error| error.to_string())
+    })
+    .await;
+    assert!(
+        letter.files.iter().any(|file| file.role == "attachment" && !file.signed_by.is_empty()),
+        "{letter:?}"
+    );
+    let step = v1::RegisterResultStep { reference: "4000000001".into(), note: String::new() };
+    let step = Some(v1::advance_case_request::Step::RegisterResult(step));
+    officer
+        .call(v1::AdvanceCaseRequest { case_id: case_id.clone(), step, ..Default::default() })
+        .await
+        .unwrap();
+    assert_eq!(officer.case(&case_id).await.unwrap().state(), v1::CaseState::ReadyForIssue);
+    let parked = v1::ListParkedLettersRequest { channel: CHANNEL.into(), ..Default::default() };
+    let parked = cluster.admin().call(parked).await.unwrap().letters;
+    assert!(parked.iter().any(|letter| letter.reason == "RESULT_WITHOUT_CASE"), "{parked:?}");
 }
 
 /// Writes the named file with the contents shown in the manual, and returns them.

@@ -60,7 +60,11 @@ impl File {
 
     /// Returns the name and the media type, which follow from the content.
     pub fn name_and_type(&self) -> (&'static str, &'static str) {
-        if self.bytes.starts_with(b"PK") { ("attachment.zip", "application/zip") } else { (Self::NAME, "text/plain") }
+        if self.bytes.starts_with(b"PK") {
+            ("attachment.zip", "application/zip")
+        } else {
+            (Self::NAME, "text/plain")
+        }
     }
 
     pub const NAME: &str = "attachment.txt";
@@ -159,8 +163,9 @@ impl Message {
     fn file_header(&self, keys: &Keys) -> anyhow::Result<String> {
         let Some(file) = &self.file else { return Ok(String::new()) };
         let signature = gost::encode_base64(&keys.provider.sign_detached(&file.bytes)?);
+        let (name, media_type) = file.name_and_type();
         let tail =
-            format!("<b:MimeType>text/plain</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
+            format!("<b:MimeType>{media_type}</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
         Ok(match file.way {
             FileTransport::Ftp => format!(
                 "<b:RefAttachmentHeaderList><b:RefAttachmentHeader><b:uuid>{}</b:uuid><b:Hash>{}</b:Hash>{tail}\
@@ -169,9 +174,8 @@ impl Message {
                 gost::encode_base64(&gost::digest(&file.bytes)?),
             ),
             FileTransport::Inline | FileTransport::Mtom => format!(
-                "<b:AttachmentHeaderList><b:AttachmentHeader><b:contentId>{}</b:contentId>{tail}\
-                 </b:AttachmentHeader></b:AttachmentHeaderList>",
-                File::NAME
+                "<b:AttachmentHeaderList><b:AttachmentHeader><b:contentId>{name}</b:contentId>{tail}\
+                 </b:AttachmentHeader></b:AttachmentHeaderList>"
             ),
         })
     }
@@ -328,7 +332,7 @@ impl Message {
         Some(format!(
             "<b:AttachmentContentList><b:AttachmentContent><b:Id>{}</b:Id><b:Content>{content}</b:Content>\
              </b:AttachmentContent></b:AttachmentContentList>",
-            File::NAME
+            file.name_and_type().0
         ))
     }
 }

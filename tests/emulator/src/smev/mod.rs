@@ -288,12 +288,14 @@ impl Call<'_> {
             let charges = emulator.hub.lock().charges;
             let payload = match objection {
                 Some(objection) => Payload::Smev("requestIsRejectedBySmev", objection),
-                None => providers::egrn::answer(content, &emulator.keys).or_else(|| providers::answer(content, charges)).ok_or_else(|| {
-                    Fault::new(
-                        "BusinessDataTypeIsNotSupported",
-                        format!("нет вида сведений {:?}", content.tag_name()),
-                    )
-                })?,
+                None => providers::egrn::answer(content, &emulator.keys)
+                    .or_else(|| providers::answer(content, charges))
+                    .ok_or_else(|| {
+                        Fault::new(
+                            "BusinessDataTypeIsNotSupported",
+                            format!("нет вида сведений {:?}", content.tag_name()),
+                        )
+                    })?,
             };
             let mut hub = emulator.hub.lock();
             hub.accept(&self.record)?;

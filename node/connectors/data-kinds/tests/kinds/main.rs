@@ -8,6 +8,7 @@
 mod addresses;
 mod answers;
 mod drafts;
+mod everyday;
 mod forms;
 mod requests;
 mod schemas;
