@@ -130,11 +130,13 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
             && calendar.contains(&format!("T{:02}0000Z\r\n", 10 - offset_hours)),
         "{calendar}"
     );
+    assert!(calendar.contains(&format!("\r\nURL:{second}/public/booking/")), "{calendar}");
     phone.press("Перенести запись").await;
     walk.check("h1", "На какое время").await;
     phone.click(".slots button:last-of-type").await;
     walk.check("h1", "Запись перенесена").await;
     phone.see("#when", "23:45").await;
+    phone.see(".visit .note", "новый код").await;
     phone.press("Отменить запись").await;
     phone.press("Да, отменить").await;
     walk.check("h1", "Запись отменена").await;
@@ -157,6 +159,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     scan(&hall, "number", &case.number).await;
     scan(&hall, "code", &case.receipt_code).await;
     hall.see(".instead", "Взять талон на выдачу").await;
+    hall.see("#case", &case.number[7..]).await;
     hall.is_accessible().await;
     hall.go(&format!("{second}/kiosk/booking")).await;
     hall.count_prints().await;
@@ -170,6 +173,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     walk.check(".place", &number).await;
     phone.see(".expected", "").await;
     hall.enrol(&cluster, &second, "board", "board-tikhaya").await;
+    hall.go(&format!("{second}/board?office={}", people::QUIET_OFFICE)).await;
     hall.see("#waiting", &number).await;
     hall.is_accessible().await;
 
@@ -178,6 +182,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     clerk.keys(key::F2).await;
     clerk.see("#strip .ticket[data-state=called]", &number).await;
     clerk.keys(key::F8).await;
+    clerk.click("[name=comer]").await;
     clerk.press("Личность проверена").await;
     assert_eq!(clerk.path().await, format!("/handing-out/{}", case.case_id));
     clerk.count_prints().await;

@@ -119,7 +119,7 @@ impl Scene {
             window.tones += 1; setTimeout(() => this.onended?.()); }; OscillatorNode.prototype.stop = () => {};
             window.recordings = 0; AudioBufferSourceNode.prototype.start = function () {
             window.recordings += 1; setTimeout(() => this.onended?.()); }";
-        board.see("#calls .idle", "Ждите").await;
+        board.see("#calls .idle", "Когда вас вызовут").await;
         board.client.execute(count, Vec::new()).await.expect("a page");
         board.click(".hall").await;
         board.client.execute("document.getElementById('sound').click()", Vec::new()).await.expect("a page");
@@ -271,6 +271,7 @@ impl Scene {
         clerk.click("#other-asks a[href*='/gmp.charges-by-uin/']").await;
         clerk.fill("f.uin", "1881 0000 0000 0000 0095").await;
         clerk.keys(key::CTRL_ENTER).await;
+        clerk.click("#confirm").await;
         clerk.see("#ask-1", "уйдёт, когда появится связь").await;
         clerk.is_accessible().await;
 
