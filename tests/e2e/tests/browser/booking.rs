@@ -155,6 +155,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     clerk.keys(key::F8).await;
     clerk.see("#strip [data-key=F2]", "").await;
     hall.enrol(&cluster, &second, "kiosk", "hall-tikhaya").await;
+    save_picture(&hall, "kiosk", Crop { left: 0, top: 0, width: 1280, height: 820 }).await;
     hall.click("a[href='/kiosk/status']").await;
     scan(&hall, "number", &case.number).await;
     scan(&hall, "code", &case.receipt_code).await;
