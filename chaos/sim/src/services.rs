@@ -351,7 +351,6 @@ impl ServiceCheckers {
                 | channel::Event::Remembered { .. }
                 | channel::Event::Polled(_)
                 | channel::Event::Reviewed(_)
-                | channel::Event::RecheckAsked
                 | channel::Event::Steered { .. }
                 | channel::Event::Accounted(_) => continue,
             });

@@ -1,10 +1,11 @@
-{% import "common.xml" as common %}
 <EventsRequest xmlns="{{ ns }}">
-  <vendor id="{{ fields.vendor }}"><list-version>{{ settings.list_version }}</list-version></vendor>
+  <vendor id="{{ fields.vendor }}"/>
   <events><event foreign-id="{{ fields.foreign_id }}">
-    <mobile>+{{ fields.mobile | digits }}</mobile>
-    {{ common.service(fields) }}
+    <mobile>{{ fields.mobile }}</mobile>
+    <authority id="{{ fields.authority }}"/>
+    <service id="{{ fields.service }}"/>
+    {% if fields.procedure %}<procedure id="{{ fields.procedure }}"/>{% endif %}
     <okato>{{ fields.okato }}</okato>
-    {{ common.received(fields, about) }}
+    <received-date>{{ fields.received_date }}</received-date>
   </event></events>
 </EventsRequest>

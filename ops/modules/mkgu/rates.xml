@@ -1,12 +1,13 @@
-{% import "common.xml" as common %}
 <RatesRequest xmlns="{{ ns }}">
   <vendor id="{{ fields.vendor }}"/>
   <forms><form foreign-id="{{ fields.foreign_id }}">
     <data>
       <user id="{{ fields.user }}"/>
-      {{ common.service(fields) }}
+      <authority id="{{ fields.authority }}"/>
+      <service id="{{ fields.service }}"/>
+      {% if fields.procedure %}<procedure id="{{ fields.procedure }}"/>{% endif %}
       <date>{{ fields.date }}</date>
-      {{ common.received(fields, about) }}
+      <received-date>{{ fields.received_date }}</received-date>
       <okato>{{ fields.okato }}</okato>
     </data>
     <rates>

@@ -51,11 +51,6 @@ pub enum Note {
         holder: String,
         for_ms: u32,
     },
-    /// Removes a parked inbound message that has passed a later check. The connector has already submitted
-    /// its bytes again, as an answer or as another inbound message.
-    Recovered {
-        letter: u64,
-    },
 }
 
 impl Note {
@@ -65,7 +60,7 @@ impl Note {
             Self::Leaves { body, .. } => Some(body),
             Self::Answer(answer) => answer.body.as_ref(),
             Self::Letter { letter, .. } => Some(&letter.body),
-            Self::Find { .. } | Self::Poll { .. } | Self::Recovered { .. } => None,
+            Self::Find { .. } | Self::Poll { .. } => None,
         }
     }
 
@@ -74,7 +69,7 @@ impl Note {
         match self {
             Self::Leaves { file, .. } => file.as_slice(),
             Self::Answer(AsyncAnswer { files, .. }) | Self::Letter { files, .. } => files,
-            Self::Find { .. } | Self::Poll { .. } | Self::Recovered { .. } => &[],
+            Self::Find { .. } | Self::Poll { .. } => &[],
         }
     }
 }
@@ -126,8 +121,7 @@ pub struct NoteResult {
     /// The id of the message that has the external id. Empty if there is none.
     pub id: String,
     pub kind: String,
-    /// True if that message had already ended. If there is none: true if the answer is an inbound message
-    /// that was dropped.
+    /// True if that message had already ended.
     pub ended: bool,
 }
 
@@ -228,6 +222,4 @@ pub(super) struct Recent {
     /// The new inbound messages' numbers and SHA-256 digests, keyed by external id.
     pub inbound: BTreeMap<String, (u64, [u8; 32])>,
     pub poller: Option<Option<Poller>>,
-    /// The numbers of the parked inbound messages that this decision has removed.
-    pub recovered: Vec<u64>,
 }

@@ -380,7 +380,6 @@ fn channel_event(event: &channel::Event) -> channel::Event {
         | E::Steered { .. }
         | E::Accounted(_)
         | E::Reviewed(_)
-        | E::RecheckAsked
         | E::Remembered { .. }
         | E::Polled(_) => {}
     }

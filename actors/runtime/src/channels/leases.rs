@@ -132,8 +132,7 @@ impl Leases {
                 | Event::Accounted(_)
                 | Event::Remembered { .. }
                 | Event::Polled(_)
-                | Event::Reviewed(_)
-                | Event::RecheckAsked => {}
+                | Event::Reviewed(_) => {}
             }
         }
     }

@@ -4,7 +4,6 @@
 
 pub(crate) mod deferred;
 pub mod dispatch;
-pub(crate) mod parked;
 pub mod refusals;
 pub(crate) mod streams;
 
@@ -163,7 +162,6 @@ pub fn routes(routes: &mut Routes) {
         .unary(bring_letters)
         .unary(note_messages)
         .unary(find_case_by_number)
-        .unary(parked::fetch_parked_letters)
         .unary(fetch_body);
 }
 

@@ -7,9 +7,6 @@
 
 mod addresses;
 mod answers;
-mod drafts;
-mod everyday;
-mod forms;
 mod requests;
 mod schemas;
 

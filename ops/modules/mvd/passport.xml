@@ -1,6 +1,0 @@
-<request xmlns="{{ ns }}">
-  <requestInfo>
-    <passportRFSeries>{{ fields.series }}</passportRFSeries>
-    <passportRFNumber>{{ fields.number }}</passportRFNumber>
-  </requestInfo>
-</request>
