@@ -73,7 +73,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e test-extended check-sites check-deploy check-bucket measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
+	setup-test check e2e test-extended check-sites check-deploy check-bucket check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
@@ -116,7 +116,7 @@ test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites, doc
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
-test-extended: check-sites firefox check-bucket check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root, outside data or much time: check-sites, firefox, check-bucket, check-packages, check-deploy, check-install, check-released, vectors, real-services
+test-extended: check-sites firefox check-bucket check-asterisk check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root, outside data or much time: check-sites, firefox, check-bucket, check-asterisk, check-packages, check-deploy, check-install, check-released, vectors, real-services
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -139,6 +139,10 @@ $(TOOLS)/firefox-%/installed:
 check-bucket: setup-test build $(NEXTEST) ## run the tests of buckets against SeaweedFS from conda-forge, on loopback
 	@sh scripts/setup.sh extended
 	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
+
+check-asterisk: ## run the shipped dial plan on Debian's Asterisk, on loopback (as root; needs a Debian mirror)
+	@sh scripts/setup.sh asterisk
+	python3 scripts/check_asterisk.py $(TOOLS)/asterisk-$(or $(SUITE),bullseye)
 
 real-services: setup-test build ## import real catalogues on three nodes and run every form: make real-services DIR=<folder>
 	@test -d "$(DIR)" || { echo "make real-services DIR=<folder with kazan-forms.tar.gz and the lists of Kazan and Yugra>" >&2; exit 2; }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|extended]
+# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|asterisk|extended]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo.
@@ -146,6 +146,13 @@ for_roots() {
     have systemd-nspawn || missing="$missing systemd-container"
     have buildah || missing="$missing buildah"
     have pgrep || missing="$missing procps"
+}
+
+# The dial plan is checked in a root with Asterisk, in a network namespace.
+for_asterisk() {
+    have debootstrap || missing="$missing debootstrap"
+    have ip || missing="$missing iproute2"
+    have python3 || missing="$missing python3"
 }
 
 "for_${1:-run}"

@@ -398,6 +398,16 @@ groups:
           description: '{{ $value }} messages of channel {{ $labels.channel }} are dead letters.'
           runbook_url: file:///usr/share/doc/okno/runbooks/channel-dead-letters.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-dead-letters.md
+      - alert: OknoChannelParked
+        expr: 'okno_alarm{kind="CHANNEL_PARKED"} == 1'
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: Inbound messages stay parked
+          summary_ru: Входящие сообщения отложены и ждут разбора
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/channel-parked.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-parked.md
       - alert: OknoConnectorDown
         expr: 'okno_connector_running == 0'
         for: 3m

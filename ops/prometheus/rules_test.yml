@@ -1984,6 +1984,17 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="OknoConnectorProblem"}', value: 1}
+  - name: the alarm CHANNEL_PARKED is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="CHANNEL_PARKED"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoChannelParked"}', value: 1}
   - name: the alarm FEED_BEHIND is raised
     interval: 1m
     input_series:

@@ -100,7 +100,8 @@ check_node() {
     [ "$status" = 2 ] && echo "$said" | grep -q '/tls/egrn-ca\.pem: No such file' ||
         fail "okno-https --check of the example: status $status: $said"
     inside okno check-config 2>&1 | grep -q 'cluster.name' || fail "check-config does not say what is missing"
-    check_units "$1/okno.service" "$1/okno-poweroff.service" "$1/okno-poweroff.path" "$1/okno-signer.service"
+    check_units "$1/okno.service" "$1/okno-poweroff.service" "$1/okno-poweroff.path" "$1/okno-signer.service" \
+        "$1/okno-signer-lists.service"
 }
 
 # check_office UNITS ZSH checks the installed package `okno-office`.

@@ -39,6 +39,10 @@ pub const RECOVERY: u32 = 9;
 pub const VISITORS: u32 = 9;
 /// The level that adds the canary records of live drills.
 pub const DRILLS: u32 = 9;
+/// The level that adds the delivery reports of notices.
+pub const DELIVERY_REPORTS: u32 = 9;
+/// The level at which connectors check parked messages again.
+pub const RECHECKS: u32 = 9;
 
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {

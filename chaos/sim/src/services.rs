@@ -351,6 +351,7 @@ impl ServiceCheckers {
                 | channel::Event::Remembered { .. }
                 | channel::Event::Polled(_)
                 | channel::Event::Reviewed(_)
+                | channel::Event::RecheckAsked
                 | channel::Event::Steered { .. }
                 | channel::Event::Accounted(_) => continue,
             });

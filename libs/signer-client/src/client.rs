@@ -149,6 +149,53 @@ impl Signer {
         self.call(Call::VerifyCms { signature: bounded(signature)?, at: None }, Content::Bytes(content)).await
     }
 
+    /// Verifies like [`Self::verify_raw`], but tells a missing revocation list from a signer that is away: the inner
+    /// error is any finding about the signature, including [`Reason::RevocationUnknown`].
+    pub async fn try_verify_raw(
+        &self,
+        certificate: &[u8],
+        content: &[u8],
+        signature: &[u8],
+    ) -> Result<Result<Verified, Refusal>, Error> {
+        let checked = async {
+            let call = Call::VerifyRaw {
+                certificate: bounded(certificate)?,
+                signature: bounded(signature)?,
+                at: None,
+            };
+            self.ask(call, Content::Bytes(content)).await
+        };
+        self.finding(checked.await)
+    }
+
+    /// Verifies like [`Self::verify_cms`], with the results of [`Self::try_verify_raw`].
+    pub async fn try_verify_cms(
+        &self,
+        content: &[u8],
+        signature: &[u8],
+    ) -> Result<Result<Verified, Refusal>, Error> {
+        let checked = async {
+            self.ask(Call::VerifyCms { signature: bounded(signature)?, at: None }, Content::Bytes(content))
+                .await
+        };
+        self.finding(checked.await)
+    }
+
+    fn finding(&self, checked: Result<Verified, Error>) -> Result<Result<Verified, Refusal>, Error> {
+        match checked {
+            Ok(verified) => Ok(Ok(verified)),
+            Err(Error::Refused(refusal)) if matches!(refusal.reason, Reason::Busy | Reason::Failure) => {
+                Err(self.away(&refusal))
+            }
+            Err(Error::Refused(refusal)) => Ok(Err(refusal)),
+            Err(away) => Err(away),
+        }
+    }
+
+    fn away(&self, why: &dyn std::fmt::Display) -> Error {
+        Error::Away(format!("{}: {why}", self.0.socket.display()))
+    }
+
     /// Verifies like [`Self::verify_cms`], but streams `length` bytes from `content`. The certificate is
     /// validated as of `at` (Unix seconds), or now if that is `None`.
     pub async fn verify_cms_from(
@@ -170,6 +217,14 @@ impl Signer {
     }
 
     async fn call<T: DeserializeOwned>(&self, call: Call, content: Content<'_>) -> Result<T, Error> {
+        match self.ask(call, content).await {
+            Err(Error::Refused(refusal)) if refusal.reason.passes() => Err(self.away(&refusal)),
+            done => done,
+        }
+    }
+
+    /// Makes a call, and returns every refusal as [`Error::Refused`].
+    async fn ask<T: DeserializeOwned>(&self, call: Call, content: Content<'_>) -> Result<T, Error> {
         let length = match &content {
             Content::Bytes(bytes) => bytes.len() as u64,
             Content::Stream(_, length) => *length,
@@ -180,7 +235,7 @@ impl Signer {
                 format!("content of more than {MAX_CONTENT} bytes"),
             )));
         }
-        let away = |why: &dyn std::fmt::Display| Error::Away(format!("{}: {why}", self.0.socket.display()));
+        let away = |why: &dyn std::fmt::Display| self.away(why);
         let mut line = serde_json::to_vec(&Request { call, length }).map_err(|error| away(&error))?;
         line.push(b'\n');
         let time_limit = BASE_TIMEOUT + Duration::from_secs(length / SLOWEST);
@@ -190,7 +245,6 @@ impl Signer {
             .map_err(|error| away(&format!("an answer outside the contract: {error}")))?
         {
             Answer::Ok(value) => Ok(value),
-            Answer::Refused(refusal) if refusal.reason.passes() => Err(away(&refusal)),
             Answer::Refused(refusal) => Err(Error::Refused(refusal)),
         }
     }

@@ -88,6 +88,9 @@ pub struct Status {
     pub hello: Hello,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<Problem>,
+    /// Any text that changes when the trusted authorities or the revocation lists do; may be empty.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub revision: String,
 }
 
 /// Something that an operator must fix, such as a certificate or revocation list that expires soon.

@@ -1,5 +1,5 @@
 //! Emulated government systems for a development cluster (R-I3, R-I7): the signer with a trial authority, the
-//! СМЭВ emulator, and the connector to it. The demo sends one request through them. If a program or the GOST
+//! СМЭВ emulator, and the connector to it. The demo sends a few requests through them. If a program or the GOST
 //! engine is missing, the cluster runs without them.
 
 use crate::{
@@ -21,6 +21,8 @@ use std::{
 const CHANNEL: &str = "smev";
 /// A charge identifier (УИН) for which the emulator has an unpaid charge.
 const UIN: &str = "18810000000000000001";
+/// The cadastral number of a made-up flat.
+const FLAT: &str = "50:00:0000000:1";
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -83,34 +85,18 @@ impl SmevDemo {
         Ok(Self { folder, modules, http, programs: [connector, emulator, signer] })
     }
 
-    /// Installs the modules, starts the connector, and makes a case request the details of a charge.
+    /// Installs the modules, starts the connector, and makes a case request a charge, an ИНН and an extract from ЕГРН.
     pub async fn play(&mut self, cluster: &DevCluster, story: &ChannelDemo<'_>) -> Result<()> {
         let say = |text: String| story.terminal.step(&text);
         let modules = self.install(cluster).await?;
         self.programs[0].start()?;
         say(format!("Учебная СМЭВ работает на {}; установлены модули: {}", self.http, modules.join(", ")));
         let case = story.accepted_case("state").await?;
-        let values = [("uin".to_owned(), UIN.to_owned())].into();
-        let request = proto::KindRequest { kind: "gmp.charges-by-uin".into(), values, ..Default::default() };
-        let query =
-            proto::AskKindsRequest { case_id: case.clone(), requests: vec![request], ..Default::default() };
-        let sent_at = Instant::now();
-        let number = *story.officer.read(query).await?.requests.first().context("an ask has a request")?;
         say(format!(
             "Дело {case} спрашивает ГИС ГМП о начислении {UIN}: запрос подписан по ГОСТ и уходит в СМЭВ"
         ));
-        let answer = story.poll_until("the state's answer", || async {
-            let request = proto::GetAnswerRequest { case_id: case.clone(), number, ..Default::default() };
-            let read = story.officer.read(request).await?;
-            let request = read.request.unwrap_or_default();
-            match request.state.as_str() {
-                "planned" | "sent" => Ok(None),
-                "answered" => read.answer.context("an answer that cannot be read").map(Some),
-                other => bail!("it ended as {other}: {}", request.summary),
-            }
-        });
-        let answer =
-            answer.await.with_context(|| format!("okno-smev said: {}", self.programs[0].log_tail(5)))?;
+        let sent_at = Instant::now();
+        let answer = self.ask(story, &case, "gmp.charges-by-uin", &[("uin", UIN)]).await?;
         let charge = answer.charges.first().context("the answer has no charge")?;
         say(format!(
             "Ответ ГИС ГМП через {} с: «{}», к оплате {},{:02} ₽; подпись проверена: {}",
@@ -120,7 +106,39 @@ impl SmevDemo {
             charge.to_pay % 100,
             answer.signed_by,
         ));
+        let (inn, extract) = tokio::try_join!(
+            self.ask(story, &case, "inn.by-document", &[]),
+            self.ask(story, &case, "egrn.extract", &[("cadastral_number", FLAT), ("object", "flat")])
+        )?;
+        say(format!("ФНС по паспорту из дела: {}. Специалист может внести его в дело", inn.summary));
+        say(format!("Росреестр на подписанный пакет: {}", extract.summary));
         story.record_steps(&case).await
+    }
+
+    /// Sends one request from the case, and waits for its answer. Fields without a value here are prefilled.
+    async fn ask(
+        &self,
+        story: &ChannelDemo<'_>,
+        case: &str,
+        kind: &str,
+        values: &[(&str, &str)],
+    ) -> Result<proto::AuthorityAnswer> {
+        let values = values.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let request = proto::KindRequest { kind: kind.into(), values, ..Default::default() };
+        let query =
+            proto::AskKindsRequest { case_id: case.into(), requests: vec![request], ..Default::default() };
+        let number = *story.officer.read(query).await?.requests.first().context("an ask has a request")?;
+        let answer = story.poll_until("the state's answer", || async {
+            let request = proto::GetAnswerRequest { case_id: case.into(), number, ..Default::default() };
+            let read = story.officer.read(request).await?;
+            let request = read.request.unwrap_or_default();
+            match request.state.as_str() {
+                "planned" | "sent" => Ok(None),
+                "answered" => read.answer.context("an answer that cannot be read").map(Some),
+                other => bail!("it ended as {other}: {}", request.summary),
+            }
+        });
+        answer.await.with_context(|| format!("{kind}; okno-smev said: {}", self.programs[0].log_tail(5)))
     }
 
     /// Installs the channel and then every module. Returns the modules' names.
@@ -216,11 +234,15 @@ key = "system"
 [kinds]
 modules = {modules}
 without_schemas = true
+settings.epgu.targets.other = "10000000000"
 
 [smev]
 url = "http://{http}/smev/v1.3/ws"
 certificates = ["smev.pem"]
 poll_ms = 300
+answers_a_second = 100
+calls_a_second = 300
+requests_a_second = 100
 lease_ms = 5000
 
 [ftp]

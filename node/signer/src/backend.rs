@@ -9,6 +9,7 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use okno_signing::contract::{Base64, Call, Hello, MAX_SIGNATURE, Problem, Status, VERSION, Value};
 use okno_signing::{Reason, Refusal, Verified};
 use openssl::pkey::PKey;
+use openssl::x509::X509;
 use serde::Serialize;
 
 use crate::cms;
@@ -27,6 +28,8 @@ pub struct Backend {
     keys: BTreeMap<String, Key>,
     unwatched: BTreeSet<String>,
     trust: Trust,
+    /// The time of loading, which tells clients that the files have changed.
+    revision: String,
     /// The reason why the files could not be loaded after their latest change.
     rejected_files: Mutex<Option<String>>,
 }
@@ -43,15 +46,9 @@ pub enum Success {
 impl Backend {
     /// Loads all keys, certificates and revocation lists. The error names the first invalid file.
     pub fn load(settings: &Settings) -> Result<Self> {
-        let trusted = files(&settings.trusted)?
-            .iter()
-            .map(|file| certificates_in(file))
-            .collect::<Result<Vec<_>>>()?
-            .concat();
-        let lists = files(&settings.revocation_lists)?
-            .iter()
-            .map(|file| Crl::all_in(file))
-            .collect::<Result<Vec<_>>>()?;
+        let trusted = authorities(settings)?;
+        let lists =
+            settings.list_files()?.iter().map(|file| Crl::all_in(file)).collect::<Result<Vec<_>>>()?;
         let keys = settings.keys.iter().map(|(name, files)| {
             Ok((name.clone(), load_key(files).with_context(|| format!("key `{name}`"))?))
         });
@@ -63,6 +60,7 @@ impl Backend {
                 .filter(|(_, files)| files.unwatched)
                 .map(|(name, _)| name.clone())
                 .collect(),
+            revision: jiff::Timestamp::now().to_string(),
             rejected_files: Mutex::default(),
             trust: Trust::new(trusted, lists.into_iter().flatten().collect(), settings.without_list)?,
         })
@@ -116,7 +114,8 @@ impl Backend {
                     env!("CARGO_PKG_VERSION"),
                     openssl::version::version()
                 );
-                Success::Hello(Status { hello: Hello { version: VERSION, means }, problems: self.problems() })
+                let hello = Hello { version: VERSION, means };
+                Success::Hello(Status { hello, problems: self.problems(), revision: self.revision.clone() })
             }
             Call::Certificate { key } => value(self.key(key)?.certificate.to_der().map_err(failure)?),
             Call::Digest { algorithm } => value(gost::digest(*algorithm, content)?),
@@ -168,6 +167,15 @@ fn list_problem(issuer: &str, from: i64, until: i64, now: i64) -> Option<String>
     } else {
         (until - now < notice).then(|| format!("the revocation list of {issuer} expires {}", moment(until)))
     }
+}
+
+/// Reads the certificates of the trusted authorities.
+pub(crate) fn authorities(settings: &Settings) -> Result<Vec<X509>> {
+    Ok(files(&settings.trusted)?
+        .iter()
+        .map(|file| certificates_in(file))
+        .collect::<Result<Vec<_>>>()?
+        .concat())
 }
 
 pub(crate) fn load_key(files: &KeyFiles) -> Result<Key> {

@@ -9,6 +9,7 @@ pub mod conform;
 mod der;
 pub mod engine;
 mod gost;
+pub mod refresh;
 pub mod serve;
 pub mod settings;
 pub mod trial;

@@ -8,19 +8,24 @@ use anyhow::Result;
 use clap::{Parser, Subcommand};
 use okno_signer::backend::Backend;
 use okno_signer::settings::Settings;
-use okno_signer::{conform, engine, serve, trial};
+use okno_signer::{conform, engine, refresh, serve, trial};
 use tracing_subscriber::EnvFilter;
+
+const SETTINGS: &str = "/etc/okno-signer/signer.toml";
 
 /// Signs and checks signatures by GOST R 34.10-2012 for Okno's nodes and connectors, behind a local socket.
 #[derive(Parser)]
 #[command(name = "okno-signer", version = okno_program::version::text(), args_conflicts_with_subcommands = true)]
 struct Arguments {
     /// The settings: socket, keys, trusted authorities, revocation lists.
-    #[arg(long, value_name = "FILE", default_value = "/etc/okno-signer/signer.toml")]
+    #[arg(long, value_name = "FILE", default_value = SETTINGS)]
     config: PathBuf,
     /// Check the settings and every file that they name, report problems and exit.
     #[arg(long)]
     check: bool,
+    /// Download no revocation lists, because `okno-signer refresh` runs beside this process.
+    #[arg(long)]
+    no_refresh: bool,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -29,6 +34,15 @@ struct Arguments {
 enum Command {
     /// Load the GOST engine and print the version of OpenSSL. Exits with 1 if the engine is missing.
     Engine,
+    /// Download the revocation lists that the settings name. Exits with 1 if one cannot be refreshed.
+    Refresh {
+        /// The signer's settings.
+        #[arg(long, value_name = "FILE", default_value = SETTINGS)]
+        config: PathBuf,
+        /// Keep running, and download them at the configured interval.
+        #[arg(long)]
+        repeat: bool,
+    },
     /// Create a trial certificate authority with keys, valid and invalid certificates and a signer.toml.
     Trial {
         /// The folder of the authority. An existing authority is left unchanged.
@@ -68,6 +82,27 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
     match arguments.command {
         Some(Command::Engine) => {
             println!("{} with the GOST engine", openssl::version::version());
+        }
+        Some(Command::Refresh { config, repeat: true }) => {
+            start_log();
+            refresh::forever(&Settings::load(&config)?);
+        }
+        Some(Command::Refresh { config, repeat: false }) => {
+            let settings = Settings::load(&config)?;
+            let outcomes = refresh::once(&settings);
+            for (address, outcome) in &outcomes {
+                match outcome {
+                    Ok(true) => println!("new        {address}"),
+                    Ok(false) => println!("unchanged  {address}"),
+                    Err(error) => println!("FAILED     {address}: {error:#}"),
+                }
+            }
+            if outcomes.is_empty() {
+                println!("{} names no address under [refresh].", config.display());
+            }
+            if outcomes.iter().any(|(_, outcome)| outcome.is_err()) {
+                return Ok(ExitCode::FAILURE);
+            }
         }
         Some(Command::Trial { dir, revoke, list_days }) => {
             let made = trial::make(&dir)?;
@@ -111,14 +146,23 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
             println!("{} can be served; keys: {}.", arguments.config.display(), settings.keys.len());
         }
         None => {
-            let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
-            tracing_subscriber::fmt()
-                .with_env_filter(filter)
-                .with_writer(std::io::stderr)
-                .with_ansi(std::io::stderr().is_terminal())
-                .init();
-            serve::serve(Settings::load(&arguments.config)?)?;
+            start_log();
+            let settings = Settings::load(&arguments.config)?;
+            if !arguments.no_refresh {
+                let settings = settings.clone();
+                std::thread::spawn(move || refresh::forever(&settings));
+            }
+            serve::serve(settings)?;
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn start_log() {
+    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(std::io::stderr)
+        .with_ansi(std::io::stderr().is_terminal())
+        .init();
 }

@@ -140,8 +140,7 @@ type Stamps = Vec<(PathBuf, Option<(u64, u64, i64, i64)>)>;
 
 fn stamps(settings: &Settings) -> Stamps {
     let keys = settings.keys.values().flat_map(|files| [files.key.clone(), files.certificate.clone()]);
-    let all =
-        files(&settings.trusted).into_iter().chain(files(&settings.revocation_lists)).flatten().chain(keys);
+    let all = files(&settings.trusted).into_iter().chain(settings.list_files()).flatten().chain(keys);
     all.map(|path| {
         (
             path.clone(),

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use serde::Deserialize;
 
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
+const ADDRESSES_MAX: usize = 1_000;
+const EVERY_SECONDS_MAX: u64 = 7 * 86_400;
 
 /// The signer's settings. Paths are relative to the file's folder.
 #[derive(Clone, Debug, Deserialize)]
@@ -24,6 +26,51 @@ pub struct Settings {
     pub without_list: WithoutList,
     #[serde(default)]
     pub keys: BTreeMap<String, KeyFiles>,
+    pub refresh: Option<Refresh>,
+}
+
+/// The `[refresh]` section. Without it, nothing is downloaded.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Refresh {
+    /// The `http://` or `https://` address of each revocation list.
+    pub addresses: Vec<String>,
+    /// The folder in which the downloaded lists are stored.
+    pub folder: PathBuf,
+    #[serde(default = "an_hour")]
+    pub every_seconds: u64,
+    /// The authorities of `https://` servers. By default they are the system's.
+    pub ca: Option<PathBuf>,
+    /// An outbound proxy that allows `CONNECT`, as `http://host:port`.
+    pub proxy: Option<String>,
+    /// A file with one line `user:password` for the proxy.
+    pub proxy_credentials_file: Option<PathBuf>,
+}
+
+fn an_hour() -> u64 {
+    3_600
+}
+
+impl Refresh {
+    /// Returns the file that stores the list from an address.
+    pub fn file_of(&self, address: &str) -> PathBuf {
+        self.folder.join(format!("{}.crl", hex::encode(&openssl::sha::sha256(address.as_bytes())[..8])))
+    }
+
+    fn check(&self) -> Result<()> {
+        ensure!(
+            (1..=EVERY_SECONDS_MAX).contains(&self.every_seconds),
+            "every_seconds: expected 1 to {EVERY_SECONDS_MAX}"
+        );
+        ensure!(self.addresses.len() <= ADDRESSES_MAX, "addresses: expected at most {ADDRESSES_MAX}");
+        for address in &self.addresses {
+            let is_url = address
+                .parse::<http::Uri>()
+                .is_ok_and(|url| matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some());
+            ensure!(is_url, "addresses: expected http://… or https://…, not {address}");
+        }
+        Ok(())
+    }
 }
 
 /// The verification policy when an authority's revocation list is missing or outdated.
@@ -67,7 +114,30 @@ impl Settings {
         {
             *path = folder.join(&*path);
         }
+        if let Some(refresh) = &mut settings.refresh {
+            refresh.check().with_context(|| format!("{} is wrong in [refresh]", path.display()))?;
+            for path in
+                refresh.ca.iter_mut().chain(&mut refresh.proxy_credentials_file).chain([&mut refresh.folder])
+            {
+                *path = folder.join(&*path);
+            }
+        }
         Ok(settings)
+    }
+
+    /// Returns the files of all revocation lists: the configured ones, and those downloaded so far.
+    pub(crate) fn list_files(&self) -> Result<Vec<PathBuf>> {
+        let mut all = files(&self.revocation_lists)?;
+        if let Some(refresh) = &self.refresh {
+            all.extend(
+                refresh
+                    .addresses
+                    .iter()
+                    .map(|address| refresh.file_of(address))
+                    .filter(|file| file.is_file()),
+            );
+        }
+        Ok(all)
     }
 }
 

@@ -39,9 +39,10 @@ const OFFICER: Subject = &[
     ("GN", "Анна Ивановна"),
     ("SNILS", OFFICER_SNILS),
 ];
-const HOLDERS: [(&str, Subject); 9] = [
+const HOLDERS: [(&str, Subject); 10] = [
     ("system", &[("CN", "Пробный МФЦ"), ("OGRN", "1000000000000")]),
     ("smev", &[("CN", "Пробная СМЭВ")]),
+    ("smev-next", &[("CN", "Пробная СМЭВ")]),
     ("esia", &[("CN", "Пробная ЕСИА")]),
     ("provider", &[("CN", "Пробное ведомство")]),
     ("officer", OFFICER),

@@ -60,16 +60,20 @@ impl Crl {
     /// The lists of a file: DER, or any number in PEM.
     pub fn all_in(path: &Path) -> Result<Vec<Self>> {
         let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        Self::all_of(&bytes)
+            .ok_or_else(|| anyhow!("{} holds no revocation list (PEM or DER)", path.display()))
+    }
+
+    /// Parses a list in DER, or one or more in PEM.
+    pub fn all_of(bytes: &[u8]) -> Option<Vec<Self>> {
         let lists: Option<Vec<Self>> = if bytes.first() == Some(&okno_ber::tag::SEQUENCE) {
-            Self::of(&bytes).map(|one| vec![one])
+            Self::of(bytes).map(|one| vec![one])
         } else {
-            x509_parser::pem::Pem::iter_from_buffer(&bytes)
+            x509_parser::pem::Pem::iter_from_buffer(bytes)
                 .map(|block| Self::of(&block.ok()?.contents))
                 .collect()
         };
-        lists
-            .filter(|all| !all.is_empty())
-            .ok_or_else(|| anyhow!("{} holds no revocation list (PEM or DER)", path.display()))
+        lists.filter(|all| !all.is_empty())
     }
 
     fn of(der: &[u8]) -> Option<Self> {
@@ -94,7 +98,8 @@ impl Crl {
         &self.revoked
     }
 
-    fn is_of(&self, issuer: &X509) -> bool {
+    /// Returns true if this authority signed the list.
+    pub fn is_of(&self, issuer: &X509) -> bool {
         if !self.signed.issuer_name().try_cmp(issuer.subject_name()).is_ok_and(std::cmp::Ordering::is_eq) {
             return false;
         }

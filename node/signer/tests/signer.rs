@@ -426,3 +426,59 @@ async fn explicitly_trusted_certificates_are_still_checked_for_revocation() {
             .revocation_checked
     );
 }
+
+/// Starts a web server that answers every request with the current contents of a file. Returns its address.
+fn publish(file: PathBuf) -> String {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("http://{}/ca.crl", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let head =
+                BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+            let is_get =
+                head.collect::<Vec<_>>().first().is_some_and(|line| line.starts_with("GET /ca.crl "));
+            let body = if is_get { std::fs::read(&file).unwrap() } else { Vec::new() };
+            let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", body.len());
+            // The signer may have been stopped in the meantime.
+            drop(stream.write_all(&[head.as_bytes(), &body].concat()));
+        }
+    });
+    address
+}
+
+#[tokio::test]
+async fn lists_are_downloaded_and_a_bad_download_changes_nothing() {
+    let mut trial = Trial::new();
+    trial.set("revocation_lists = [\"crl.pem\"]", "");
+    trial.start().await;
+    let signature = trial.signer.sign_cms("officer", TEXT).await.unwrap();
+    let fault = async |signer: &Signer| {
+        signer.try_verify_cms(TEXT, &signature).await.unwrap().err().map(|refusal| refusal.reason)
+    };
+    assert_eq!(fault(&trial.signer).await, Some(Reason::RevocationUnknown));
+    assert!(trial.good("refresh --config signer.toml").contains("names no address"));
+
+    let address = publish(trial.path("crl.pem"));
+    trial.set(
+        "[keys]",
+        &format!("[refresh]\naddresses = [\"{address}\"]\nfolder = \"lists\"\nevery_seconds = 1\n[keys]"),
+    );
+    trial.start().await;
+    until(async || fault(&trial.signer).await.is_none()).await;
+    let before = trial.signer.status().await.unwrap().revision;
+    trial.good("trial --dir . --revoke officer");
+    until(async || fault(&trial.signer).await == Some(Reason::Revoked)).await;
+    assert_ne!(trial.signer.status().await.unwrap().revision, before);
+
+    for (served, why) in
+        [(b"<html>".to_vec(), "no revocation list"), (Trial::new().read("crl.pem"), "not signed")]
+    {
+        trial.write("crl.pem", &served);
+        let output = trial.bad("refresh --config signer.toml");
+        assert!(output.contains(why), "{output}");
+    }
+    trial.start().await;
+    assert_eq!(fault(&trial.signer).await, Some(Reason::Revoked));
+    trial.set(&address, "ftp://lists.invalid/ca.crl");
+    assert!(trial.bad("--config signer.toml --check").contains("expected http://"));
+}

@@ -6,11 +6,12 @@
 
 /** Extension ids: Manifest V3, V2, and Opera or Yandex. */
 const CADES_EXTENSIONS = ['pfhgbfnnjiafkhfdkmpiflachepdcjod', 'iifchhfnnmpdbibifmljnfjhpififfog', 'epebfcehmdedogndhlcacafjaacknbcm'];
-const CADES = { CURRENT_USER: 2, MOST_ALLOWED: 2, BASE64_TO_BINARY: 1, BES: 1 };
+const CADES = { CURRENT_USER: 2, CONTAINERS: 100, MOST_ALLOWED: 2, BASE64_TO_BINARY: 1, BES: 1 };
 /** The plug-in's digest id for each key algorithm. */
 const CADES_DIGESTS = { '1.2.643.7.1.1.1.1': 101, '1.2.643.7.1.1.1.2': 102 };
 /** Bytes passed to the plug-in per call. */
 const CADES_PIECE = 3 * 128 * 1024;
+/** How long the extension and the plug-in together may take to answer. */
 const CADES_SILENT_MS = 4000;
 let cades;
 
@@ -20,9 +21,12 @@ const loadScript = (src) => new Promise((loaded) => {
 
 async function findPlugIn() {
   const missing = new Error(words(
-    'КриптоПро ЭЦП Browser plug-in не отвечает: он не установлен или выключено его расширение. Можно подписать файл в другой программе и выбрать файл подписи ниже.',
-    'The CryptoPro browser plug-in does not answer: it is not installed, or its extension is off. You can sign the file in another program and choose the signature below.',
+    'КриптоПро ЭЦП Browser plug-in не отвечает: он не установлен или выключено его расширение. Если он ещё запускается или ждёт вашего разрешения, нажмите кнопку снова. Можно также подписать файл в другой программе и выбрать файл подписи ниже.',
+    'The CryptoPro browser plug-in does not answer: it is not installed, or its extension is off. If it is still starting or waits for your permission, press the button again. You can also sign the file in another program and choose the signature below.',
   ));
+  // Without the native plug-in, the extension never calls back.
+  const silence = new Promise((over) => { setTimeout(over, CADES_SILENT_MS); });
+  const inTime = (step) => Promise.race([step, silence]);
   let found;
   // The extension's script expects this object.
   window.cadesplugin = {
@@ -36,28 +40,37 @@ async function findPlugIn() {
     },
   };
   for (const id of CADES_EXTENSIONS) {
-    if (window.cpcsp_chrome_nmcades || await loadScript(`chrome-extension://${id}/nmcades_plugin_api.js`)) break;
+    if (window.cpcsp_chrome_nmcades || await inTime(loadScript(`chrome-extension://${id}/nmcades_plugin_api.js`))) break;
   }
   const listening = new AbortController();
-  const said = await new Promise((answered) => {
+  const said = await inTime(new Promise((answered) => {
     const hear = ({ source, data }) => { if (source === window && typeof data === 'string' && data.startsWith('cadesplugin_loaded')) answered(data); };
     addEventListener('message', hear, { signal: listening.signal });
     postMessage('cadesplugin_echo_request', location.origin);
-    setTimeout(answered, CADES_SILENT_MS, '');
-  });
+  }));
   listening.abort();
   // In Firefox only the extension knows its address.
-  const address = said.split('url:')[1];
-  if (!window.cpcsp_chrome_nmcades && address?.startsWith('moz-extension://')) await loadScript(address);
+  const address = said?.split('url:')[1];
+  if (!window.cpcsp_chrome_nmcades && address?.startsWith('moz-extension://')) await inTime(loadScript(address));
   if (!said || !window.cpcsp_chrome_nmcades) throw missing;
-  await new Promise((works, fails) => window.cpcsp_chrome_nmcades.check_chrome_plugin(works, () => fails(missing)));
+  const works = await inTime(new Promise((checked) => { window.cpcsp_chrome_nmcades.check_chrome_plugin(() => checked(true), () => checked(false)); }));
+  if (!works) throw missing;
   return found;
 }
 
-/** Returns unexpired GOST certificates with a key, by thumbprint. */
+/** Returns unexpired GOST certificates with a key, by thumbprint: the installed ones, and those that are only on a token. */
 async function ownCertificates() {
+  const installed = await certificatesIn(CADES.CURRENT_USER, 'My', CADES.MOST_ALLOWED).catch((error) => ({ error }));
+  // Opening the containers fails in old plug-ins and when no token is plugged in.
+  const onTokens = await certificatesIn(CADES.CONTAINERS).catch(() => new Map());
+  if (installed instanceof Map) return new Map([...installed, ...[...onTokens].filter(([thumbprint]) => !installed.has(thumbprint))]);
+  if (!onTokens.size) throw installed.error;
+  return onTokens;
+}
+
+async function certificatesIn(...where) {
   const store = await cades.CreateObjectAsync('CAdESCOM.Store');
-  await store.Open(CADES.CURRENT_USER, 'My', CADES.MOST_ALLOWED);
+  await store.Open(...where);
   const [all, usable] = [await store.Certificates, new Map()];
   for (let place = 1, count = await all.Count; place <= count; place++) {
     const certificate = await all.Item(place);

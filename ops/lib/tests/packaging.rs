@@ -32,6 +32,7 @@ fn the_unit_lets_compactions_and_backups_lower_their_priority() {
 fn no_unit_needs_a_user_namespace() {
     let others = [
         include_str!("../../packaging/okno-signer.service"),
+        include_str!("../../packaging/okno-signer-lists.service"),
         include_str!("../../packaging/okno-poweroff.service"),
         include_str!("../../packaging/office/okno-office.service"),
         include_str!("../../telephone/okno-phone@.service"),

@@ -30,8 +30,11 @@
     <senderKpp>{{ settings.sender_kpp }}</senderKpp>
     <senderInn>{{ settings.sender_inn }}</senderInn>
     {% if fields.first %}
-      <serviceTargetCode>{{ settings.targets[fields.service] or settings.targets.other
-        or fail("в targets нет услуги " ~ fields.service) }}</serviceTargetCode>
+      {% set target = settings.targets[fields.service] or settings.targets.other or "" %}
+      {% if not (target ~ "") | trim("0") %}
+        {{ fail("для услуги " ~ fields.service ~ " не указан код цели в ФРГУ: добавьте его в targets модуля epgu") }}
+      {% endif %}
+      <serviceTargetCode>{{ target }}</serviceTargetCode>
       <userSelectedRegion>{{ settings.region }}</userSelectedRegion>
       <orderNumber>{{ fields.number }}</orderNumber>
       <requestDate>{{ fields.accepted_at }}</requestDate>

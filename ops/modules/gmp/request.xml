@@ -1,7 +1,8 @@
 {# All six queries. The period's last day counts, so it ends when the next day begins. #}
+{% set version = ns | split("/") | last %}
 <x:{{ root }} xmlns:x="{{ ns }}"
-    xmlns:sc="http://roskazna.ru/gisgmp/xsd/SearchConditions/{{ settings.version }}"
-    xmlns:com="http://roskazna.ru/gisgmp/xsd/Common/{{ settings.version }}"
+    xmlns:sc="http://roskazna.ru/gisgmp/xsd/SearchConditions/{{ version }}"
+    xmlns:com="http://roskazna.ru/gisgmp/xsd/Common/{{ version }}"
     Id="G_{{ about.id }}" timestamp="{{ about.now }}" senderIdentifier="{{ settings.sender }}" senderRole="{{ settings.role }}"
     {% if settings.originator %}originatorId="{{ settings.originator }}"{% endif %}
 >

@@ -1,11 +1,10 @@
+{% import "common.xml" as common %}
 <EventsRequest xmlns="{{ ns }}">
-  <vendor id="{{ fields.vendor }}"/>
+  <vendor id="{{ fields.vendor }}"><list-version>{{ settings.list_version }}</list-version></vendor>
   <events><event foreign-id="{{ fields.foreign_id }}">
-    <mobile>{{ fields.mobile }}</mobile>
-    <authority id="{{ fields.authority }}"/>
-    <service id="{{ fields.service }}"/>
-    {% if fields.procedure %}<procedure id="{{ fields.procedure }}"/>{% endif %}
+    <mobile>+{{ fields.mobile | digits }}</mobile>
+    {{ common.service(fields) }}
     <okato>{{ fields.okato }}</okato>
-    <received-date>{{ fields.received_date }}</received-date>
+    {{ common.received(fields, about) }}
   </event></events>
 </EventsRequest>

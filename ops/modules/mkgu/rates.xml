@@ -1,13 +1,12 @@
+{% import "common.xml" as common %}
 <RatesRequest xmlns="{{ ns }}">
   <vendor id="{{ fields.vendor }}"/>
   <forms><form foreign-id="{{ fields.foreign_id }}">
     <data>
       <user id="{{ fields.user }}"/>
-      <authority id="{{ fields.authority }}"/>
-      <service id="{{ fields.service }}"/>
-      {% if fields.procedure %}<procedure id="{{ fields.procedure }}"/>{% endif %}
+      {{ common.service(fields) }}
       <date>{{ fields.date }}</date>
-      <received-date>{{ fields.received_date }}</received-date>
+      {{ common.received(fields, about) }}
       <okato>{{ fields.okato }}</okato>
     </data>
     <rates>

@@ -480,6 +480,17 @@ const ALL: &[Advice] = &[
         "Fix the cause that `oknoctl channel dead-letters CHANNEL` names, and run `oknoctl channel redrive CHANNEL --oldest 64`.",
     ),
     advice(
+        "channel-parked",
+        "Messages from an outside system are parked",
+        "Среди них могут быть ответы, которых ждут специалисты. Позвоните инженеру сегодня.",
+        "Officers may be waiting for answers that are among them. Call the engineer today.",
+    )
+    .remedy(
+        Area::Connectors,
+        "Устраните причину из `oknoctl channel parked CHANNEL` и выполните `oknoctl channel recheck CHANNEL`.",
+        "Fix the cause that `oknoctl channel parked CHANNEL` names, and run `oknoctl channel recheck CHANNEL`.",
+    ),
+    advice(
         "entity-quarantined",
         "A case or a queue is closed after a program fault",
         "Остальная работа идёт. Позвоните инженеру сейчас.",

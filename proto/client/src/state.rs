@@ -4,7 +4,7 @@
 //! Requests and answers are JSON. A request is an object with the fields of its data kind; an answer is an
 //! [`Answer`].
 
-use crate::{CallError, Class, Client, Problem};
+use crate::{CallError, Class, Client, Problem, v1};
 use serde::{Deserialize, Serialize};
 
 /// The JSON key of a request that holds its [`Extras`].
@@ -33,6 +33,33 @@ pub struct Enclosure {
     /// The id of the file that holds an officer's detached CMS signature of this attachment. If empty, the
     /// system signs the attachment itself.
     pub signature: String,
+}
+
+/// What it takes to give up on a request and ask again: `GiveUpAsk` for `asking`, and then `AskKinds` with
+/// [`Restart::requests`]. Giving up withdraws every unanswered request that was sent together, so all are repeated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Restart {
+    pub asking: u32,
+    /// The numbers of the requests to repeat.
+    pub numbers: Vec<u32>,
+    /// True if they were to be sent one after another.
+    pub sequential: bool,
+}
+
+impl Restart {
+    /// Plans the restart of a request among all those of its case. Returns `None` if its answer is not awaited.
+    pub fn of(all: &[v1::KindExchange], number: u32) -> Option<Self> {
+        let awaited =
+            || all.iter().filter(|one| !one.letter && matches!(one.state.as_str(), "planned" | "sent"));
+        let asking = awaited().find(|one| one.number == number)?.asking;
+        let together = || awaited().filter(|one| one.asking == asking);
+        let sequential = together().any(|one| one.state == "planned");
+        Some(Self { asking, numbers: together().map(|one| one.number).collect(), sequential })
+    }
+
+    pub fn requests(&self) -> Vec<v1::KindRequest> {
+        self.numbers.iter().map(|number| v1::KindRequest { again: *number, ..Default::default() }).collect()
+    }
 }
 
 /// A verbatim SOAP envelope, stored inline as text or in a file attached to the case. If both are empty,
@@ -107,6 +134,9 @@ pub struct Answer {
     pub sections: Vec<Section>,
     pub charges: Vec<Charge>,
     pub payments: Vec<Payment>,
+    /// The values that an officer may copy into the case, by the name of the detail, such as `applicant.snils`.
+    #[serde(skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub details: std::collections::BTreeMap<String, String>,
     /// The provider has another page of results.
     pub more: bool,
     /// The subject of the certificate that signed the answer.
@@ -211,4 +241,24 @@ pub struct Payee {
     pub bank: String,
     pub bik: String,
     pub correspondent_account: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restart_repeats_the_unanswered_requests_of_one_group() {
+        let all = [(1, 1, "answered"), (2, 1, "sent"), (3, 1, "planned"), (4, 2, "sent")].map(
+            |(number, asking, state)| v1::KindExchange {
+                number,
+                asking,
+                state: state.into(),
+                ..Default::default()
+            },
+        );
+        assert_eq!(Restart::of(&all, 2), Some(Restart { asking: 1, numbers: vec![2, 3], sequential: true }));
+        assert_eq!(Restart::of(&all, 4), Some(Restart { asking: 2, numbers: vec![4], sequential: false }));
+        assert_eq!(Restart::of(&all, 1), None);
+    }
 }

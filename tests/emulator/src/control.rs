@@ -39,6 +39,12 @@ pub enum Action {
     Charges {
         count: u32,
     },
+    /// Chooses between SMEV's multipart framing and bare XML.
+    Frame {
+        plain: bool,
+    },
+    /// Makes SMEV sign with its next certificate from now on.
+    Rotate {},
     Hold {},
     Release {},
     /// Restores normal behaviour: drops pending commands, removes the delay and releases held answers.
@@ -67,6 +73,7 @@ pub enum Action {
         code: i32,
     },
     Attach {
+        #[serde(default)]
         way: FileTransport,
         bytes: usize,
     },
@@ -79,6 +86,11 @@ pub enum Action {
     },
     SendResult {
         number: String,
+    },
+    /// Queues a result of the portal's application `order`, for the centre with this id to hand out.
+    SendPortalResult {
+        order: String,
+        centre: String,
     },
     EsiaLie {
         lie: TokenForgery,
@@ -128,6 +140,14 @@ pub enum Forgery {
     Huge,
     XmlBomb,
     ExternalEntity,
+    /// The MTOM part with a file's signature is altered.
+    ChangedPart,
+    /// The MTOM part with a file's signature is left out.
+    MissingPart,
+    /// A file's content refers to the part with its signature.
+    PartTwice,
+    /// The answer is genuine, and the file beside it is altered.
+    ForgedFile,
 }
 
 /// The fate of the genuine answer when a falsified one is sent.
@@ -162,10 +182,11 @@ pub enum AnswerMode {
     Silence,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FileTransport {
     Inline,
+    #[default]
     Mtom,
     Ftp,
 }

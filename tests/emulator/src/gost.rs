@@ -128,6 +128,8 @@ pub struct Keys {
     /// The certificate of the only registered system. Its private key is not read.
     pub system: Certificate,
     pub smev: Key,
+    /// SMEV's next key. An authority that an earlier release created has none.
+    pub smev_next: Option<Key>,
     pub esia: Key,
     pub provider: Key,
     pub foreign: Key,
@@ -142,6 +144,7 @@ impl Keys {
             revoked: X509Crl::from_pem(&read(&folder.join("crl.pem"))?)?,
             system: Certificate::read(&folder.join("system.pem"))?,
             smev: Key::read(folder, "smev")?,
+            smev_next: Key::read(folder, "smev-next").ok(),
             esia: Key::read(folder, "esia")?,
             provider: Key::read(folder, "provider")?,
             foreign: Key::read(folder, "foreign")?,

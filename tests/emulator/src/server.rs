@@ -162,7 +162,10 @@ async fn entity(State(emulator): Shared) -> &'static str {
 }
 
 async fn soap(State(emulator): Shared, headers: HeaderMap, body: Bytes) -> Response {
-    let slow = emulator.hub.lock().slow;
+    let (slow, plain) = {
+        let hub = emulator.hub.lock();
+        (hub.slow, hub.plain)
+    };
     if !slow.is_zero() {
         tokio::time::sleep(slow).await;
     }
@@ -173,7 +176,8 @@ async fn soap(State(emulator): Shared, headers: HeaderMap, body: Bytes) -> Respo
     match served.await {
         Ok(Some(reply)) => {
             let status = if reply.fault { StatusCode::INTERNAL_SERVER_ERROR } else { StatusCode::OK };
-            (status, [(header::CONTENT_TYPE, reply.content_type)], reply.body).into_response()
+            let (content_type, body) = reply.framed(plain);
+            (status, [(header::CONTENT_TYPE, content_type)], body).into_response()
         }
         // A body that fails makes the server drop the connection.
         Ok(None) | Err(_) => {

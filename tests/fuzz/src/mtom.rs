@@ -11,8 +11,10 @@ pub fn check(input: &[u8]) {
     let (body, text) = (Bytes::copy_from_slice(input), String::from_utf8_lossy(input));
     for content_type in [CONTENT_TYPE, "multipart/related; boundary=b", &text] {
         if let Ok(parts) = Parts::of(content_type, &body) {
-            assert!(parts.envelope.len() <= input.len());
-            assert!(parts.part(&format!("cid:{text}")).is_none_or(|part| part.len() <= input.len()));
+            // Decoding quoted-printable text turns each LF into CRLF.
+            let most = 2 * input.len();
+            assert!(parts.envelope.len() <= most);
+            assert!(parts.part(&format!("cid:{text}")).is_none_or(|part| part.len() <= most));
         }
     }
 

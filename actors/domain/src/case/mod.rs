@@ -363,7 +363,7 @@ impl Entity for Case {
         if let Some(tombstone) = &self.erased {
             return self.receive_erased(tombstone, source, message);
         }
-        if let Some(decision) = self.take_notice_message(source, message, context.now_ms) {
+        if let Some(decision) = self.take_notice_message(source, message, context) {
             return Ok(decision);
         }
         if let Message::Privacy(message) = message {

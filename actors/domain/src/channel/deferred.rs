@@ -102,7 +102,30 @@ impl Turn<'_> {
                 Ok(NoteResult { duplicate, ..NoteResult::default() })
             }
             Note::Poll { queue, holder, for_ms } => self.poll(queue, holder, *for_ms),
+            Note::Recovered { letter } => self.recovered(*letter),
         }
+    }
+
+    /// Removes a parked inbound message with its body, so that no copy outlives the case that now has it.
+    fn recovered(&mut self, number: u64) -> Result<NoteResult, Refusal> {
+        level::require(level::RECHECKS, self.context)?;
+        let channel = self.channel;
+        if !channel.inbound.contains_key(&number) || self.recent.recovered.contains(&number) {
+            return Ok(NoteResult { duplicate: true, ..NoteResult::default() });
+        }
+        let letter = channel.parked(number)?;
+        self.expect_room(FRAME_BYTES + letter.files.len() * FILE_BYTES)?;
+        self.spend(FRAME_BYTES);
+        self.release(&letter.files);
+        self.recent.recovered.push(number);
+        self.events.push(Event::LettersForgotten { numbers: vec![number], bodies: vec![letter.body.number] });
+        Ok(NoteResult::default())
+    }
+
+    fn is_dropped(&self, outside_id: &str) -> bool {
+        let number = self.channel.index.inbound_by_id.get(outside_id);
+        let letter = number.and_then(|number| self.channel.inbound.get(number));
+        letter.is_some_and(|letter| matches!(letter.state, InboundState::Dropped { .. }))
     }
 
     fn by_external_id(&self, outside_id: &str) -> Option<Arc<Outgoing>> {
@@ -144,7 +167,7 @@ impl Turn<'_> {
                 (message.id.as_str(), message.kind.as_str(), &message.outside.heard[..], false)
             }
             (None, Some(past)) => (past.id.as_str(), past.kind.as_str(), &past.heard[..], true),
-            (None, None) => ("", "", &[][..], false),
+            (None, None) => ("", "", &[][..], self.is_dropped(answer_id)),
         };
         let duplicate = heard.contains(&fingerprint(answer_id)) || self.knows_inbound(answer_id);
         NoteResult { reason: String::new(), duplicate, id: id.to_owned(), kind: kind.to_owned(), ended }

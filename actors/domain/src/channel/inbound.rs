@@ -2,7 +2,7 @@
 //! parked for a person.
 
 use super::{
-    Channel, InboundRecord, InboundState, NewInbound, Received, Reply,
+    Channel, Event, InboundRecord, InboundState, NewInbound, Received, Reply,
     turn::{FILE_BYTES, Turn},
     work::{expect_body, expect_call},
 };
@@ -151,7 +151,14 @@ impl Channel {
         Ok(turn.finish(Reply::Letter(letter)))
     }
 
-    fn parked(&self, number: u64) -> Result<&InboundRecord, Refusal> {
+    /// Records that the connectors must check the parked messages again. The reply counts those messages.
+    pub(super) fn recheck_inbound(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let mut turn = Turn::begin(self, context)?;
+        turn.events.push(Event::RecheckAsked);
+        Ok(turn.finish(Reply::Moved { count: 0, left: self.root.counts.parked }))
+    }
+
+    pub(super) fn parked(&self, number: u64) -> Result<&InboundRecord, Refusal> {
         let letter = self.inbound.get(&number);
         let letter = letter.ok_or_else(|| refuse(LETTER_UNKNOWN).with("letter", number.to_string()))?;
         match &letter.state {

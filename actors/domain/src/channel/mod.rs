@@ -219,6 +219,7 @@ impl Entity for Channel {
             Command::DropLetter { letter, reason } => self.drop_inbound(*letter, reason, context),
             Command::Note { notes } => self.note(notes, context),
             Command::AskAgain => self.ask_again(context),
+            Command::RecheckLetters => self.recheck_inbound(context),
         }
     }
 
@@ -287,6 +288,7 @@ impl Entity for Channel {
             Event::Remembered { past, forgotten } => self.pasts.put(past, forgotten),
             Event::Polled(poller) => self.root.poller.clone_from(poller),
             Event::Reviewed(review) => self.root.review = *review,
+            Event::RecheckAsked => self.root.rechecks += 1,
         }
         self.root.changed_ms = meta.time_ms;
         self.root.counts = self.count();
@@ -307,7 +309,8 @@ impl Entity for Channel {
             | Event::Steered { .. }
             | Event::Accounted(_)
             | Event::Polled(_)
-            | Event::Reviewed(_) => Vec::new(),
+            | Event::Reviewed(_)
+            | Event::RecheckAsked => Vec::new(),
         }
     }
 
@@ -317,6 +320,7 @@ impl Entity for Channel {
             | Event::Polled(_)
             | Event::Moved { why: Move::Leaving | Move::Awaiting, .. } => level::STATE,
             Event::Reviewed(_) | Event::Moved { why: Move::Doubted, .. } => level::RECOVERY,
+            Event::RecheckAsked => level::RECHECKS,
             _ => level::BASE,
         }
     }
@@ -421,7 +425,8 @@ impl Entity for Channel {
                 | Event::Accounted(_)
                 | Event::Remembered { .. }
                 | Event::Polled(_)
-                | Event::Reviewed(_) => {}
+                | Event::Reviewed(_)
+                | Event::RecheckAsked => {}
             }
         }
         for event in events {
@@ -445,7 +450,8 @@ impl Entity for Channel {
             Command::Configure { .. }
             | Command::Steer { .. }
             | Command::Redrive { .. }
-            | Command::Discard { .. } => access::administrator(context),
+            | Command::Discard { .. }
+            | Command::RecheckLetters => access::administrator(context),
             Command::AssignLetter { .. } | Command::DropLetter { .. } => access::staff(context),
             Command::Exchange { .. } | Command::Receive { .. } | Command::Note { .. } => {
                 self.own_connector(context)

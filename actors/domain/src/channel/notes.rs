@@ -51,6 +51,11 @@ pub enum Note {
         holder: String,
         for_ms: u32,
     },
+    /// Removes a parked inbound message that has passed a later check. The connector has already submitted
+    /// its bytes again, as an answer or as another inbound message.
+    Recovered {
+        letter: u64,
+    },
 }
 
 impl Note {
@@ -60,7 +65,7 @@ impl Note {
             Self::Leaves { body, .. } => Some(body),
             Self::Answer(answer) => answer.body.as_ref(),
             Self::Letter { letter, .. } => Some(&letter.body),
-            Self::Find { .. } | Self::Poll { .. } => None,
+            Self::Find { .. } | Self::Poll { .. } | Self::Recovered { .. } => None,
         }
     }
 
@@ -69,7 +74,7 @@ impl Note {
         match self {
             Self::Leaves { file, .. } => file.as_slice(),
             Self::Answer(AsyncAnswer { files, .. }) | Self::Letter { files, .. } => files,
-            Self::Find { .. } | Self::Poll { .. } => &[],
+            Self::Find { .. } | Self::Poll { .. } | Self::Recovered { .. } => &[],
         }
     }
 }
@@ -121,7 +126,8 @@ pub struct NoteResult {
     /// The id of the message that has the external id. Empty if there is none.
     pub id: String,
     pub kind: String,
-    /// True if that message had already ended.
+    /// True if that message had already ended. If there is none: true if the answer is an inbound message
+    /// that was dropped.
     pub ended: bool,
 }
 
@@ -222,4 +228,6 @@ pub(super) struct Recent {
     /// The new inbound messages' numbers and SHA-256 digests, keyed by external id.
     pub inbound: BTreeMap<String, (u64, [u8; 32])>,
     pub poller: Option<Option<Poller>>,
+    /// The numbers of the parked inbound messages that this decision has removed.
+    pub recovered: Vec<u64>,
 }

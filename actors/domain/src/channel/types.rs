@@ -95,6 +95,8 @@ pub enum Command {
     Note { notes: Vec<Note> },
     /// A node of a restored cluster asks for the next batch of the backlog to be marked as doubted.
     AskAgain,
+    /// Asks the connectors to check the parked inbound messages again.
+    RecheckLetters,
 }
 
 rows! { Command {
@@ -115,6 +117,7 @@ rows! { Command {
     Self::DropLetter { .. } => completes(&["/okno.v1.ChannelService/DropLetter"], ADMINS),
     Self::Note { .. } => completes(&["/okno.v1.Connectors/NoteMessages"], CONNECTOR).since(level::STATE),
     Self::AskAgain => completes(&[], NODE).since(level::RECOVERY),
+    Self::RecheckLetters => completes(&["/okno.v1.ChannelService/RecheckLetters"], ADMINS).since(level::RECHECKS),
 } }
 
 /// The number and size of the messages that a connector wants to take.
@@ -544,6 +547,8 @@ pub enum Event {
     },
     Polled(Option<Poller>),
     Reviewed(Review),
+    /// An operator asked for the parked inbound messages to be checked again.
+    RecheckAsked,
 }
 
 /// The final outcome of an outgoing message.
@@ -666,6 +671,9 @@ pub struct Root {
     pub poller: Option<Poller>,
     #[serde(with = "Since::<9>")]
     pub review: Review,
+    /// The number of times an operator asked for a recheck. Connectors watch it for changes.
+    #[serde(with = "Since::<9>")]
+    pub rechecks: u64,
 }
 
 /// A part of a channel: `settings`, or `message:`, `letter:` or `past:` with a twenty-digit number.

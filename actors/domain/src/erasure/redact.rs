@@ -380,6 +380,7 @@ fn channel_event(event: &channel::Event) -> channel::Event {
         | E::Steered { .. }
         | E::Accounted(_)
         | E::Reviewed(_)
+        | E::RecheckAsked
         | E::Remembered { .. }
         | E::Polled(_) => {}
     }

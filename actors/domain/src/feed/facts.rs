@@ -1,6 +1,9 @@
 //! Builds the facts for the state's monitoring of service centres (R-I12). Each fact corresponds to a journal
-//! event, has that event's time, and refers to the previous fact of its visit or case. Unrecorded values are
-//! omitted, never invented. No fact contains personal data.
+//! event, has that event's time, and links to the fact of the type that the monitoring expects. Unrecorded values
+//! are omitted, never invented. No fact contains personal data. This file has the facts of cases, and `hall` has
+//! those of visits.
+//!
+//! Regions keep copies of the module, so the names of types and fields never change and no type is added.
 //!
 //! The monitoring cannot take a fact back. The facts of a revoked step are therefore withheld unless they have
 //! reached the channel. If they have, they stand for the step that is taken in its place.
@@ -8,13 +11,13 @@
 use super::{
     Item, Visit,
     gather::{BatchBuilder, Journal, case_events, steps},
+    hall::{Trail, visit_name},
 };
 use crate::{
     case::{
         self, ExchangeState, GroupState, Opening, State, Step, StepKind, StepRecord, correspondence::Means,
     },
     exchange::{Content, sha256},
-    queue::{self, Move, Moved, TicketRef, TicketState},
     registry::AnyEvent,
     time::local_date,
 };
@@ -22,24 +25,49 @@ use jiff::civil::Date;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
+/// The name of the entry whose id holds the first journal index at which `service-ended` is reported when the result
+/// becomes ready. Earlier releases reported it when the case was closed.
+const ENDS_WHEN_READY: &str = "rule/ends-when-ready";
+
 #[derive(Clone)]
-struct Fact {
-    what: &'static str,
-    at_ms: i64,
+pub(super) struct Fact {
+    pub(super) what: &'static str,
+    pub(super) at_ms: i64,
     details: BTreeMap<&'static str, String>,
     /// The number and kind of the step that the fact reports, if it reports one.
     step: Option<(u32, StepKind)>,
 }
 
 impl Fact {
-    fn new(what: &'static str, at_ms: i64) -> Self {
+    pub(super) fn new(what: &'static str, at_ms: i64) -> Self {
         Self { what, at_ms, details: BTreeMap::new(), step: None }
     }
 
     /// Adds a detail, omitting it if the value is empty and therefore unknown.
-    fn with(mut self, name: &'static str, value: impl ToString) -> Self {
+    pub(super) fn with(mut self, name: &'static str, value: impl ToString) -> Self {
         self.details.extend(Some((name, value.to_string())).filter(|(_, value)| !value.is_empty()));
         self
+    }
+
+    /// Returns the type of the fact that this one links to.
+    pub(super) fn parent(&self) -> Option<&'static str> {
+        Some(match self.what {
+            "ticket-issued" => "ticket-taken",
+            "called" => "ticket-issued",
+            "attendance" => "called",
+            "reception-started" | "consultation" => "attendance",
+            "reception-ended" => "reception-started",
+            "application" => "reception-ended",
+            "service-started" => "application",
+            "request-sent" | "on-hold" | "service-ended" => "service-started",
+            "result-received" => "service-ended",
+            _ => return None,
+        })
+    }
+
+    fn is_readiness(&self) -> bool {
+        self.what == "service-ended"
+            && matches!(self.step, Some((_, StepKind::MakeReady | StepKind::RegisterResult)))
     }
 
     fn of_step(self, record: &StepRecord) -> Self {
@@ -63,20 +91,16 @@ impl Fact {
 
     /// Returns the id of the `position`-th fact of an entity's commit. It includes the time, so a restored
     /// cluster never reuses an id.
-    fn id(&self, entity: &str, index: u64, position: usize) -> Uuid {
+    pub(super) fn id(&self, entity: &str, index: u64, position: usize) -> Uuid {
         opaque_id(&format!("{entity}/{index}/{position}/{}", self.at_ms))
     }
 }
 
 /// Derives an opaque UUID from a name. It is sent instead of a case id, which gives access to the applicant's
 /// page and must stay secret.
-fn opaque_id(name: &str) -> Uuid {
+pub(super) fn opaque_id(name: &str) -> Uuid {
     let digest = sha256(format!("okno/fact/1/{name}").as_bytes());
     uuid::Builder::from_custom_bytes(std::array::from_fn(|at| digest[at])).into_uuid()
-}
-
-fn visit_name(office: &str, ticket: &TicketRef) -> String {
-    format!("{office}/{}/{}", ticket.day, ticket.number)
 }
 
 /// Returns the name under which the feed remembers that it withheld a fact.
@@ -107,22 +131,32 @@ impl<J: Journal> BatchBuilder<'_, J> {
         Ok(found.filter(|held| !held.out).map(|held| held.number))
     }
 
-    fn visit(&self, name: &str) -> Result<Option<Visit>, J::Error> {
+    pub(super) fn visit(&self, name: &str) -> Result<Option<Visit>, J::Error> {
         self.batch.visits.get(name).map_or_else(|| self.journal.visit(name), |visit| Ok(*visit))
     }
 
     /// Adds a fact to the batch. `order_key` is its ordering key: a visit together with the cases opened from it,
-    /// or a single case.
-    fn push_fact(&mut self, fact: Fact, (id, previous): (Uuid, Option<Uuid>), office: &str, order_key: &str) {
+    /// or a single case. `previous` is the fact before it, and `link` is the fact of its [`Fact::parent`] type.
+    pub(super) fn push_fact(
+        &mut self,
+        fact: Fact,
+        (id, previous, link): (Uuid, Option<Uuid>, Option<Uuid>),
+        office: &str,
+        order_key: &str,
+    ) {
         let mut body = serde_json::json!({
             "id": id.to_string(),
             "type": fact.what,
             "at": self.moment(fact.at_ms, office),
             "office": office,
             "details": fact.details,
+            "links": {},
         });
         if let Some(previous) = previous {
             body["previous"] = previous.to_string().into();
+        }
+        if let Some((what, link)) = fact.parent().zip(link) {
+            body["links"][what] = link.to_string().into();
         }
         self.batch.items.push(Item {
             key: message_key(order_key),
@@ -134,81 +168,6 @@ impl<J: Journal> BatchBuilder<'_, J> {
     }
 }
 
-pub(super) fn of_queue<J: Journal>(
-    gathering: &mut BatchBuilder<'_, J>,
-    office: &str,
-    (index, time_ms): (u64, i64),
-    events: &[AnyEvent],
-) -> Result<(), J::Error> {
-    // Changes to visits are added to the batch only after every read has succeeded.
-    let mut visits = BTreeMap::<String, Option<Visit>>::new();
-    let mut position = 0;
-    for event in events {
-        let (ticket, moved, consultation) = match event {
-            AnyEvent::Queue(queue::Event::Moved(moved)) => (Some(&moved.ticket.ticket), Some(moved), None),
-            AnyEvent::Queue(queue::Event::Consulted { consultation, .. }) => {
-                (consultation.ticket.as_ref(), None, Some(consultation))
-            }
-            _ => continue,
-        };
-        let name = ticket.map_or_else(|| format!("{office}/{index}"), |ticket| visit_name(office, ticket));
-        let before = visits.get(&name).map_or_else(|| gathering.visit(&name), |visit| Ok(*visit))?;
-        let mut received = before.is_some_and(|visit| visit.received);
-        let mut facts = moved.map(|moved| of_move(moved, time_ms, &mut received)).unwrap_or_default();
-        facts.extend(consultation.map(|one| {
-            Fact::new("consultation", one.at_ms).with("service", &one.service).with("window", &one.window)
-        }));
-        let mut last = before.map(|visit| visit.last);
-        for mut fact in facts {
-            if let Some(ticket) = ticket {
-                fact = fact.with("visit", opaque_id(&name)).with("ticket", &ticket.number);
-            }
-            let id = fact.id(office, index, position);
-            position += 1;
-            gathering.push_fact(fact, (id, last.replace(id)), office, &name);
-        }
-        let goes_on = moved.map_or(before.is_some(), |moved| !moved.ticket.state.is_final());
-        let after = last.filter(|_| goes_on).map(|last| Visit { last, received });
-        if after != before {
-            visits.insert(name, after);
-        }
-    }
-    gathering.batch.visits.extend(visits);
-    Ok(())
-}
-
-fn of_move(moved: &Moved, time_ms: i64, received: &mut bool) -> Vec<Fact> {
-    let ticket = &moved.ticket;
-    // Use the ticket's own times, since an external queue system reports when things happened there.
-    let at_ms = match (moved.what, &ticket.state) {
-        (Move::Taken, _) => ticket.taken_ms,
-        (Move::Called, TicketState::Called { called_ms, .. }) => *called_ms,
-        (Move::Begun, TicketState::InService { begun_ms, .. }) => *begun_ms,
-        (Move::Finished | Move::DidNotCome, TicketState::Finished { finished_ms, .. }) => *finished_ms,
-        _ => time_ms,
-    };
-    let at_window = |what| Fact::new(what, at_ms).with("window", &moved.window);
-    let was_received = std::mem::replace(received, matches!(ticket.state, TicketState::InService { .. }));
-    match moved.what {
-        Move::Taken => vec![
-            Fact::new("ticket-taken", at_ms)
-                .with("purpose", ticket.purpose.name())
-                .with("service", &ticket.service)
-                .with("booked", ticket.booking.is_some()),
-            Fact::new("ticket-issued", at_ms),
-        ],
-        Move::Called | Move::CalledAgain => vec![at_window("called")],
-        Move::Begun => vec![at_window("attendance").with("came", true), at_window("reception-started")],
-        Move::DidNotCome => vec![at_window("attendance").with("came", false)],
-        Move::Finished => vec![at_window("reception-ended").with("how", moved.what.name())],
-        // A ticket closed at the end of the day produces no fact, because the time at which its reception
-        // ended is unknown.
-        Move::DayOver => Vec::new(),
-        _ if was_received && !*received => vec![at_window("reception-ended").with("how", moved.what.name())],
-        _ => Vec::new(),
-    }
-}
-
 /// The state accumulated from a case's events so far.
 #[derive(Default)]
 struct CaseProgress<'a> {
@@ -216,6 +175,8 @@ struct CaseProgress<'a> {
     /// The deadline for the result to reach the office. `ready` is the day on which it did.
     due: Option<Date>,
     ready: Option<Date>,
+    /// The latest decision: `result` or `refusal`. It is empty if the journal has none.
+    outcome: &'static str,
     /// The numbers of the requests that were sent to channels.
     sent: BTreeSet<u32>,
     /// The request group that sent the set through a channel, unless it failed. Its request was already
@@ -259,13 +220,26 @@ pub(super) fn of_case<J: Journal>(
     // Withheld facts are added to the batch only after every read has succeeded.
     let (mut chain, mut unsent, mut withdrawn) = (Vec::<Reported>::new(), Vec::new(), Vec::new());
     let mut is_archived = false;
+    let rule = gathering.visit(ENDS_WHEN_READY)?;
+    let rule_from = rule.map_or(index, |entry| entry.last.as_u64_pair().1);
+    // The end of a case that became ready under an earlier release. It is reported with the case's next step.
+    let mut owed: Option<Fact> = None;
     for (at, events) in history.iter().filter(|(at, _)| *at <= index) {
-        let facts: Vec<_> =
+        let mut facts: Vec<_> =
             case_events(events).flat_map(|event| progress.follow(event, except, gathering)).collect();
         revoked.extend(revocations(events));
         let Some(opening) = progress.opening.filter(|_| *at > gathering.root.from) else { continue };
         let visit = opening.ticket.as_ref().map(|ticket| visit_name(&opening.office, ticket));
         let order_key = visit.as_deref().unwrap_or(case);
+        if *at < rule_from {
+            if let Some(position) = facts.iter().position(Fact::is_readiness) {
+                owed = Some(facts.remove(position));
+            }
+        } else if records(events).any(|record| record.from == State::ReadyForIssue)
+            && let Some(end) = owed.take().filter(|end| !end.is_of(&revoked))
+        {
+            facts.insert(0, end);
+        }
         if *at == index {
             is_archived = records(events).any(|record| record.to == State::Archived);
             // Only the end of the chain is withdrawn, because a later fact refers to the one before it.
@@ -293,17 +267,26 @@ pub(super) fn of_case<J: Journal>(
                 continue;
             }
             let mut previous = chain.last().map(|last| last.id);
+            let mut link = chain.iter().rfind(|old| Some(old.fact.what) == fact.parent()).map(|old| old.id);
             chain.push(Reported { id, fact: fact.clone(), reused: false });
             if *at != index {
                 continue;
             }
             let mut fact = fact.with("case", opaque_id(case)).with("service", &opening.service);
-            if let (Some(visit), "application") = (&visit, fact.what) {
-                previous = gathering.visit(visit)?.map(|visit| visit.last);
-                fact = fact.with("visit", opaque_id(visit));
+            if let (Some(ticket), "application") = (&opening.ticket, fact.what)
+                && let Some(record) = records(events).next()
+            {
+                // No read follows this one, so the visit may change in the batch.
+                let trail = Trail::of(gathering, &BTreeMap::new(), &opening.office, ticket)?;
+                (previous, link) = trail.accept(gathering, index, &record.stamp);
+                fact = fact.with("visit", opaque_id(order_key));
             }
-            gathering.push_fact(fact, (id, previous), &opening.office, order_key);
+            gathering.push_fact(fact, (id, previous, link), &opening.office, order_key);
         }
+    }
+    if rule.is_none() {
+        let entry = Visit { last: Uuid::from_u64_pair(0, index), received: false };
+        gathering.batch.visits.insert(ENDS_WHEN_READY.to_owned(), Some(entry));
     }
     gathering.batch.withdrawn.extend(withdrawn);
     let marks = unsent
@@ -387,7 +370,6 @@ impl<'a> CaseProgress<'a> {
     fn of_step(&mut self, step: &StepRecord, offset_minutes: i32) -> Vec<Fact> {
         let fact = |what| Fact::new(what, step.stamp.at_ms);
         let today = local_date(step.stamp.at_ms, offset_minutes);
-        let form = if step.stamp.by.kind == "connector" { "electronic" } else { "" };
         match (&step.step, step.step.kind()) {
             (_, StepKind::Accept) => vec![fact("application"), fact("service-started")],
             (Step::Suspend { reason, .. }, _) => vec![fact("on-hold").with("reason", reason)],
@@ -395,37 +377,41 @@ impl<'a> CaseProgress<'a> {
                 vec![fact("request-sent").with("way", "courier")]
             }
             (_, StepKind::RegisterResult) => {
-                self.ready = Some(today);
-                let received = fact("result-received").with("outcome", "result").with("form", "electronic");
-                vec![fact("application"), fact("service-started"), received]
+                (self.ready, self.outcome) = (Some(today), "result");
+                vec![fact("application"), fact("service-started"), self.end(step, "ready-for-issue", today)]
             }
             // A result that the authority issues itself is never made ready, so the day of its arrival counts.
-            (_, StepKind::ReceiveResult) => {
+            (_, kind @ (StepKind::ReceiveResult | StepKind::ReceiveRefusal)) => {
                 self.ready = Some(today);
-                vec![fact("result-received").with("outcome", "result").with("form", form)]
-            }
-            (_, StepKind::ReceiveRefusal) => {
-                self.ready = Some(today);
-                vec![fact("result-received").with("outcome", "refusal").with("form", form)]
+                self.outcome = if kind == StepKind::ReceiveResult { "result" } else { "refusal" };
+                Vec::new()
             }
             (_, StepKind::MakeReady) => {
                 self.ready = Some(today);
-                Vec::new()
+                vec![self.end(step, "ready-for-issue", today)]
             }
-            // Report the end of the case, except for a draft, which was never reported as started, and an
-            // unclaimed case, which was already reported as ended.
-            (_, StepKind::Issue | StepKind::Withdraw | StepKind::MarkUnclaimed)
-                if !matches!(step.from, State::Draft | State::Unclaimed) =>
-            {
-                let due = self.due.filter(|_| step.from != State::Suspended);
-                let late = due.map(|due| (self.ready.unwrap_or(today) > due).to_string());
-                vec![
-                    fact("service-ended")
-                        .with("cause", step.to.name())
-                        .with("late", late.unwrap_or_default()),
-                ]
+            (_, StepKind::Issue) => {
+                let handed = fact("result-received").with("outcome", self.outcome);
+                if matches!(step.from, State::ResultReceived | State::Refused) {
+                    vec![self.end(step, "issued-by-authority", today), handed]
+                } else {
+                    // An officer hands out paper, even if it is a copy of an electronic result.
+                    vec![handed.with("form", if step.stamp.by.kind == "operator" { "paper" } else { "" })]
+                }
             }
+            // A draft was never reported as started.
+            (_, StepKind::Withdraw) if step.from != State::Draft => vec![self.end(step, "withdrawn", today)],
             _ => Vec::new(),
         }
+    }
+
+    /// Returns the fact that the work on the case has ended.
+    fn end(&self, step: &StepRecord, cause: &str, today: Date) -> Fact {
+        let due = self.due.filter(|_| step.from != State::Suspended);
+        let late = due.map(|due| (self.ready.unwrap_or(today) > due).to_string());
+        Fact::new("service-ended", step.stamp.at_ms)
+            .with("cause", cause)
+            .with("outcome", if step.to == State::Withdrawn { "" } else { self.outcome })
+            .with("late", late.unwrap_or_default())
     }
 }

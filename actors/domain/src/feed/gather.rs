@@ -1,6 +1,6 @@
 //! Builds a feed's batch from journal entries. The same snapshot produces the same messages on any leader.
 
-use super::{BATCH_MAX, Batch, Held, Root, Source, Visit, facts, statuses};
+use super::{BATCH_MAX, Batch, Held, Root, Source, Visit, facts, hall, statuses};
 use crate::{
     case::{self, Case, StepRecord},
     directory::Directory,
@@ -82,7 +82,7 @@ impl<'a, J: Journal> BatchBuilder<'a, J> {
                 facts::of_case(self, &entity.id, index).map_err(Stall::from)
             }
             (Source::Facts, Kind::Queue) => {
-                facts::of_queue(self, &entity.id, (index, time_ms), events).map_err(Stall::from)
+                hall::of_queue(self, &entity.id, (index, time_ms), events).map_err(Stall::from)
             }
             _ => Ok(()),
         };

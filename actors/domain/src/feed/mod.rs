@@ -14,12 +14,13 @@
 //! - A message leaves the feed only when it is answered, rejected, or discarded by a person, or when its case is
 //!   erased or its step revoked while it waits.
 //!
-//! `types` has the state, `gather` builds batches from the journal, `facts` and `statuses` build each feed's
+//! `types` has the state, `gather` builds batches from the journal, `facts`, `hall` and `statuses` build the
 //! messages, and `files` parses `[[feed]]`.
 
 mod facts;
 pub(crate) mod files;
 mod gather;
+mod hall;
 mod statuses;
 mod types;
 

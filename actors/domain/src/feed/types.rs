@@ -182,7 +182,7 @@ pub struct Root {
 }
 
 /// A part of a feed, named `held:<number>` with twenty digits, `visit:<office>/<day>/<ticket>`,
-/// or `visit:unsent/<fact id>`.
+/// `visit:<office>/<day>/<ticket>/<type of fact>`, `visit:unsent/<fact id>` or `visit:rule/<name>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Held(Arc<Held>),

@@ -50,7 +50,12 @@ const SOURCES: [&str; 33] = [
     OFFICER_SNILS,
 ];
 
+/// Returns true if `fill` is a source, or several between commas.
 pub(super) fn is_known(fill: &str) -> bool {
+    fill.split(',').all(|source| is_source(source.trim()))
+}
+
+fn is_source(fill: &str) -> bool {
     let is_address_part = |name| PostalAddress::default().parts().iter().any(|(own, _)| *own == name);
     SOURCES.contains(&fill)
         || fill.strip_prefix("applicant.address.").is_some_and(is_address_part)
@@ -194,7 +199,19 @@ pub fn of_applicant(applicant: &Applicant, what: &str) -> Option<String> {
 }
 
 impl<'a> FillContext<'a> {
+    /// Returns the value of the first source in `fill` that has one.
     pub(super) fn source_value(&self, fill: &str) -> Option<String> {
+        fill.split(',').filter_map(|source| self.value_of(source.trim())).find(|value| !value.is_empty())
+    }
+
+    /// Returns true if `detail` is a source such as `applicant.snils`, and the applicant at this index lacks it.
+    fn lacks(&self, applicant: usize, detail: &str) -> bool {
+        detail.starts_with("applicant.")
+            && is_source(detail)
+            && Self { applicant, ..*self }.source_value(detail).is_none()
+    }
+
+    fn value_of(&self, fill: &str) -> Option<String> {
         if let Some(what) = fill.strip_prefix("applicant.") {
             return of_applicant(self.case.applicants().nth(self.applicant)?, what);
         }
@@ -242,7 +259,8 @@ impl<'a> FillContext<'a> {
                     let holds = |one: &&Proposal| {
                         one.scope.holds(service, receiver)
                             && (one.documents.is_empty()
-                                || wanted.iter().any(|document| one.documents.contains(&document.code)))
+                                || wanted.iter().any(|document| one.documents.contains(&document.code))
+                                || one.documents.iter().any(|detail| self.lacks(applicant, detail)))
                     };
                     Offer {
                         module,

@@ -76,7 +76,8 @@ pub struct Scope {
 pub struct Proposal {
     pub scope: Scope,
     /// Document codes that restrict the proposal. It then applies only if the service lists one of them as
-    /// obtainable by interagency request, and the applicant has not supplied it. If the list is empty, the
+    /// obtainable by interagency request, and the applicant has not supplied it. An entry may also be a detail of the
+    /// applicant, such as `applicant.snils`, which counts while the case lacks it. If the list is empty, the
     /// proposal applies to every case in `scope`.
     pub documents: Vec<String>,
     pub reason: Text,

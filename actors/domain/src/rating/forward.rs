@@ -112,7 +112,10 @@ impl Mark {
     }
 
     /// Builds a parcel's body. Returns `None` if the rules lack the office or the service.
-    fn body(&self, sort: ParcelKind, given: &Given, rules: &Rules, offset: i32) -> Option<Content> {
+    ///
+    /// Regions keep copies of the module, so a field never changes its form. `received_date` is there for such copies.
+    fn body(&self, sort: ParcelKind, given: &Given, rules: &Rules, context: &Context<'_>) -> Option<Content> {
+        let moment = |at_ms: i64| jiff::Timestamp::from_second(at_ms / 1_000).ok().map(|at| at.to_string());
         let (office, service) =
             (rules.offices.get(&given.about.office)?, rules.services.get(&given.about.service)?);
         let received_ms = given.about.issued_ms.unwrap_or(given.about.accepted_ms);
@@ -122,8 +125,15 @@ impl Mark {
             "authority": office.authority,
             "okato": office.okato,
             "service": service.service,
-            "received_date": local_date(received_ms, offset).to_string(),
+            "received_date": local_date(received_ms, offset(&given.about.office, context)).to_string(),
+            "received_at": moment(received_ms)?,
         });
+        if let Some(office) = context.directory.office(&given.about.office) {
+            body["authority_name"] = json!(office.name);
+        }
+        if let Some(service) = context.catalogue.service(&given.about.service) {
+            body["service_name"] = json!(service.name.ru);
+        }
         if !service.procedure.is_empty() {
             body["procedure"] = json!(service.procedure);
         }
@@ -137,7 +147,7 @@ impl Mark {
                 };
                 body["rates"] = Value::Array(CRITERIA.iter().zip(given.marks).filter_map(rate).collect());
                 body["user"] = json!(self.outside_id(sort));
-                body["date"] = json!(jiff::Timestamp::from_second(given.at_ms / 1_000).ok()?.to_string());
+                body["date"] = json!(moment(given.at_ms)?);
             }
         }
         Some(Content(body.to_string().into_bytes()))
@@ -151,9 +161,8 @@ impl Mark {
         for parcel in
             passed.parcels.iter_mut().filter(|parcel| matches!(parcel.fate, ParcelStatus::Waiting(_)))
         {
-            let offset = offset(&given.about.office, context);
             if parcel.body.is_none()
-                && let Some(content) = rules.and_then(|rules| self.body(parcel.sort, given, rules, offset))
+                && let Some(content) = rules.and_then(|rules| self.body(parcel.sort, given, rules, context))
             {
                 parcel.body = Some(BodyRef::of(context.this, parcel.sort.number(), &content));
                 passed.bodies.push((parcel.sort.number(), content));

@@ -334,3 +334,45 @@ fn a_channel_whose_system_answers_at_once_doubts_nothing() {
     assert_eq!(ask_again(&mut run), (0, 0));
     assert_eq!(run.channel().message(&out.id), Some(out.as_ref()));
 }
+
+fn park(run: &mut Run, outside_id: &str, file: FileId) {
+    let letter = NewInbound {
+        outside_id: outside_id.into(),
+        about: String::new(),
+        kind: "refused".into(),
+        subject: "не проверено".into(),
+        body: Content(outside_id.as_bytes().to_vec()),
+    };
+    let note = Note::Letter { letter, files: vec![file], parked: "ANSWER_SIGNATURE".into(), settled: false };
+    assert_eq!(run.reasons("one", &[note]), [""]);
+}
+
+#[test]
+fn a_recovered_message_leaves_no_parked_copy_and_a_dropped_one_is_reported() {
+    let mut run = Run::new();
+    let (envelope, forged) = (FileId([1; 32]), FileId([2; 32]));
+    let sent = run.sent("a", None);
+    park(&mut run, "refused:a1", envelope);
+    park(&mut run, "refused:x1", forged);
+    assert_eq!(run.reasons("one", &[Note::Recovered { letter: 1 }]), ["FEATURE_LEVEL_LOW"]);
+
+    (run.world.origin, run.world.level) = (origin("admin", "root", ""), level::RECHECKS);
+    let asked = run.world.channel(SMEV, &Command::RecheckLetters).unwrap();
+    assert_eq!((asked, run.channel().head().rechecks), (Reply::Moved { count: 0, left: 2 }, 1));
+
+    let body = run.channel().inbound().next().unwrap().body.clone();
+    let recovered = Note::Recovered { letter: 1 };
+    let notes = [answer("a", "a1", Effect::Complete, &[envelope]), recovered.clone(), recovered.clone()];
+    let duplicates: Vec<bool> = run.note("two", &notes).iter().map(|noted| noted.duplicate).collect();
+    assert_eq!(duplicates, [false, false, true]);
+    assert!(run.note("one", &[recovered])[0].duplicate);
+    assert_eq!((run.exchange(&sent).state.name(), run.holds(envelope)), ("answered", 1));
+    assert!(run.world.body(&body).is_none() && run.channel().head().counts.parked == 1);
+
+    let find = [Note::Find { outside_id: String::new(), answer_id: "refused:x1".into() }];
+    assert!(!run.note("one", &find)[0].ended);
+    run.world.origin = origin("admin", "root", "");
+    run.world.channel(SMEV, &Command::DropLetter { letter: 2, reason: "подделка".into() }).unwrap();
+    assert!(run.note("one", &find)[0].ended);
+    assert_eq!(run.reasons("one", &[Note::Recovered { letter: 2 }]), ["LETTER_STATE"]);
+}

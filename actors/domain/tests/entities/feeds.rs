@@ -1,6 +1,8 @@
 //! Tests feeds with the shipped modules: what they report about halls and cases, in which order, and how they
 //! handle channel failures (R-I9, R-I12).
 
+mod revoked;
+
 use crate::entities::{
     laws::person,
     services::{on_the_spot, publish, register_result},
@@ -265,18 +267,29 @@ fn visit_and_case_facts_are_published_in_order_and_linked() {
             "attendance true < called",
             "reception-started < attendance",
             "consultation < reception-started",
-            "application < consultation",
+            "reception-ended accepted < consultation",
+            "application < reception-ended",
             "service-started < application",
-            "reception-ended finished < consultation",
             "on-hold < service-started",
             "request-sent courier < on-hold",
-            "result-received result < request-sent",
-            "service-ended issued false < result-received",
+            "service-ended result ready-for-issue false < request-sent",
+            "result-received result < service-ended",
         ]
     );
     assert_eq!(
         [&facts[0]["at"], &facts[2]["at"]],
         ["2026-03-02T10:01:00.000+07:00", "2026-03-02T10:02:00.000+07:00"]
+    );
+    // Each fact links to one of a certain type: the application to the reception's end, and so on.
+    let linked = |fact: &Value| {
+        let (what, id) = fact["links"].as_object().unwrap().iter().next()?;
+        facts.iter().position(|other| other["id"] == *id && other["type"] == what.as_str())
+    };
+    let parents: Vec<_> = facts[1..].iter().map(linked).collect();
+    assert_eq!(parents, [0, 1, 2, 3, 3, 4, 6, 7, 8, 8, 8, 11].map(Some));
+    assert_eq!(
+        [&facts[5]["details"]["started"], &facts[5]["at"], &facts[12]["details"]["form"]],
+        ["2026-03-02T10:03:00.000+07:00", "2026-03-02T10:04:00.000+07:00", "paper"]
     );
     let all = Value::from(facts).to_string();
     assert!(!all.contains("Образцов") && !all.contains(&case) && !all.contains("anna"), "{all}");
@@ -284,14 +297,18 @@ fn visit_and_case_facts_are_published_in_order_and_linked() {
     // Nothing is retained after the facts are delivered.
     scene.world.advance_to(scene.world.now_ms + 2 * MINUTE_MS);
     assert_eq!(scene.world.bodies.keys().collect::<Vec<_>>(), Vec::<&_>::new());
-    assert_eq!(
-        scene
-            .world
-            .held::<Feed>("facts")
-            .state
-            .part(&feed::visit_part(&format!("{OFFICE}/{}/{}", ticket.day, ticket.number))),
-        None
-    );
+    for entry in [
+        "",
+        "/ticket-issued",
+        "/called",
+        "/attendance",
+        "/reception-started",
+        "/consultation",
+        "/reception-ended",
+    ] {
+        let name = feed::visit_part(&format!("{OFFICE}/{}/{}{entry}", ticket.day, ticket.number));
+        assert_eq!(scene.world.held::<Feed>("facts").state.part(&name), None, "{name}");
+    }
     let root = scene.root(Source::Facts);
     assert_eq!((root.held, root.delivered, root.oldest_ms), (0, 13, None));
 }
@@ -541,96 +558,51 @@ fn every_route_is_told_from_start_to_end_and_the_portal_gets_no_second_applicati
         let expected = [
             "application",
             "service-started < application",
-            "result-received result < service-started",
-            "service-ended issued false < result-received",
+            "service-ended result ready-for-issue false < service-started",
+            "result-received result < service-ended",
         ];
         assert_eq!(story(&scene.reported(Source::Facts)), expected, "{route:?}");
         assert_eq!(scene.reported(Source::Statuses).len(), statuses, "{route:?}");
     }
 }
 
-/// Returns a case whose sending to the authority both feeds have reported.
-fn sent_case() -> (Scene, String) {
-    let [send, ..] = to_the_end();
+#[test]
+fn a_result_that_the_authority_issues_has_its_own_cause_and_no_invented_form() {
+    let [send, result, _, issue] = to_the_end();
     let mut scene = Scene::new();
     scene.world.level = level::SERVICES;
+    publish(&mut scene.world, "", |service| service.details.route = Route::IssuedByAuthority);
     scene.install(FACTS, true);
-    scene.install(STATUSES, true);
     let case = scene.open(person(), None);
-    scene.steps(&case, [Step::Accept, send]);
-    assert_eq!((scene.reported(Source::Statuses).len(), scene.reported(Source::Facts).len()), (2, 3));
-    (scene, case)
-}
-
-fn revoke_last(scene: &mut Scene, case: &str) {
-    let command = crate::entities::corrections::revoke_last(&scene.world, case);
-    scene.officer().case(case, &command).unwrap();
-}
-
-fn reported_field(scene: &mut Scene, source: Source, field: &str) -> Vec<Value> {
-    scene.reported(source).iter().map(|message| message[field].clone()).collect()
-}
-
-fn refusal() -> Step {
-    Step::ReceiveRefusal { reason: "нет оснований".into(), reference: String::new() }
-}
-
-#[test]
-fn the_portal_gets_the_restored_state_and_the_monitoring_counts_a_repeated_step_once() {
-    let [_, result, ..] = to_the_end();
-    let (mut scene, case) = sent_case();
-    scene.steps(&case, [result.clone()]);
-    assert_eq!(reported_field(&mut scene, Source::Statuses, "state"), ["result-received"]);
-    assert_eq!(reported_field(&mut scene, Source::Facts, "type"), ["result-received"]);
-    for (step, state) in [(result, "result-received"), (refusal(), "refused")] {
-        revoke_last(&mut scene, &case);
-        scene.steps(&case, [step]);
-        assert_eq!(reported_field(&mut scene, Source::Statuses, "state"), ["at-authority", state]);
-        assert_eq!(scene.reported(Source::Facts), Vec::<Value>::new());
-    }
-
-    let other = scene.open(person(), None);
-    let ask = || Step::RequestInteragency { authority: "bureau".into(), subject: "справка".into() };
-    scene.steps(&other, [Step::Accept, ask()]);
-    assert_eq!(scene.reported(Source::Facts).len(), 3);
-    revoke_last(&mut scene, &other);
-    scene.steps(&other, [ask(), ask()]);
-    assert_eq!(reported_field(&mut scene, Source::Facts, "type"), ["request-sent"]);
-}
-
-#[test]
-fn a_revoked_step_is_withheld_while_it_is_in_the_journal() {
-    let [_, result, ready, _] = to_the_end();
-    let (mut scene, case) = sent_case();
-    scene.steps(&case, [result, ready]);
-    revoke_last(&mut scene, &case);
-    revoke_last(&mut scene, &case);
-    assert_eq!(reported_field(&mut scene, Source::Statuses, "state"), ["at-authority"]);
-    assert_eq!(scene.reported(Source::Facts), Vec::<Value>::new());
-    scene.steps(&case, [refusal()]);
+    scene.steps(&case, [Step::Accept, send, result, issue]);
     let facts = scene.reported(Source::Facts);
-    assert_eq!((facts.len(), &facts[0]["details"]["outcome"]), (1, &Value::from("refusal")));
+    assert_eq!(
+        story(&facts)[3..],
+        [
+            "service-ended result issued-by-authority false < request-sent",
+            "result-received result < service-ended"
+        ]
+    );
+    assert_eq!(facts[4]["details"]["form"], Value::Null);
 }
 
 #[test]
-fn a_revoked_fact_is_withdrawn_until_it_reaches_the_channel() {
-    for goes_out in [false, true] {
-        let [send, result, ..] = to_the_end();
-        let (mut scene, _) = sent_case();
-        let case = scene.open(person(), None);
-        scene.steps(&case, [Step::Accept, send, result]);
-        assert!(scene.follow(Source::Facts));
-        revoke_last(&mut scene, &case);
-        let batch = scene.batch(Source::Facts);
-        assert_eq!(batch.withdrawn.len(), 1);
-        let mut facts = if goes_out { scene.work(&done()) } else { Vec::new() };
-        assert_eq!(scene.give(Source::Facts, batch), !goes_out);
-        scene.steps(&case, [refusal()]);
-        facts.extend(scene.reported(Source::Facts));
-        let outcome = if goes_out { "result" } else { "refusal" };
-        assert_eq!(story(&facts)[3..], [format!("result-received {outcome} < request-sent")]);
-        assert_eq!(scene.root(Source::Facts).held, 0);
-    }
+fn a_case_that_became_ready_under_an_earlier_release_still_ends_before_it_is_issued() {
+    let [send, result, ready, issue] = to_the_end();
+    let mut scene = Scene::new();
+    scene.install(FACTS, true);
+    let case = scene.open(person(), None);
+    scene.steps(&case, [Step::Accept, send, result, ready]);
+    // An earlier release moved the cursor past these steps, and left nothing in the feed.
+    let Batch { after, through, .. } = scene.batch(Source::Facts);
+    assert!(scene.give(Source::Facts, Batch { after, through, ..Batch::default() }));
+    scene.steps(&case, [issue]);
+    let [ended, handed] = &scene.reported(Source::Facts)[..] else { panic!("two facts") };
+    assert_eq!([&ended["type"], &handed["type"]], ["service-ended", "result-received"]);
+    assert_eq!(handed["links"]["service-ended"], ended["id"]);
+    assert!(ended["at"].as_str() < handed["at"].as_str());
+    scene.steps(&case, [Step::Archive]);
+    assert_eq!(scene.reported(Source::Facts), Vec::<Value>::new());
 }
 
 #[test]

@@ -194,6 +194,45 @@ fn proposed_requests_depend_on_service_applicant_and_documents() {
 }
 
 #[test]
+fn a_detail_is_proposed_for_the_applicant_who_lacks_it() {
+    let Applicant::Person(known) = person() else { panic!("a person") };
+    let lacking = Applicant::Person(Person { snils: String::new(), ..known });
+    let mut scene = Scene::of("paper", [person(), lacking]);
+    let rest = "[[kind.field]]\nname = 'n'\nlabel = { ru = 'Н', en = 'N' }\ntype = 'text'\nfill = 'applicant.snils, answers.snils'\n\
+                [[kind.propose]]\ndocuments = ['applicant.snils', 'applicant.typo']\nreason = { ru = 'П', en = 'R' }";
+    scene.install(&module("own", &kind("own.snils", rest))).unwrap();
+    let needed: Vec<_> = scene.needed().into_iter().filter(|(code, _)| *code == "own.snils").collect();
+    assert_eq!(needed, [("own.snils", 1)]);
+
+    // A field takes the first of its sources that has a value.
+    scene.answers.insert("snils".into(), "из заявления".into());
+    let (_, own) = scene.world.catalogue.data_kind("own.snils").unwrap();
+    let filled = |applicant| own.filled(&FillContext { applicant, ..scene.filling() })["n"].clone();
+    assert!(filled(0).starts_with("112"));
+    assert_eq!(filled(1), "из заявления");
+}
+
+#[test]
+fn everyday_requests_are_prefilled_and_name_shipped_services() {
+    let mut scene = Scene::of("paper", [person()]);
+    assert_eq!(scene.sent("mvd.passport-validity", &[]), json!({ "series": "0001", "number": "000002" }));
+    let answers = [("cadastral_number", "50:00:0000000:1"), ("kind", "room"), ("extract", "transfers")];
+    scene.answers = answers.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let expected =
+        json!({ "cadastral_number": "50:00:0000000:1", "object": "room", "extract": "extractRealtyList" });
+    assert_eq!(scene.sent("egrn.extract", &[]), expected);
+
+    let files = std::fs::read_dir(format!("{MODULES}/../catalogue/services")).unwrap();
+    let shipped: String = files.map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap()).collect();
+    let proposals = scene.world.catalogue.data_kinds().flat_map(|(_, kind)| &kind.proposals);
+    let services: Vec<_> = proposals.flat_map(|proposal| &proposal.scope.services).collect();
+    assert!(!services.is_empty());
+    for service in services {
+        assert!(shipped.contains(&format!("[[service]]\ncode = \"{service}\"")), "{service}");
+    }
+}
+
+#[test]
 fn no_day_of_birth_is_invented_for_an_authority() {
     let Applicant::Person(known) = person() else { panic!("a person") };
     let born = Applicant::Person(Person { birth_date: "00.00.1950".parse().ok(), ..known });
@@ -279,7 +318,8 @@ fn typed_fields_are_normalized_and_typos_are_reported() {
         scene.sent("esia.restore", &[("phone", "8 (900) 000-00-01"), ("operator_snils", "112-233-445 95")]);
     let expected = json!({
         "snils": "11223344595", "last_name": "Образцов", "first_name": "Пётр", "document": "passport", "series": "00 01",
-        "number": "000002", "phone": "+79000000001", "operator_snils": "12345678964",
+        "number": "000002", "phone": "+79000000001", "operator_snils": "12345678964", "citizenship": "RUS",
+        "mode": "mobile",
     });
     assert_eq!(account, expected, "the officer's own СНИЛС, whatever is typed");
     let kind = scene.world.catalogue.data_kind("esia.restore").unwrap().1;

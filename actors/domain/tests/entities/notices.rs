@@ -11,7 +11,7 @@ use crate::entities::{
 use okno_domain::{
     case::{
         Addressee, Command, Opening, Step, inbox,
-        notices::{Addresses, NOTICES_MAX, Notice, NoticeStatus},
+        notices::{Addresses, DeliveryReport, NOTICES_MAX, Notice, NoticeStatus},
     },
     catalogue::{self, SourceFile},
     channel::{self, MessageState, Mode, Outgoing, Take, Verdict, VerdictKind},
@@ -526,4 +526,63 @@ fn the_applicant_is_invited_again_when_the_result_reaches_another_office() {
     deliver(&mut scene.world, (HOME, FAR), "tikhaya:1", &scene.case);
     scene.world.advance_to(scene.world.now_ms);
     assert_eq!(invitations(&scene), ["МФЦ tikhaya", "МФЦ dalnyaya"]);
+}
+
+/// Returns a scene at `level` whose SMS was accepted at 10:00 by a gateway that has delivery reports.
+fn awaiting_report(level: u32) -> Scene {
+    let mut scene = Scene::new();
+    scene.choose("", PHONE);
+    scene.step(Step::Accept);
+    scene.world.level = level;
+    let body = Some(Content(br#"{"reference":"17"}"#.to_vec()));
+    let accepted = VerdictKind::Complete { summary: "delivery-pending: HTTP 200".into(), body };
+    scene.work("sms", accepted).expect("a text message");
+    scene
+}
+
+fn reported(summary: &str) -> VerdictKind {
+    VerdictKind::Complete { summary: summary.into(), body: None }
+}
+
+#[test]
+fn a_case_asks_for_the_delivery_report_until_it_is_final() {
+    let mut scene = awaiting_report(level::DELIVERY_REPORTS);
+    assert!(scene.work("sms", sent()).is_none(), "the first query waits a little");
+    scene.at("2026-03-02T10:01");
+    let (id, body) = scene.work("sms", reported("delivery-pending")).expect("a query");
+    assert_eq!((id, &body["reference"]), (format!("{}.d1-1", scene.case), &"17".into()));
+    // A connector of an earlier release rejects the query, which says nothing about the notice.
+    scene.at("2026-03-02T10:03");
+    let unknown = VerdictKind::Reject { reason: "this connector sends sms".into(), body: None };
+    scene.work("sms", unknown).expect("a query");
+    assert_eq!(scene.notices()[0].report, DeliveryReport::Pending { passed: 2 });
+    scene.at("2026-03-02T10:11");
+    scene.work("sms", reported("delivery-confirmed")).expect("a query");
+    assert_eq!(scene.statuses(), ["accepted sms sent"]);
+    assert_eq!(scene.notices()[0].report, DeliveryReport::Delivered);
+    scene.at("2026-03-02T11:01");
+    assert!(scene.work("sms", sent()).is_none(), "nothing is asked after the final report");
+}
+
+#[test]
+fn an_undelivered_notice_fails_and_can_be_sent_again() {
+    let mut scene = awaiting_report(level::DELIVERY_REPORTS);
+    scene.at("2026-03-02T10:01");
+    scene.work("sms", reported("delivery-failed: Номер недоступен")).expect("a query");
+    assert_eq!(scene.notices()[0].report, DeliveryReport::Undelivered);
+    scene.choose("", PHONE);
+    assert_eq!(scene.statuses(), ["accepted sms failed rejected Номер недоступен", "accepted sms sending"]);
+}
+
+#[test]
+fn a_report_that_never_comes_is_given_up_and_lower_levels_ask_for_none() {
+    for (level, expected) in
+        [(level::DELIVERY_REPORTS, DeliveryReport::Unknown), (level::OFFICES, DeliveryReport::Untracked)]
+    {
+        let mut scene = awaiting_report(level);
+        scene.at("2026-03-03T12:01");
+        assert_eq!(scene.statuses(), ["accepted sms sent"]);
+        assert_eq!(scene.notices()[0].report, expected);
+        assert!(scene.work("sms", sent()).is_none(), "unanswered queries have expired");
+    }
 }

@@ -133,6 +133,8 @@ fn a_missing_office_or_missing_or_full_channel_loses_no_rating() {
         json!(pairs.map(|(id, value)| json!({ "indicator_id": id, "value_id": value })))
     );
     assert_eq!((&rates["received_date"], &rates["okato"]), (&json!("2026-03-01"), &json!("32401000000")));
+    assert_eq!(rates["received_at"], "2026-03-01T03:00:00Z");
+    assert_eq!(rates["service_name"], world.catalogue.service("paper").unwrap().name.ru.as_str());
     assert!(!rates.to_string().contains("9000000001"));
     world.advance_to(world.now_ms + DAY_MS);
     let (kind, survey) = work(&mut world).unwrap();

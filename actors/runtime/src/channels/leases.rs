@@ -132,7 +132,8 @@ impl Leases {
                 | Event::Accounted(_)
                 | Event::Remembered { .. }
                 | Event::Polled(_)
-                | Event::Reviewed(_) => {}
+                | Event::Reviewed(_)
+                | Event::RecheckAsked => {}
             }
         }
     }

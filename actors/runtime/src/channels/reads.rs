@@ -108,6 +108,23 @@ impl Snapshot {
         }
     }
 
+    /// Reads up to `limit` inbound messages in any state, in order, starting at the number `from`.
+    pub fn channel_inbound_from(
+        &self,
+        code: &str,
+        from: u64,
+        limit: usize,
+    ) -> Result<Vec<Arc<InboundRecord>>, StorageError> {
+        let Some(key) = key_of(code) else { return Ok(Vec::new()) };
+        let mut found = Vec::new();
+        for (_, record) in self.view.parts(&key, inbound_part(from).as_bytes(), limit)? {
+            // The other kinds of parts follow the inbound messages.
+            let Part::Letter(inbound) = part(&key, &record)? else { break };
+            found.push(inbound);
+        }
+        Ok(found)
+    }
+
     /// Reads one inbound message by its number.
     pub fn channel_inbound(
         &self,

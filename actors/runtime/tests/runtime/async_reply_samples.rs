@@ -142,14 +142,18 @@ pub fn records() -> Vec<Record> {
     records
 }
 
-/// Returns the records of a channel after a restore.
+/// Returns the records of a channel after a restore and a recheck.
 pub fn restored_records() -> Vec<Record> {
     let event =
         records().into_iter().find_map(|one| codec::decode(RecordKind::Event(Kind::Channel), &one).ok());
     let Some(Event::Moved { mut message, .. }) = event else { panic!("the first event moves a message") };
     Arc::make_mut(&mut message).outside.doubted = true;
     let review = okno_domain::channel::notes::Review { generation: 10, sequence: 5 };
-    let events = [Event::Moved { message: message.clone(), why: Move::Doubted }, Event::Reviewed(review)];
+    let events = [
+        Event::Moved { message: message.clone(), why: Move::Doubted },
+        Event::Reviewed(review),
+        Event::RecheckAsked,
+    ];
     let events =
         events.iter().map(|event| codec::encode_at(RecordKind::Event(Kind::Channel), level::RECOVERY, event));
     let state = [
@@ -157,7 +161,7 @@ pub fn restored_records() -> Vec<Record> {
         codec::encode_at(
             RecordKind::Root(Kind::Channel),
             level::RECOVERY,
-            &Root { review, ..Root::default() },
+            &Root { review, rechecks: 3, ..Root::default() },
         ),
     ];
     events.chain(state).map(|record| record.expect("small, and of this level")).collect()

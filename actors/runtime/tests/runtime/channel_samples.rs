@@ -315,6 +315,7 @@ pub fn own(to: &mut impl Samples) {
             ended_total: 4,
             poller: None,
             review: channel::notes::Review::default(),
+            rechecks: 0,
         },
     );
     let exchanged = channel::Exchanged {

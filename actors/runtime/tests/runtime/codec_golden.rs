@@ -507,6 +507,9 @@ fn every_record_encoding_is_unchanged() {
                 crate::correction_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::transfer_samples::office_records().into_iter().for_each(|record| written.add(record));
             }
+            if level >= okno_domain::level::DELIVERY_REPORTS {
+                crate::notice_samples::add_reports(&mut written);
+            }
             if level >= okno_domain::level::ACCESS {
                 crate::access_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::booking_samples::records().into_iter().for_each(|record| written.add(record));

@@ -7,7 +7,7 @@ use crate::{
 use okno_domain::{
     case::{
         Event, Part,
-        notices::{Addresses, Choice, DropReason, Notice, NoticeStatus, Noticed},
+        notices::{Addresses, Choice, DeliveryReport, DropReason, Notice, NoticeStatus, Noticed},
     },
     catalogue,
     entity::{EntityRef, Kind, Principal},
@@ -68,10 +68,37 @@ pub fn add(to: &mut impl Samples) {
         answer: (number == 1).then(|| body(5)),
         others: (number == 1).then(|| body(6)).into_iter().collect(),
         forgotten: number == 2,
+        report: DeliveryReport::Untracked,
     });
     let notices: Vec<_> = notices.map(Arc::new).collect();
     to.add(Sample::CasePart, &Part::Notice(notices[0].clone()));
     // The contents of `orders` are not written to the journal.
     let orders = vec![(4, Some(Content(b"{}".to_vec())))];
     to.add(Sample::CaseEvent, &Event::Noticed(Box::new(Noticed { notices, orders })));
+}
+
+/// Adds a notice with each delivery report.
+pub fn add_reports(to: &mut impl Samples) {
+    use DeliveryReport::{Delivered, Pending, Undelivered, Unknown};
+    for report in [Pending { passed: 2 }, Delivered, Undelivered, Unknown] {
+        let notice = Notice {
+            number: 1,
+            occasion: Occasion::Ready,
+            about: 3,
+            choice: 2,
+            way: Method::Sms,
+            to: "+79000000001".into(),
+            made_ms: START_MS,
+            fate: NoticeStatus::Sent,
+            since_ms: START_MS + 2,
+            trouble: String::new(),
+            channel: "sms".into(),
+            order: None,
+            answer: None,
+            others: Vec::new(),
+            forgotten: false,
+            report,
+        };
+        to.add(Sample::CasePart, &Part::Notice(Arc::new(notice)));
+    }
 }

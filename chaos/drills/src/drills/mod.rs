@@ -57,6 +57,7 @@ pub const ALL: &[Drill] = &[
     connector_lies::CONNECTOR_LYING,
     connector_lies::OLD_TOKEN,
     state::STATE_LIES,
+    state::STATE_ROTATES_CERTIFICATE,
     state::SIGNER_LOST,
     office::OFFICE_ALONE,
     office::OFFICE_RETURNS_TWICE,

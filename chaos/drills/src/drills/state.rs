@@ -1,4 +1,4 @@
-//! Drills in which the SMEV emulator sends forged or malformed responses, or the signer is lost. No false
+//! Drills in which the SMEV emulator sends forged or malformed responses or changes its certificate, or the signer is lost. No false
 //! response may reach a case, no request may be lost or sent twice, and the offices must keep working.
 
 use crate::bench::Bench;
@@ -17,12 +17,24 @@ pub const STATE_LIES: Drill = Drill {
     name: "state-lies",
     faults: &[51],
     needs: &[Need::State],
-    scenario: "The emulator of SMEV answers with changed bodies, bad certificates, signatures over other elements, 50 MB, an XML \
-               bomb, an external entity, and for requests that nobody made; it repeats itself and loses calls and replies. \
+    scenario: "The emulator of SMEV answers with changed bodies, bad certificates, signatures over other elements, damaged \
+               MTOM parts, forged files, 50 MB, an XML bomb, \
+               an external entity, and for requests that nobody made; it repeats itself and loses calls and replies. \
                Half way the leader and the connector are killed.",
     expected: "Each lie is parked with its reason and acknowledged as it must be; every case gets the true answer, once; SMEV \
                has taken every request once, and its queue ends empty.",
     run: |bench| Box::pin(state_lies(bench)),
+};
+
+pub const STATE_ROTATES_CERTIFICATE: Drill = Drill {
+    name: "state-rotates-certificate",
+    faults: &[51],
+    needs: &[Need::State],
+    scenario: "SMEV begins to sign with a new certificate of the same authority while answers with signed files wait in its \
+               queue. Officers go on asking, and the connector is killed. Then an operator adds the certificate to the pinned ones.",
+    expected: "An alarm names the certificate. No answer is accepted or refused before it is added; afterwards every request is \
+               answered once without a restart, nothing stays parked, and the alarm ends.",
+    run: |bench| Box::pin(state_rotates_certificate(bench)),
 };
 
 pub const SIGNER_LOST: Drill = Drill {
@@ -117,6 +129,46 @@ async fn state_lies(bench: &mut Bench) {
     bench.check(Invariant::Refused, fetched == 0, format!("the external entity was fetched {fetched} times"));
     assert!(rig.connector().is_some(), "the connector has ended");
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
+}
+
+async fn state_rotates_certificate(bench: &mut Bench) {
+    let (mut rig, officer) = start(bench).await;
+    let (admin, mut requests) = (bench.cluster().admin(), Vec::new());
+    rig.order(json!({"do": "hold"})).await;
+    rig.order(json!({"do": "attach", "bytes": 3_000, "times": REQUESTS})).await;
+    send_requests(&officer, &mut requests, REQUESTS).await;
+    rig.counted("requests", REQUESTS.into()).await;
+
+    let fault = bench.fault("SMEV signs with its next certificate");
+    rig.order(json!({"do": "rotate"})).await;
+    bench.injected("certificate-rotated", 1);
+    rig.order(json!({"do": "release"})).await;
+    send_requests(&officer, &mut requests, REQUESTS).await;
+    smev::wait_parked(&admin, "ANSWER_CERTIFICATE", requests.len()).await;
+    rig.kill_connector();
+    rig.start_connector();
+    let cause = Some("unknown certificate");
+    let raised = bench.cluster().wait_alarm_cause("CONNECTOR_PROBLEM", cause, ANSWERED_WITHIN).await;
+    bench.recovered(fault, NEXT_WRITE_WITHIN).await;
+    bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
+    let counts = rig.counts().await;
+    let mut waits = raised.is_ok() && counts["accepted"] == 0 && counts["rejected"] == 0;
+    for one in &requests {
+        waits &= one.read(&officer).await.0.state == "sent";
+    }
+    bench.check(Invariant::StopsWhenWrong, waits, format!("the alarm: {raised:?}; SMEV counts {counts}"));
+
+    rig.pin("smev-next");
+    bench.fault_ended(fault);
+    let pinned = std::time::Instant::now();
+    smev::wait_parked(&admin, "ANSWER_CERTIFICATE", 0).await;
+    settle(bench, &rig, &officer, &requests).await;
+    bench.measure("all_answered_after_ms", pinned.elapsed().as_secs_f64() * 1e3);
+    let ended = bench.cluster().wait_alarm_cause("CONNECTOR_PROBLEM", None, ANSWERED_WITHIN).await;
+    let refused = &rig.counts().await["rejected"];
+    let detail = format!("the end of the alarm: {ended:?}; {refused} answers were refused");
+    bench.check(Invariant::Progress, ended.is_ok() && refused == 0, detail);
+    assert!(rig.connector().is_some(), "the connector has ended");
 }
 
 async fn signer_lost(bench: &mut Bench) {

@@ -23,6 +23,8 @@ pub const ESIA_CLIENT: &str = "OKNO";
 /// The delay after which the emulator redelivers an unacknowledged message.
 const REDELIVER_MS: &str = "4000";
 const PROGRAMS: [&str; 3] = ["okno-signer", "okno-state", "okno-smev"];
+/// The folder for certificates of SMEV that a test adds.
+const PINNED: &str = "pinned";
 const LOG_LINES_SHOWN: usize = 30;
 
 /// Returns the directory of the shipped modules: `OKNO_MODULES` if set, otherwise the one that the package
@@ -73,6 +75,7 @@ impl Rig {
         let made = bare(&sibling("okno-signer")).args(["trial", "--dir"]).arg(&keys).output();
         let made = made.expect("okno-signer can be started");
         assert!(made.status.success(), "okno-signer trial: {}", String::from_utf8_lossy(&made.stderr));
+        std::fs::create_dir_all(keys.join(PINNED)).expect("the folder is writable");
         let own = [
             "--keys",
             ".",
@@ -106,6 +109,14 @@ impl Rig {
     pub async fn connect(&mut self, cluster: &Cluster) {
         install(cluster).await;
         self.start_connector();
+    }
+
+    /// Adds a trial certificate to those by which SMEV may sign. A running connector reads it within seconds.
+    pub fn pin(&self, name: &str) {
+        let pinned = self.keys.join(PINNED);
+        std::fs::copy(self.keys.join(format!("{name}.pem")), pinned.join(".new"))
+            .expect("the certificate exists");
+        std::fs::rename(pinned.join(".new"), pinned.join(name)).expect("the folder is writable");
     }
 
     /// Sets one of the connector's settings.
@@ -267,8 +278,12 @@ modules = {modules}
 without_schemas = true
 [smev]
 url = "http://{http}/smev/v1.3/ws"
-certificates = ["smev.pem", "foreign.pem", "expired.pem", "revoked.pem"]
+certificates = ["smev.pem", "foreign.pem", "expired.pem", "revoked.pem", "{PINNED}"]
 poll_ms = 100
+pollers = 32
+answers_a_second = 250
+calls_a_second = 100000
+requests_a_second = 100000
 lease_ms = 3000
 [ftp]
 address = "{ftp}"

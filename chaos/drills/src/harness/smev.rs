@@ -14,15 +14,18 @@ const PURPOSE: &str = "Учебная пошлина за регистрацию
 /// The emulator's kinds of false response: the name, the reason code with which Okno must park it, and the
 /// `accepted` flag that Okno's acknowledgement (SMEV's Ack) must have. The genuine response may still follow
 /// each.
-pub const LIES: [(&str, &str, bool); 12] = [
+pub const LIES: [(&str, &str, bool); 15] = [
     ("changed-body", "ANSWER_SIGNATURE", false),
     ("foreign-certificate", "ANSWER_SIGNATURE", false),
     ("expired-certificate", "ANSWER_SIGNATURE", false),
     ("revoked-certificate", "ANSWER_SIGNATURE", false),
-    ("other-signer", "ANSWER_SIGNATURE", false),
     ("wrong-element", "ANSWER_SIGNATURE", false),
     ("wrapped", "ANSWER_SIGNATURE", false),
     ("unsigned", "ANSWER_SIGNATURE", false),
+    ("changed-part", "ANSWER_SIGNATURE", false),
+    ("forged-file", "ANSWER_SIGNATURE", false),
+    ("missing-part", "ANSWER_MALFORMED", false),
+    ("part-twice", "ANSWER_MALFORMED", false),
     ("xml-bomb", "ANSWER_MALFORMED", false),
     ("external-entity", "ANSWER_MALFORMED", false),
     ("huge", "ANSWER_TOO_LARGE", false),
@@ -94,6 +97,16 @@ pub async fn parked(admin: &Desk) -> Vec<proto::ParkedLetter> {
     let request =
         proto::ListParkedLettersRequest { channel: CHANNEL.into(), page_size: 1_000, ..Default::default() };
     admin.call(request).await.expect("parked letters are listed").letters
+}
+
+/// Waits until exactly `count` messages are parked with this reason, and returns them.
+pub async fn wait_parked(admin: &Desk, reason: &str, count: usize) -> Vec<proto::ParkedLetter> {
+    eventually(&format!("{count} messages parked as {reason}"), ANSWERED_WITHIN, async || {
+        let mut messages = parked(admin).await;
+        messages.retain(|letter| letter.reason == reason);
+        if messages.len() == count { Ok(messages) } else { Err(messages) }
+    })
+    .await
 }
 
 /// Makes the emulator answer the next request with a false response. `truth` says when the genuine one is

@@ -226,6 +226,7 @@ const NON_COMMAND_RULES: &[Rule] = &[
     rule("/okno.v1.Connectors/AcknowledgeMessages", &[Connector]),
     personal(rule("/okno.v1.Connectors/FindCaseByNumber", &[Connector])),
     personal(rule("/okno.v1.Connectors/FetchBody", &[Connector])),
+    personal(rule("/okno.v1.Connectors/FetchParkedLetters", &[Connector])),
     rule("/okno.v1.DeskService/ListDataKinds", &[Operator, Auditor, Admin]),
     personal(rule("/okno.v1.DeskService/ProposeRequests", &[Operator])),
     personal(rule("/okno.v1.DeskService/CheckRequest", &[Operator])),

@@ -1,6 +1,6 @@
 //! The commands of `okno-smev` that concern modules, schemas and addresses.
 
-use crate::{Error, Kind, Kinds, MessageInfo, Setup, XML_BYTES_MAX, gar, schemas};
+use crate::{Envelope, Error, Kind, Kinds, MessageInfo, Setup, XML_BYTES_MAX, draft, gar, schemas, testing};
 use okno_client::state::Answer;
 use std::{
     collections::BTreeSet,
@@ -14,7 +14,7 @@ pub enum Command {
     /// Manages the government XML schemas, against which all outbound messages are validated
     #[command(subcommand)]
     Schemas(Schemas),
-    /// Lists and tries out data kinds
+    /// Drafts, lists, tries out and tests data kinds
     #[command(subcommand)]
     Module(Module),
     /// Manages the state address register (GAR)
@@ -35,6 +35,13 @@ pub enum Schemas {
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Module {
+    /// Drafts a module from an XML schema and sample messages: its fields, its templates and a test
+    New(draft::Options),
+    /// Runs the tests in the test.toml of one module or of all. Sends nothing
+    Test {
+        /// The code of the module
+        module: Option<String>,
+    },
     /// Lists all data kinds with their namespaces
     List,
     /// Prints the XML that a kind generates from fields, or an answer as an officer would see it. Sends
@@ -51,6 +58,9 @@ pub enum Module {
         /// An XML file with the primary content of an inbound request
         #[arg(long, value_name = "FILE", conflicts_with = "fields")]
         incoming: Option<PathBuf>,
+        /// An attachment of an answer, as XML or a ZIP archive
+        #[arg(long, value_name = "FILE", conflicts_with_all = ["fields", "answer", "incoming"])]
+        attachment: Option<PathBuf>,
     },
 }
 
@@ -120,8 +130,10 @@ impl Schemas {
                 lines.push(format!("{} is valid", file.display()));
             }
             Self::Install { folder: from } => {
-                let wanted =
-                    remote().filter(|kind| !kind.bundles_schema()).map(|kind| kind.namespace().to_owned());
+                let wanted = remote()
+                    .filter(|kind| !kind.bundles_schema())
+                    .flat_map(|kind| kind.namespaces().to_vec())
+                    .chain(remote().flat_map(|kind| kind.package_namespaces().map(str::to_owned)));
                 let done = schemas::install(from, folder(&setup.schemas, "schemas")?, &wanted.collect())?;
                 lines.extend(done.unreadable.iter().map(|message| format!("skipped {message}")));
                 lines.extend(
@@ -130,7 +142,15 @@ impl Schemas {
                         .map(|(namespace, files)| format!("installed {namespace} (files: {files})")),
                 );
                 for (namespace, why) in &done.missing {
-                    let needy: Vec<_> = remote().filter(|kind| kind.namespace() == namespace).collect();
+                    let is_served =
+                        |kind: &Kind| done.installed.iter().any(|(own, _)| kind.namespaces().contains(own));
+                    let packs = |kind: &Kind| kind.package_namespaces().any(|own| own == namespace);
+                    let needs =
+                        |kind: &&Kind| packs(kind) || (kind.namespace() == namespace && !is_served(kind));
+                    let needy: Vec<_> = remote().filter(needs).collect();
+                    if needy.is_empty() {
+                        continue;
+                    }
                     if needy.iter().all(|kind| kind.has_schema() == Ok(true)) {
                         lines.push(format!("kept {namespace}"));
                     } else {
@@ -149,8 +169,20 @@ impl Schemas {
 
 impl Module {
     fn run(&self, setup: &Setup, lines: &mut Vec<String>) -> Result<(), Error> {
+        if let Self::New(options) = self {
+            return draft::create(options, setup, lines);
+        }
         let kinds = Kinds::open(setup)?;
-        let Self::Try { kind, fields, answer, incoming } = self else {
+        if let Self::Test { module } = self {
+            let wanted =
+                kinds.iter().filter(|kind| module.as_deref().is_none_or(|code| code == kind.module()));
+            let modules: BTreeSet<_> = wanted.map(|kind| (kind.module(), kind.folder())).collect();
+            if let (Some(code), true) = (module, modules.is_empty()) {
+                return Err(Error::at(&setup.modules, format!("there is no module {code}")));
+            }
+            return testing::run(&Vec::from_iter(modules), setup, lines);
+        }
+        let Self::Try { kind, fields, answer, incoming, attachment } = self else {
             lines.extend(kinds.iter().map(|kind| match kind.is_local() {
                 true => format!("{:<28} answered here", kind.code()),
                 false => format!("{:<28} {}, schema {}", kind.code(), kind.namespace(), schema_of(kind)),
@@ -163,6 +195,12 @@ impl Module {
         })?;
         if let Some(file) = answer {
             show(&kind.answer(&text_of(file)?)?, lines);
+        } else if let Some(file) = attachment {
+            let answers = kind.read_file(&std::fs::read(file).map_err(|error| Error::at(file, error))?)?;
+            if answers.is_empty() {
+                return Err(Error::at(file, format!("{} finds nothing to read in it", kind.code())));
+            }
+            answers.iter().for_each(|answer| show(answer, lines));
         } else if let Some(file) = incoming {
             let parsed = kind.read(&text_of(file)?)?;
             lines.push(parsed.fields.to_string());
@@ -177,6 +215,13 @@ impl Module {
                 (true, _) => show(&kind.answer_locally(&fields)?, lines),
                 (_, true) => lines.push(kind.request(&fields, &about)?),
                 _ => lines.push(kind.respond(&fields, &about)?),
+            }
+            let envelope = kind.envelope(&fields, &about)?;
+            if envelope != Envelope::default() {
+                lines.push(format!("<!-- {envelope:?} -->"));
+            }
+            for document in kind.package(&fields, &about)? {
+                lines.extend([format!("<!-- {} in the package -->", document.name), document.xml]);
             }
             if !kind.is_local() && !kind.has_schema()? {
                 lines.push(format!("<!-- not checked: the schema {} is not installed -->", kind.namespace()));
@@ -208,6 +253,7 @@ fn show(answer: &Answer, lines: &mut Vec<String>) {
     }
     lines.extend(answer.charges.iter().map(|charge| format!("charge {}", serde_json::json!(charge))));
     lines.extend(answer.payments.iter().map(|payment| format!("payment {}", serde_json::json!(payment))));
+    lines.extend(answer.details.iter().map(|(name, value)| format!("detail {name} = {value}")));
     if answer.more {
         lines.push("there is a further page".to_owned());
     }

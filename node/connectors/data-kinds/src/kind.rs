@@ -32,8 +32,8 @@ pub struct Incoming {
 /// A kind of data.
 #[derive(Debug)]
 pub struct Kind {
-    declared: KindSpec,
-    module: Arc<Module>,
+    pub(crate) declared: KindSpec,
+    pub(crate) module: Arc<Module>,
     with: Value,
 }
 
@@ -59,6 +59,12 @@ impl Kind {
     /// Returns the XML namespace of the kind's requests and answers; empty for a local kind.
     pub fn namespace(&self) -> &str {
         &self.declared.connector.namespace
+    }
+
+    /// Returns the namespaces of the versions that the kind can use, the newest first. It uses the first whose
+    /// schema is installed, or else the newest.
+    pub fn namespaces(&self) -> &[String] {
+        &self.declared.connector.namespaces
     }
 
     /// The local name of a request's root element.
@@ -96,9 +102,14 @@ impl Kind {
         serde_json::to_value(&self.declared.connector.sample).unwrap_or_default()
     }
 
-    /// Returns true if the kind has a schema. Fails if the schema is broken or incomplete.
+    /// Returns true if the kind and the documents of its package have their schemas. Fails if a schema is broken or incomplete.
     pub fn has_schema(&self) -> Result<bool, Error> {
-        Ok(self.module.schemas.find(self.namespace())?.is_some())
+        for namespace in self.package_namespaces().chain([self.namespace()]) {
+            if self.module.schemas.find(namespace)?.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Returns true if the kind's module contains its schema.
@@ -112,6 +123,7 @@ impl Kind {
         self.check_fields(fields)?;
         self.write(
             self.template(&self.declared.connector.request, "request")?,
+            self.namespace(),
             fields,
             about,
             Some(self.root()),
@@ -136,7 +148,13 @@ impl Kind {
 
     /// Renders the primary content of the response to an inbound request.
     pub fn respond(&self, fields: &serde_json::Value, about: &MessageInfo) -> Result<String, Error> {
-        self.write(self.template(&self.declared.connector.respond, "respond")?, fields, about, None)
+        self.write(
+            self.template(&self.declared.connector.respond, "respond")?,
+            self.namespace(),
+            fields,
+            about,
+            None,
+        )
     }
 
     /// Reads the primary content of an answer, of at most [`crate::XML_BYTES_MAX`].
@@ -195,44 +213,55 @@ impl Kind {
         Ok(())
     }
 
-    fn context(&self) -> Vec<(&'static str, Value)> {
+    pub(crate) fn context(&self, namespace: &str) -> Vec<(&'static str, Value)> {
         vec![
             ("settings", self.module.settings.clone()),
             ("with", self.with.clone()),
-            ("ns", Value::from(self.namespace())),
+            ("ns", Value::from(namespace)),
             ("root", Value::from(self.root())),
         ]
     }
 
-    fn write(
+    /// Renders an XML template, in which `ns` is `namespace`.
+    pub(crate) fn render(
         &self,
         name: &str,
+        namespace: &str,
         fields: &serde_json::Value,
         about: &MessageInfo,
-        root: Option<&str>,
     ) -> Result<String, Error> {
         let zone = format!("{:+03}:00", self.module.offset.seconds() / 3600);
         let now = format!("{:.3}{zone}", self.module.offset.to_datetime(about.now));
         let about = serde_json::json!({ "id": about.id, "now": now, "zone": zone, "test": about.test });
-        let mut context = self.context();
+        let mut context = self.context(namespace);
         context.extend([("fields", Value::from(Serde(fields))), ("about", Value::from(Serde(&about)))]);
-        let xml = self.module.templates.write(name, Value::from_pairs(context))?;
+        self.module.templates.write(name, Value::from_pairs(context))
+    }
+
+    /// Renders one element of `namespace`, and validates it against the schema.
+    pub(crate) fn write(
+        &self,
+        name: &str,
+        namespace: &str,
+        fields: &serde_json::Value,
+        about: &MessageInfo,
+        root: Option<&str>,
+    ) -> Result<String, Error> {
+        let xml = self.render(name, namespace, fields, about)?;
         let broken = |message: String| Error::at(&self.folder().join(name), message);
         {
             let document =
                 tree::parse(&xml).map_err(|message| broken(format!("it makes no XML: {message}")))?;
             let made = document.root_element().tag_name();
-            let named =
-                made.namespace() == Some(self.namespace()) && root.is_none_or(|root| root == made.name());
+            let named = made.namespace() == Some(namespace) && root.is_none_or(|root| root == made.name());
             if !named || document.root_element().range().len() != xml.len() {
                 let expected = root.unwrap_or("one element");
                 return Err(broken(format!(
-                    "it should make {expected} of {}, and nothing around it",
-                    self.namespace()
+                    "it should make {expected} of {namespace}, and nothing around it"
                 )));
             }
         }
-        self.module.schemas.check(self.namespace(), &xml)?;
+        self.module.schemas.check(namespace, &xml)?;
         Ok(xml)
     }
 
@@ -244,7 +273,7 @@ impl Kind {
                 found: one_line(found, 200),
             });
         }
-        let mut context = self.context();
+        let mut context = self.context(self.namespace());
         context.push(("xml", tree::of(node).map_err(Error::Unreadable)?));
         reading::read(&self.module.templates, name, context)
     }

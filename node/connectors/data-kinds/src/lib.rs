@@ -5,18 +5,25 @@
 //! millisecond on a typical message.
 
 pub mod cli;
+pub mod draft;
 mod error;
+mod files;
 pub mod gar;
 mod kind;
+mod live;
 mod module;
+mod outgoing;
 mod reading;
 pub mod schemas;
 mod template;
+mod testing;
 mod tree;
 
 pub use error::Error;
 pub use kind::{Incoming, Kind, MessageInfo};
+pub use live::LiveKinds;
 pub use module::Serves;
+pub use outgoing::{Document, Envelope, zip_files};
 pub use tree::XML_BYTES_MAX;
 
 use serde::Deserialize;
@@ -62,7 +69,7 @@ impl Setup {
 /// All kinds of all modules of a folder.
 #[derive(Debug)]
 pub struct Kinds {
-    kinds: BTreeMap<String, Kind>,
+    kinds: BTreeMap<String, Arc<Kind>>,
     without_schemas: bool,
 }
 
@@ -75,22 +82,25 @@ impl Kinds {
     /// Reads every module and compiles its templates. A broken module is an error. A missing schema is not;
     /// it is looked up again for each message that needs it.
     pub fn open(setup: &Setup) -> Result<Self, Error> {
+        Self::open_with(setup, &Arc::new(gar::Register::at(setup.addresses.clone())))
+    }
+
+    fn open_with(setup: &Setup, addresses: &Arc<gar::Register>) -> Result<Self, Error> {
         let mut folders = entries(&setup.modules)?;
         folders.retain(|folder| folder.join(module::FILE).is_file());
         if folders.is_empty() || folders.len() > MODULES_MAX {
             let message = format!("expected 1 to {MODULES_MAX} folders with a {}", module::FILE);
             return Err(Error::at(&setup.modules, message));
         }
-        let addresses = Arc::new(gar::Register::at(setup.addresses.clone()));
-        let mut kinds = BTreeMap::<String, Kind>::new();
+        let mut kinds = BTreeMap::<String, Arc<Kind>>::new();
         for folder in &folders {
-            for kind in module::read(folder, setup, &addresses)? {
+            for kind in module::read(folder, setup, addresses)? {
                 if let Some(other) = kinds.get(kind.code()) {
                     let message =
                         format!("the kind {} is also in the module {}", kind.code(), other.module());
                     return Err(Error::at(folder, message));
                 }
-                kinds.insert(kind.code().to_owned(), kind);
+                kinds.insert(kind.code().to_owned(), Arc::new(kind));
             }
         }
         match setup.settings.keys().find(|code| kinds.values().all(|kind| kind.module() != *code)) {
@@ -102,12 +112,12 @@ impl Kinds {
     }
 
     pub fn get(&self, code: &str) -> Option<&Kind> {
-        self.kinds.get(code)
+        self.kinds.get(code).map(Arc::as_ref)
     }
 
     /// Iterates over the kinds in order of their codes.
     pub fn iter(&self) -> impl Iterator<Item = &Kind> {
-        self.kinds.values()
+        self.kinds.values().map(Arc::as_ref)
     }
 
     /// Fails if the messages of a kind cannot be sent, because its schema is broken, or is missing and required.

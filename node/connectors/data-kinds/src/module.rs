@@ -20,6 +20,8 @@ pub enum Serves {
     Progress,
     /// It submits the request to the cluster as an inbound message and confirms receipt.
     Letter,
+    /// It opens a case that hands out the result in the request, and attaches the request to that case.
+    Result,
 }
 
 /// The local source that answers a kind without SMEV.
@@ -67,6 +69,9 @@ pub(crate) struct Field {
 pub(crate) struct ConnectorSpec {
     /// The XML namespace of requests and answers; `{name}` is replaced by the module's setting of that name.
     pub namespace: String,
+    /// The namespace with the setting `version`, and then with `earlier_version` if the kind may fall back to it.
+    #[serde(skip)]
+    pub namespaces: Vec<String>,
     /// The request's root element.
     pub root: String,
     pub request: Option<String>,
@@ -74,6 +79,12 @@ pub(crate) struct ConnectorSpec {
     pub serves: Option<Serves>,
     pub read: Option<String>,
     pub respond: Option<String>,
+    /// The template that writes the optional elements of the SMEV envelope.
+    pub envelope: Option<String>,
+    /// The documents that go with a message in a ZIP archive, each with its signature.
+    pub package: Vec<PackageEntry>,
+    /// The template that reads the XML documents among an answer's attachments.
+    pub files: Option<String>,
     pub local: Option<Local>,
     pub feed: bool,
     /// True if a request changes nothing at the authority, so that a restored cluster may send it again.
@@ -82,6 +93,17 @@ pub(crate) struct ConnectorSpec {
     pub with: toml::Table,
     /// Sample fields for `module try`.
     pub sample: toml::Table,
+}
+
+/// A document of a package.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PackageEntry {
+    /// The file's name in the archive.
+    pub name: String,
+    pub template: String,
+    /// The namespace of the document's root element; `{name}` is replaced by the module's setting of that name.
+    pub namespace: String,
 }
 
 /// The settings, templates and schemas shared by the kinds of one module.
@@ -112,6 +134,7 @@ pub(crate) fn read(folder: &Path, setup: &Setup, addresses: &Arc<gar::Register>)
             }
         }
     }
+    let is_pinned = setup.settings.get(&file.module.code).is_some_and(|own| own.contains_key("version"));
     let hours = file.connector.get("utc_offset_hours").map_or(Some(3), toml::Value::as_integer);
     let offset = hours.and_then(|hours| Offset::from_hours(i8::try_from(hours).ok()?).ok());
     let module = Arc::new(Module {
@@ -125,16 +148,31 @@ pub(crate) fn read(folder: &Path, setup: &Setup, addresses: &Arc<gar::Register>)
     });
     let kinds = file.kind.into_iter().map(|mut kind| {
         let spec = &mut kind.connector;
-        for (key, value) in &file.connector {
-            if let Some(value) = value.as_str() {
-                spec.namespace = spec.namespace.replace(&format!("{{{key}}}"), value);
-            }
+        spec.namespaces = namespaces(&spec.namespace, &file.connector, is_pinned);
+        let installed = spec.namespaces.iter().find(|namespace| module.schemas.is_present(namespace));
+        spec.namespace = installed.or(spec.namespaces.first()).cloned().unwrap_or_default();
+        for entry in &mut spec.package {
+            // A pinned pattern has exactly one namespace.
+            entry.namespace = namespaces(&entry.namespace, &file.connector, true).concat();
         }
         check(spec, &module.templates)
             .map_err(|message| Error::at(&path, format!("kind {}: {message}", kind.code)))?;
         Ok(Kind::new(kind, Arc::clone(&module)))
     });
     kinds.collect()
+}
+
+/// Fills in the settings of a namespace. Unless the region has pinned `version`, the namespace of `earlier_version`
+/// follows, so that a module's new version does not stop a region that has only the earlier schemas.
+fn namespaces(pattern: &str, settings: &toml::Table, is_pinned: bool) -> Vec<String> {
+    let filled = |pattern: String| {
+        let texts = settings.iter().filter_map(|(key, value)| Some((key, value.as_str()?)));
+        texts.fold(pattern, |text, (key, value)| text.replace(&format!("{{{key}}}"), value))
+    };
+    let falls_back = !is_pinned && pattern.contains("{version}");
+    let earlier = settings.get("earlier_version").and_then(toml::Value::as_str).filter(|_| falls_back);
+    let earlier = earlier.map(|version| pattern.replace("{version}", version));
+    std::iter::once(pattern.to_owned()).chain(earlier).map(filled).collect()
 }
 
 fn check(spec: &ConnectorSpec, templates: &Templates) -> Result<(), String> {
@@ -154,9 +192,26 @@ fn check(spec: &ConnectorSpec, templates: &Templates) -> Result<(), String> {
     if !paired || !(requests || serves) {
         return Err("expected request and answer; or serves, read and respond; or all five".to_owned());
     }
-    let named =
-        [(&spec.request, ".xml"), (&spec.respond, ".xml"), (&spec.answer, ".j2"), (&spec.read, ".j2")];
-    for (name, ending) in named {
+    for (place, entry) in spec.package.iter().enumerate() {
+        let is_repeated = spec.package[..place].iter().any(|other| other.name == entry.name);
+        if entry.name.is_empty() || is_repeated || entry.namespace.is_empty() || entry.namespace.contains('{')
+        {
+            return Err(format!(
+                "package: {} needs a name of its own and a complete namespace",
+                entry.template
+            ));
+        }
+    }
+    let named = [
+        (spec.request.as_ref(), ".xml"),
+        (spec.respond.as_ref(), ".xml"),
+        (spec.envelope.as_ref(), ".xml"),
+        (spec.answer.as_ref(), ".j2"),
+        (spec.read.as_ref(), ".j2"),
+        (spec.files.as_ref(), ".j2"),
+    ];
+    let packed = spec.package.iter().map(|entry| (Some(&entry.template), ".xml"));
+    for (name, ending) in named.into_iter().chain(packed) {
         match name {
             Some(name) if !name.ends_with(ending) => return Err(format!("{name} should end in {ending}")),
             Some(name) if !templates.has(name) => {

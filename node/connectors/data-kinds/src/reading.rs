@@ -28,20 +28,35 @@ struct AnswerBuilder {
 
 type CallResult = Result<(), minijinja::Error>;
 
+/// Runs a template that must recognise its XML.
 pub(crate) fn read(
+    templates: &Templates,
+    name: &str,
+    context: Vec<(&'static str, Value)>,
+) -> Result<Incoming, Error> {
+    let incoming = run(templates, name, context)?;
+    if incoming.answer.summary.is_empty() {
+        return Err(Error::Unreadable(format!("шаблон {name} не нашёл в сообщении ничего знакомого")));
+    }
+    Ok(incoming)
+}
+
+/// Runs a template. The summary is empty if the template did not recognise its XML.
+pub(crate) fn run(
     templates: &Templates,
     name: &str,
     mut context: Vec<(&'static str, Value)>,
 ) -> Result<Incoming, Error> {
     let builder = Arc::new(Mutex::new(AnswerBuilder::default()));
     type Call = fn(&mut AnswerBuilder, &Value, &Value) -> CallResult;
-    let calls: [(&str, Call); 9] = [
+    let calls: [(&str, Call); 10] = [
         ("summary", |builder, text, _| builder.conclude(Outcome::Data, text)),
         ("no_data", |builder, text, _| builder.conclude(Outcome::NoData, text)),
         ("refused", |builder, text, _| builder.conclude(Outcome::Refused, text)),
         ("section", AnswerBuilder::section),
         ("row", AnswerBuilder::row),
         ("field", AnswerBuilder::field),
+        ("detail", AnswerBuilder::detail),
         ("charge", |builder, charge, _| typed(charge).map(|charge| builder.answer.charges.push(charge))),
         ("payment", |builder, payment, _| {
             typed(payment).map(|payment| builder.answer.payments.push(payment))
@@ -66,9 +81,6 @@ pub(crate) fn read(
     templates.run(name, Value::from_pairs(context)).map_err(Error::Unreadable)?;
     let AnswerBuilder { mut answer, fields, .. } =
         std::mem::take(&mut *builder.lock().unwrap_or_else(PoisonError::into_inner));
-    if answer.summary.is_empty() {
-        return Err(Error::Unreadable(format!("шаблон {name} не нашёл в сообщении ничего знакомого")));
-    }
     answer.sections.retain(|section| !section.rows.is_empty());
     Ok(Incoming { fields: fields.into(), answer })
 }
@@ -92,6 +104,15 @@ impl AnswerBuilder {
         let value = text(value, VALUE_MAX);
         if !value.is_empty() {
             section.rows.push(Row { label: text(label, LINE_MAX), value });
+        }
+        Ok(())
+    }
+
+    /// Offers a value for a detail of the case, unless the value is empty.
+    fn detail(&mut self, name: &Value, value: &Value) -> CallResult {
+        let value = text(value, VALUE_MAX);
+        if !value.is_empty() {
+            self.answer.details.insert(text(name, LINE_MAX), value);
         }
         Ok(())
     }

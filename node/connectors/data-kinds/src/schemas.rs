@@ -14,12 +14,14 @@ use std::{
 };
 use uppsala::XsdValidator;
 
-const XS: &str = "http://www.w3.org/2001/XMLSchema";
+pub(crate) const XS: &str = "http://www.w3.org/2001/XMLSchema";
 const SCHEMA_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// Limit on the files and folders scanned for one installation.
 const FILES_MAX: usize = 20_000;
 /// Number of validation errors reported for one message.
 const ERRORS_REPORTED: usize = 3;
+/// The words by which the library reports a violation of `length`, `minLength` or `maxLength`.
+const LENGTH_FAULT: &str = "Value length ";
 
 /// The schemas that one module's messages are checked against.
 pub(crate) struct SchemaSet {
@@ -55,6 +57,12 @@ impl SchemaSet {
         self.own.contains_key(namespace)
     }
 
+    /// Returns true if the module has a schema of this namespace, or one is installed. It may still be broken.
+    pub fn is_present(&self, namespace: &str) -> bool {
+        self.is_own(namespace)
+            || self.installed.as_ref().is_some_and(|folder| folder.join(file_name(namespace, "")).is_file())
+    }
+
     pub fn find(&self, namespace: &str) -> Result<Option<Arc<XsdValidator>>, Error> {
         let mut compiled = self.compiled.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = compiled.get(namespace) {
@@ -78,12 +86,32 @@ impl SchemaSet {
                 Err(Error::SchemaMissing { namespace: namespace.to_owned() })
             };
         };
-        let document = uppsala::parse(xml).map_err(|error| Error::Invalid(error.to_string()))?;
-        let faults = validator.validate(&document);
+        let validate = |xml: &str| match uppsala::parse(xml) {
+            Ok(document) => Ok(validator.validate(&document)),
+            Err(error) => Err(Error::Invalid(error.to_string())),
+        };
+        let mut faults = validate(xml)?;
+        // The library measures values in bytes, so it would refuse Russian text of half the allowed length.
+        if faults.iter().any(|fault| fault.message.contains(LENGTH_FAULT)) {
+            faults.retain(|fault| !fault.message.contains(LENGTH_FAULT));
+            let narrow = validate(&with_ascii_values(xml).map_err(Error::Invalid)?)?;
+            faults.extend(narrow.into_iter().filter(|fault| fault.message.contains(LENGTH_FAULT)));
+        }
         let message: Vec<_> =
             faults.iter().take(ERRORS_REPORTED).map(|fault| one_line(&fault.message, 300)).collect();
         if message.is_empty() { Ok(()) } else { Err(Error::Invalid(message.join("; "))) }
     }
+}
+
+/// Replaces each character of a document's values that is not ASCII, so that their lengths in bytes and in
+/// characters are equal.
+fn with_ascii_values(xml: &str) -> Result<String, String> {
+    let document = tree::parse(xml)?;
+    let texts = document.descendants().filter(|node| node.is_text()).map(|node| node.range());
+    let attributes = document.descendants().flat_map(|node| node.attributes()).map(|one| one.range_value());
+    let mut is_value = vec![false; xml.len()];
+    texts.chain(attributes).for_each(|place| is_value[place].fill(true));
+    Ok(xml.char_indices().map(|(at, c)| if is_value[at] && !c.is_ascii() { 'x' } else { c }).collect())
 }
 
 /// Validates any XML document against the schemas installed in `folder`.
@@ -96,16 +124,49 @@ pub fn check(folder: &Path, xml: &str) -> Result<(), Error> {
 
 fn compile(path: &Path) -> Result<XsdValidator, Error> {
     let head = Schema::read(path)?;
+    head.check_local()?;
     let mut seen = BTreeSet::from([head.path.clone()]);
     let mut open: Vec<_> = head.links.iter().filter_map(|link| link.resolve(path)).collect();
     while let Some(next) = open.pop() {
         let schema = Schema::read(&next)?;
+        schema.check_local()?;
         if seen.insert(schema.path.clone()) {
             open.extend(schema.links.iter().filter_map(|link| link.resolve(&next)));
         }
     }
-    let document = uppsala::parse(&head.text).map_err(|error| Error::at(path, error))?;
+    let text = with_dependents_first(&head)?;
+    let document = uppsala::parse(&text).map_err(|error| Error::at(path, error))?;
     XsdValidator::from_schema_with_base_path(&document, Some(path)).map_err(|error| Error::at(path, error))
+}
+
+/// Counts the files that a schema's links lead to, directly or not, and the schema itself.
+fn files_reached(path: PathBuf) -> Result<usize, Error> {
+    let (mut seen, mut open) = (BTreeSet::new(), vec![path]);
+    while let Some(next) = open.pop() {
+        if seen.insert(next.clone()) {
+            open.extend(Schema::read(&next)?.links.iter().filter_map(|link| link.resolve(&next)));
+        }
+    }
+    Ok(seen.len())
+}
+
+/// Returns a schema's text with each import before the imports that it depends on. The library loads a file only once,
+/// so a schema would otherwise lack the groups of a file that an earlier import has loaded.
+fn with_dependents_first(head: &Schema) -> Result<String, Error> {
+    let document = tree::parse(&head.text).map_err(|message| Error::at(&head.path, message))?;
+    let mut imports = Vec::new();
+    for node in document.root_element().children().filter(|node| node.has_tag_name((XS, "import"))) {
+        let link = head.links.iter().find(|link| node.range().contains(&link.place.start));
+        let reached = link.and_then(|link| link.resolve(&head.path)).map(files_reached).transpose()?;
+        imports.push((node.range(), reached));
+    }
+    let mut sorted = imports.clone();
+    sorted.sort_by_key(|(_, reached)| std::cmp::Reverse(*reached));
+    let mut text = head.text.clone();
+    for ((place, _), (source, _)) in imports.into_iter().zip(sorted).rev() {
+        text.replace_range(place, &head.text[source]);
+    }
+    Ok(text)
 }
 
 /// One `.xsd` file.
@@ -127,31 +188,67 @@ struct Link {
 }
 
 impl Link {
+    /// Returns the location if it is a network address.
+    fn remote(&self) -> Option<&str> {
+        self.location.as_deref().filter(|location| location.contains("://") && !location.starts_with("file:"))
+    }
+
+    /// Returns the local file that the link names. A network address names none.
     fn resolve(&self, file: &Path) -> Option<PathBuf> {
+        if self.remote().is_some() {
+            return None;
+        }
         let path = file.parent()?.join(self.location.as_ref()?.replace('\\', "/"));
         Some(path.canonicalize().unwrap_or(path))
     }
 }
 
+/// Reads a schema or a message in the encoding that its BOM or declaration gives, and removes the declaration.
+pub(crate) fn read_xml(path: &Path) -> Result<String, Error> {
+    let fault = |error: std::io::Error| Error::at(path, error);
+    if path.is_dir() {
+        return Err(Error::at(path, "it is a folder; name a file"));
+    }
+    if path.metadata().map_err(fault)?.len() > SCHEMA_BYTES_MAX {
+        return Err(Error::at(path, format!("more than {SCHEMA_BYTES_MAX} bytes")));
+    }
+    let bytes = std::fs::read(path).map_err(fault)?;
+    let opening = String::from_utf8_lossy(&bytes[..bytes.len().min(100)]).to_lowercase();
+    let encoding =
+        if opening.contains("windows-1251") { encoding_rs::WINDOWS_1251 } else { encoding_rs::UTF_8 };
+    let (text, _, damaged) = encoding.decode(&bytes);
+    if damaged {
+        return Err(Error::at(path, format!("it is not in {}", encoding.name())));
+    }
+    let text =
+        text.strip_prefix("<?xml ").and_then(|rest| rest.split_once("?>")).map_or(&*text, |(_, rest)| rest);
+    Ok(text.to_owned())
+}
+
+/// Returns the reason for refusing a schema that refers to a network address.
+fn needs_network(schema: &Path, address: &str) -> String {
+    format!(
+        "{} imports {} from the network, and nothing is fetched",
+        schema.display(),
+        one_line(address, 300)
+    )
+}
+
 impl Schema {
+    /// Fails if the schema refers to a network address, which the validation library would silently skip.
+    fn check_local(&self) -> Result<(), Error> {
+        match self.links.iter().find_map(Link::remote) {
+            Some(address) => Err(Error::Setup(format!(
+                "{}: name a file in the same folder instead",
+                needs_network(&self.path, address)
+            ))),
+            None => Ok(()),
+        }
+    }
+
     fn read(path: &Path) -> Result<Self, Error> {
-        let fault = |error: std::io::Error| Error::at(path, error);
-        if path.metadata().map_err(fault)?.len() > SCHEMA_BYTES_MAX {
-            return Err(Error::at(path, format!("more than {SCHEMA_BYTES_MAX} bytes")));
-        }
-        let bytes = std::fs::read(path).map_err(fault)?;
-        let opening = String::from_utf8_lossy(&bytes[..bytes.len().min(100)]).to_lowercase();
-        let encoding =
-            if opening.contains("windows-1251") { encoding_rs::WINDOWS_1251 } else { encoding_rs::UTF_8 };
-        let (text, _, damaged) = encoding.decode(&bytes);
-        if damaged {
-            return Err(Error::at(path, format!("it is not in {}", encoding.name())));
-        }
-        let text = text
-            .strip_prefix("<?xml ")
-            .and_then(|rest| rest.split_once("?>"))
-            .map_or(&*text, |(_, rest)| rest);
-        let text = with_patterns_joined(text).map_err(|message| Error::at(path, message))?;
+        let text = with_patterns_joined(&read_xml(path)?).and_then(|text| with_lone_choices_unwrapped(&text));
+        let text = text.map_err(|message| Error::at(path, message))?;
         let document = tree::parse(&text).map_err(|message| Error::at(path, message))?;
         let root = document.root_element();
         if !root.has_tag_name((XS, "schema")) {
@@ -170,7 +267,7 @@ impl Schema {
             })
         });
         Ok(Self {
-            path: path.canonicalize().map_err(fault)?,
+            path: path.canonicalize().map_err(|error| Error::at(path, error))?,
             namespace: root.attribute("targetNamespace").unwrap_or_default().to_owned(),
             links: links.collect(),
             text: text.clone(),
@@ -196,6 +293,38 @@ fn with_patterns_joined(text: &str) -> Result<String, String> {
     let mut text = text.to_owned();
     for (place, all) in changes {
         text.replace_range(place, &all);
+    }
+    Ok(text)
+}
+
+/// Replaces a sequence that may be absent and holds only a choice by that choice, which means the same. The library
+/// demands a choice even if the sequence around it is optional.
+fn with_lone_choices_unwrapped(text: &str) -> Result<String, String> {
+    let document = tree::parse(text)?;
+    let mut changes: Vec<(Range<usize>, String)> = Vec::new();
+    for sequence in document.descendants().filter(|node| node.has_tag_name((XS, "sequence"))) {
+        let within = |name: &str| sequence.parent().is_some_and(|parent| parent.has_tag_name((XS, name)));
+        let may_be_absent =
+            within("group") || (within("sequence") && sequence.attribute("minOccurs") == Some("0"));
+        let mut parts =
+            sequence.children().filter(|node| node.is_element() && !node.has_tag_name((XS, "annotation")));
+        let (Some(choice), None, true) = (parts.next(), parts.next(), may_be_absent) else { continue };
+        if !choice.has_tag_name((XS, "choice")) || choice.attributes().next().is_some() {
+            continue;
+        }
+        let (outer, inner) = (sequence.range(), choice.range());
+        let name_length = text[inner.clone()].find(|c: char| c.is_whitespace() || matches!(c, '>' | '/'));
+        let name = inner.start..inner.start + name_length.unwrap_or_default();
+        let start: Vec<&str> = std::iter::once(name.clone())
+            .chain(sequence.attributes().map(|one| one.range()))
+            .map(|place| &text[place])
+            .collect();
+        changes.extend([(outer.start..name.end, start.join(" ")), (inner.end..outer.end, String::new())]);
+    }
+    changes.sort_by_key(|(place, _)| std::cmp::Reverse(place.start));
+    let mut text = text.to_owned();
+    for (place, replacement) in changes {
+        text.replace_range(place, &replacement);
     }
     Ok(text)
 }
@@ -238,6 +367,20 @@ pub struct Installed {
 /// with all that it imports into `to`. A namespace that lacks a part is not installed at all.
 pub fn install(from: &Path, to: &Path, wanted: &BTreeSet<String>) -> Result<Installed, Error> {
     let mut done = Installed::default();
+    let schemas = scan(from, &mut done.unreadable)?;
+    let heads: Vec<_> = heads(&schemas).collect();
+    std::fs::create_dir_all(to).map_err(|error| Error::at(to, error))?;
+    for namespace in wanted {
+        match gather(namespace, &schemas, &heads, from).and_then(|files| write(&files, to)) {
+            Ok(files) => done.installed.push((namespace.clone(), files)),
+            Err(why) => done.missing.push((namespace.clone(), why)),
+        }
+    }
+    Ok(done)
+}
+
+/// Reads the schemas in `from` and its folders, and appends to `unreadable` why others cannot be read.
+fn scan(from: &Path, unreadable: &mut Vec<String>) -> Result<Vec<Schema>, Error> {
     let mut schemas = Vec::new();
     let (mut open, mut scanned) = (crate::entries(from)?, 0);
     while let Some(path) = open.pop() {
@@ -252,19 +395,39 @@ pub fn install(from: &Path, to: &Path, wanted: &BTreeSet<String>) -> Result<Inst
         } else if is_schema(&path) {
             match Schema::read(&path) {
                 Ok(schema) => schemas.push(schema),
-                Err(error) => done.unreadable.push(error.to_string()),
+                Err(error) => unreadable.push(error.to_string()),
             }
         }
     }
-    let heads: Vec<_> = heads(&schemas).collect();
-    std::fs::create_dir_all(to).map_err(|error| Error::at(to, error))?;
-    for namespace in wanted {
-        match gather(namespace, &schemas, &heads, from).and_then(|files| write(&files, to)) {
-            Ok(files) => done.installed.push((namespace.clone(), files)),
-            Err(why) => done.missing.push((namespace.clone(), why)),
-        }
+    Ok(schemas)
+}
+
+/// Returns the namespace of the schema in this file, and the names and texts of all files that it needs, itself
+/// first. An import whose location is wrong or remote is looked up in the schema's folder.
+pub(crate) fn bundle(path: &Path) -> Result<(String, Vec<(String, String)>), Error> {
+    let head = Schema::read(path)?;
+    let (namespace, folder) = (head.namespace.clone(), head.path.parent().unwrap_or(path).to_owned());
+    if namespace.is_empty() {
+        return Err(Error::at(path, "it has no target namespace, so SMEV cannot carry its messages"));
     }
-    Ok(done)
+    let (mut schemas, mut next, mut complete) = (vec![head], 0, true);
+    while let Some(schema) = schemas.get(next) {
+        let targets: Vec<_> = schema.links.iter().map(|link| link.resolve(&schema.path)).collect();
+        for target in targets {
+            match target.filter(|target| target.is_file()) {
+                Some(target) if schemas.iter().any(|known| known.path == target) => {}
+                Some(target) => schemas.push(Schema::read(&target)?),
+                None => complete = false,
+            }
+        }
+        next += 1;
+    }
+    if !complete {
+        schemas.extend(scan(&folder, &mut Vec::new())?);
+    }
+    let heads: Vec<_> = schemas.iter().take(1).chain(heads(&schemas)).collect();
+    let files = gather(&namespace, &schemas, &heads, &folder).map_err(Error::Setup)?;
+    Ok((namespace, files))
 }
 
 /// Collects the names and texts of all files that a namespace needs, its top-level schema first.
@@ -300,11 +463,23 @@ fn gather(
                 Some(imported) => {
                     named.filter(|other| other.namespace == *imported).or_else(|| head_of(imported))
                 }
-                None => named,
+                // A local copy of an included file has the name that ends its address.
+                None => named.or_else(|| {
+                    let name = link.remote()?.rsplit('/').next()?;
+                    schemas.iter().find(|other| other.path.file_name().is_some_and(|own| own == name))
+                }),
             };
             let lacks = link.namespace.as_ref().or(link.location.as_ref()).cloned().unwrap_or_default();
-            let other = found
-                .ok_or_else(|| format!("{} needs {lacks}, which is not there", schema.path.display()))?;
+            let other = found.ok_or_else(|| match link.remote() {
+                Some(address) => {
+                    format!(
+                        "{}: save that file in {} and try again",
+                        needs_network(&schema.path, address),
+                        from.display()
+                    )
+                }
+                None => format!("{} needs {lacks}, which is not there", schema.path.display()),
+            })?;
             let part = other.path.file_stem().filter(|_| link.namespace.is_none()).unwrap_or_default();
             let name =
                 file_name(link.namespace.as_ref().unwrap_or(&schema.namespace), &part.to_string_lossy());

@@ -4,7 +4,7 @@ use crate::{Error, error::one_line};
 use minijinja::{AutoEscape, Environment, ErrorKind, Output, State, UndefinedBehavior, Value};
 use std::{io, path::Path};
 
-const TEMPLATE_BYTES_MAX: u64 = 256 * 1024;
+pub(crate) const TEMPLATE_BYTES_MAX: u64 = 256 * 1024;
 /// Limit on a template's output. A channel message body has at most 64 KiB, and escaping can turn one byte
 /// into six.
 const OUTPUT_BYTES_MAX: usize = 1024 * 1024;

@@ -85,6 +85,25 @@ impl Element {
         })
     }
 
+    /// Appends the path and the text of every attribute and descendant, except the children and `@attributes`
+    /// that `known` names.
+    fn rest(&self, prefix: &str, known: &[&str], found: &mut Vec<Value>) {
+        let pair = |name: &str, text: &str| {
+            Value::from(vec![Value::from(format!("{prefix}{name}")), Value::from(text)])
+        };
+        for (name, text) in &self.attributes {
+            if !known.contains(&format!("@{name}").as_str()) {
+                found.push(pair(name, text));
+            }
+        }
+        for child in self.children.iter().filter(|child| !known.contains(&child.name.as_str())) {
+            if !child.text.is_empty() {
+                found.push(pair(&child.name, &child.text));
+            }
+            child.rest(&format!("{prefix}{}/", child.name), &[], found);
+        }
+    }
+
     fn text_at<'a>(self: &'a Arc<Self>, path: &str) -> Option<&'a str> {
         let Some((path, name)) = path.split_once('@') else {
             return self.all(path).first().map(|element| element.text.as_str());
@@ -118,6 +137,12 @@ impl Object for Element {
             "all" => {
                 let (path,): (&str,) = from_args(args)?;
                 Ok(Value::from(self.all(path).into_iter().map(value).collect::<Vec<_>>()))
+            }
+            "rest" => {
+                let known: Vec<&str> = args.iter().filter_map(Value::as_str).collect();
+                let mut found = Vec::new();
+                self.rest("", &known, &mut found);
+                Ok(Value::from(found))
             }
             "one" => {
                 let (path,): (&str,) = from_args(args)?;

@@ -143,6 +143,12 @@ pub fn cut(mut text: String, most: usize) -> String {
     text
 }
 
+/// Joins a sentence in Russian for officers and the technical details for administrators into the reason of a
+/// failure. Pages show the sentence and fold the details.
+pub fn explained(sentence: &str, details: &str) -> String {
+    format!("{}. Подробности: {details}", sentence.trim_end_matches('.'))
+}
+
 /// Returns true for the Unicode line and paragraph separators, which are not control characters.
 fn is_break(letter: char) -> bool {
     matches!(letter, '\u{2028}' | '\u{2029}')

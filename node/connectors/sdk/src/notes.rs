@@ -50,7 +50,7 @@ fn bytes(note: &Said) -> usize {
         Said::Leaves(leaves) => leaves.body.len(),
         Said::Answer(came) => came.body.as_ref().map_or(0, |body| body.len()),
         Said::Letter(came) => came.body.len(),
-        Said::Find(_) | Said::Poll(_) => 0,
+        Said::Find(_) | Said::Poll(_) | Said::Recovered(_) => 0,
     }
 }
 

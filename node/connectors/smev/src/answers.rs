@@ -5,23 +5,26 @@ use crate::{
     Connector, Transient,
     fault::{Fault, Reaction},
     ids,
-    receive::{TEXT_MAX, UNREADABLE, VerifiedMessage, as_signed, content},
+    receive::{TEXT_MAX, UNREADABLE, UNREADABLE_PREFIX, VerifiedMessage, as_signed, content},
+    settings::{GMP, StatusCodes},
     xml::{self, Invalid},
 };
 use okno_client::{
     state::{Answer, Outcome},
     v1::{self, AnswerEffect as Effect, message_note::Said},
 };
-use okno_data_kinds::Kind;
 use roxmltree::Node;
 
-/// The SMEV statuses after which no answer will come.
-const FINAL: &[&str] = &[
-    "requestIsRejectedBySmev",
-    "responseIsRejectedBySmev",
-    "cancelled",
-    "messageIsArchived",
-    "doesNotExist",
+/// The SMEV statuses after which an answer may still come. Any other status, known or not, ends the request.
+const INTERIM: &[&str] = &[
+    "requestIsQueued",
+    "requestIsAcceptedBySmev",
+    "requestIsProcessed",
+    "underProcessing",
+    "responseIsQueued",
+    "responseIsAcceptedBySmev",
+    "responseIsProcessed",
+    "messageIsDelivered",
 ];
 
 fn answer_with(outcome: Outcome, summary: String) -> Answer {
@@ -50,13 +53,14 @@ impl Connector {
             return Ok(Ok(()));
         }
         let refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
-        if refused && self.kinds.get(&found.kind).is_some_and(Kind::is_feed) {
+        if refused && self.kinds.get(&found.kind).is_some_and(|kind| kind.is_feed()) {
             effect = Effect::Bury;
         }
         answer.attachments = match self.unpack(incoming.signed, incoming.parts).await? {
             Ok(attachments) => attachments,
             Err(forged) => return Ok(Err(forged)),
         };
+        self.read_files(&found.kind, &mut answer).await?;
         answer.summary = xml::one_line(&answer.summary, TEXT_MAX);
         answer.signed_by = self.signed_by(incoming).await?;
         answer.test = is_known && ids::is_test(&outside_id);
@@ -64,7 +68,8 @@ impl Connector {
         self.park_if_lost(incoming, &answer).await?;
         if unreadable {
             // The officer sees the request fail; parking the message informs the operator.
-            self.park(&format!("unreadable:{answer_id}"), UNREADABLE, answer.clone(), incoming.reply).await?;
+            self.park(&format!("{UNREADABLE_PREFIX}{answer_id}"), UNREADABLE, answer.clone(), incoming.reply)
+                .await?;
         }
         let text = answer.summary.clone();
         let kept = self.to_body(answer, Some(incoming.reply), &[]).await?;
@@ -78,6 +83,21 @@ impl Connector {
         };
         self.notes.say(Said::Answer(note)).await?;
         Ok(Ok(()))
+    }
+
+    /// Records an answer that was unreadable at first. Its request has ended, so the case gets it as an inbound
+    /// message. The inner error means that it is still unusable.
+    pub(crate) async fn answer_again(
+        &self,
+        incoming: VerifiedMessage<'_, '_>,
+    ) -> Result<Result<(), Invalid>, Transient> {
+        let id = format!("{}:reread", incoming.id);
+        let find = v1::FindMessage { outside_id: incoming.signed.original(), answer_id: id.clone() };
+        let kind = self.notes.say(Said::Find(find)).await?.kind;
+        if let Err(why) = self.interpret(incoming, &kind) {
+            return Ok(Err(Invalid(why)));
+        }
+        self.answer(VerifiedMessage { id: &id, ..incoming }).await
     }
 
     /// Determines a message's effect on its request and the answer to display. `kind` is the request's data
@@ -105,21 +125,35 @@ impl Connector {
 
     fn of_provider(&self, status: Node<'_, '_>, kind: &str) -> (Effect, Answer) {
         let code = xml::text_of(status, "StatusCode");
-        let codes = self.smev.status.iter().find(|codes| kind.starts_with(&codes.kinds));
-        let effect = match codes.zip(code.parse::<i64>().ok()) {
-            Some((codes, code)) if codes.again.contains(&code) => Effect::Again,
-            Some((codes, code)) if codes.rejected.contains(&code) => Effect::Reject,
-            Some((codes, code)) if codes.operator.contains(&code) => Effect::Bury,
-            _ => Effect::Progress,
-        };
+        let effect = status_effect(&self.smev.status, kind, code.parse().ok());
         let outcome = if effect == Effect::Progress { Outcome::Data } else { Outcome::Refused };
         (effect, answer_with(outcome, format!("{} (код {code})", xml::text_of(status, "StatusDescription"))))
     }
 }
 
+/// Returns the effect of a provider's `RequestStatus`. `code` is `None` if it is not a number.
+fn status_effect(table: &[StatusCodes], kind: &str, code: Option<i64>) -> Effect {
+    let unlisted = StatusCodes::default();
+    let codes = table.iter().find(|codes| kind.starts_with(&codes.kinds)).unwrap_or(&unlisted);
+    let is_in = |list: &[i64]| code.is_some_and(|code| list.contains(&code));
+    // Every status in the Treasury's guides reports an error.
+    let progress = codes.progress.as_deref().or(kind.starts_with(GMP).then_some(&[0_i64][..]));
+    if is_in(&codes.again) {
+        Effect::Again
+    } else if is_in(&codes.rejected) {
+        Effect::Reject
+    } else if is_in(&codes.operator) {
+        Effect::Bury
+    } else if progress.is_none_or(is_in) {
+        Effect::Progress
+    } else {
+        Effect::Reject
+    }
+}
+
 fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
     let (category, fault) = (xml::text_of(status, "StatusCategory"), Fault::of_status(status));
-    if !FINAL.contains(&category.as_str()) {
+    if INTERIM.contains(&category.as_str()) {
         return (
             Effect::Progress,
             answer_with(Outcome::Data, format!("Запрос в СМЭВ ({category}) {}", fault.text)),
@@ -152,4 +186,38 @@ fn rejected(provided: Node<'_, '_>) -> (Effect, Answer) {
     let details: Vec<String> =
         reasons.iter().map(|(code, description)| format!("{description} ({code})")).collect();
     (Effect::Reject, answer_with(Outcome::Refused, format!("Ведомство отказало: {}", details.join("; "))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::Smev;
+
+    #[test]
+    fn an_unlisted_code_ends_a_request_if_the_interim_codes_are_known() {
+        let mut table = Smev::default().status;
+        table.push(StatusCodes { kinds: "egrn.".into(), progress: Some(vec![7]), ..StatusCodes::default() });
+        for (kind, code, expected) in [
+            ("gmp.payments-by-uin", Some(234), Effect::Reject),
+            ("gmp.payments-by-uin", None, Effect::Reject),
+            ("gmp.payments-by-uin", Some(1), Effect::Again),
+            ("gmp.payments-by-uin", Some(31), Effect::Bury),
+            ("egrn.extract", Some(7), Effect::Progress),
+            ("egrn.extract", Some(8), Effect::Reject),
+            ("fns.egrul", Some(234), Effect::Progress),
+        ] {
+            assert_eq!(status_effect(&table, kind, code), expected, "{kind} {code:?}");
+        }
+        assert_eq!(status_effect(&[], "gmp.payments-by-uin", Some(234)), Effect::Reject);
+    }
+
+    #[test]
+    fn an_unknown_status_of_smev_ends_a_request() {
+        let effect = |category: &str| {
+            let text = format!("<Status><StatusCategory>{category}</StatusCategory></Status>");
+            of_smev(xml::parse(text.as_bytes()).unwrap().root_element()).0
+        };
+        assert_eq!(effect("underProcessing"), Effect::Progress);
+        assert_eq!([effect("messageIsArchived"), effect("requestIsLost")], [Effect::Reject; 2]);
+    }
 }

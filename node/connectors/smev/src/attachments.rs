@@ -21,7 +21,7 @@ use okno_connectors::{Message, Work};
 use okno_mtom::Parts;
 use okno_signing::{Reason, streebog256};
 use roxmltree::Node;
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// Limit on the attachments of one message. With the two envelopes and an oversized answer, this is the most
 /// files that a channel body may refer to.
@@ -180,6 +180,7 @@ impl Connector {
             let fault = format!("ещё {} вложений не сохранены отдельно", headers.len() - ATTACHMENTS_MAX);
             attachments.push(Attachment { name: "…".into(), fault, ..Attachment::default() });
         }
+        attachments.extend(unlisted(signed, &headers));
         Ok(Ok(attachments))
     }
 
@@ -210,8 +211,9 @@ impl Connector {
         }
         if let Some(signature) = xml::child(header, "SignaturePKCS7") {
             let signature = xml::binary(signature).unwrap_or_default();
-            match self.verify_detached(bytes, &signature).await? {
-                Ok(name) => attachment.signed_by = name,
+            // Any other fault, such as a missing revocation list, only marks the file.
+            match self.signer.try_verify_cms(bytes, &signature).await?.map_err(|refusal| refusal.reason) {
+                Ok(verified) => attachment.signed_by = verified.name,
                 Err(Reason::Mismatch) => return Ok(false),
                 Err(reason) => attachment.fault = dsig::in_russian(reason),
             }
@@ -250,10 +252,24 @@ impl Connector {
     }
 }
 
+/// Describes the first file in the message that no signed header lists. Anyone could have added it, so it is not
+/// stored with the answer.
+fn unlisted(signed: Signed<'_, '_>, headers: &[Node<'_, '_>]) -> Option<Attachment> {
+    let known: BTreeSet<String> = headers.iter().map(|header| xml::text_of(*header, "contentId")).collect();
+    let contents = listed(Some(signed.holder), "AttachmentContentList", "AttachmentContent");
+    let id =
+        contents.into_iter().map(|content| xml::text_of(content, "Id")).find(|id| !known.contains(id))?;
+    let fault = "файл не указан в подписанной части сообщения".to_owned();
+    Some(Attachment { name: safe_name(&id), fault, ..Attachment::default() })
+}
+
 /// Returns the bytes of an attachment inside the message, from base64 or an MTOM part.
 fn inline_content(signed: Signed<'_, '_>, id: &str, parts: &Parts) -> Result<Bytes, &'static str> {
     let contents = listed(Some(signed.holder), "AttachmentContentList", "AttachmentContent");
-    let content = contents.into_iter().find(|content| xml::text_of(*content, "Id") == id);
+    let mut named = contents.into_iter().filter(|content| xml::text_of(*content, "Id") == id);
+    let (content, None) = (named.next(), named.next()) else {
+        return Err("в сообщении два файла с одним именем");
+    };
     let missing = "содержимого файла нет в сообщении";
     let content = content.and_then(|content| xml::child(content, "Content")).ok_or(missing)?;
     match xml::child(content, "Include") {

@@ -132,6 +132,9 @@ pub(crate) fn in_russian(reason: okno_signing::Reason) -> String {
         Reason::NotYetValid => "срок действия сертификата не начался",
         Reason::Revoked => "сертификат отозван",
         Reason::WrongUsage => "сертификат не предназначен для подписи",
+        Reason::RevocationUnknown => {
+            "подпись пока не проверена: нет действующего списка отозванных сертификатов"
+        }
         _ => "подпись неверна",
     };
     format!("{why} ({reason})")

@@ -6,10 +6,13 @@ use crate::{
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use jiff::Timestamp;
+use okno_data_kinds::Envelope;
 
 pub const SOAP: &str = "http://schemas.xmlsoap.org/soap/envelope/";
 /// The common prefix of SMEV's own XML namespaces.
 pub const TYPES: &str = "urn://x-artefacts-smev-gov-ru/services/message-exchange/types/";
+/// The name of a request's routing, which has its own signature but is no operation.
+const ROUTING: &str = "Routing";
 
 /// Builds operations, using the settings common to all of a connector's envelopes.
 #[derive(Debug, Clone, Copy)]
@@ -30,6 +33,8 @@ pub struct Unsigned {
     element: String,
     /// The attachment contents, placed between the element and the signature.
     contents: String,
+    /// The signed routing, placed after the signature.
+    routing: String,
 }
 
 /// An outbound request to an authority.
@@ -41,11 +46,24 @@ pub struct Request<'a> {
     /// The XML of an officer's `ds:Signature` over `content`, or empty if there is none.
     pub personal_signature: &'a str,
     pub attachments: &'a [Attached],
+    pub package: Option<&'a Package>,
+    /// The optional elements that the request's kind fills in.
+    pub options: Option<&'a Envelope>,
+    /// The XML of the signed `Routing`, or empty if there is none.
+    pub routing: &'a str,
     pub end_of_life: Option<Timestamp>,
     pub test: bool,
 }
 
-/// A file that goes with a request.
+/// A ZIP archive of documents that a kind has generated, and of their signatures.
+#[derive(Debug, Clone)]
+pub struct Package {
+    pub file: Attached,
+    /// The name and the namespace of each document.
+    pub entries: Vec<(String, String)>,
+}
+
+/// A file that goes with a message.
 #[derive(Debug, Clone)]
 pub struct Attached {
     pub name: String,
@@ -73,6 +91,8 @@ pub enum Response {
     Content(String),
     /// A rejection, with one of SMEV's four reason codes (such as `NO_DATA`) and a description.
     Rejected(&'static str, String),
+    /// A provider's status, with its code and description.
+    Status(i32, String),
 }
 
 /// SMEV's queues for one system.
@@ -110,61 +130,129 @@ impl Writer<'_> {
             version: self.version.to_owned(),
             element: format!("<{name} {declarations} {attributes}>{inner}</{name}>"),
             contents: String::new(),
+            routing: String::new(),
         }
     }
 
-    pub fn request(&self, request: &Request<'_>) -> Unsigned {
+    /// Returns true if the version has `Routing`, and the names, namespaces and archives of attachments.
+    pub fn is_extended(&self) -> bool {
+        self.version >= "1.3"
+    }
+
+    /// Returns the lists of the attachments' headers, and the list of their contents.
+    fn attachments(
+        &self,
+        files: &[Attached],
+        package: Option<&Package>,
+        options: &Envelope,
+    ) -> (String, String) {
         let (mut headers, mut references, mut contents) = (String::new(), String::new(), String::new());
-        for (file, place) in request.attachments.iter().zip(1..) {
+        let extended = |xml: String| if self.is_extended() { xml } else { String::new() };
+        let packed = package.map(|package| {
+            let entries =
+                package.entries.iter().filter(|_| options.lists_archive).map(|(name, namespace)| {
+                    wrap("b:File", &(element("b:Name", name) + &element("b:NamespaceUri", namespace)))
+                });
+            (&package.file, wrap("b:Archive", &entries.collect::<String>()))
+        });
+        let all = packed.into_iter().chain(files.iter().map(|file| (file, String::new())));
+        for ((file, archive), place) in all.zip(1..) {
+            let namespace = extended(element("b:NamespaceUri", &options.files_namespace));
             let described = element("b:MimeType", &file.media_type)
-                + &element("b:SignaturePKCS7", &BASE64_STANDARD.encode(&file.signature));
+                + &element("b:SignaturePKCS7", &BASE64_STANDARD.encode(&file.signature))
+                + &extended(archive);
             match &file.transport {
                 Transport::Within(bytes) => {
                     let id = content_id(place, &file.name);
-                    headers += &wrap("b:AttachmentHeader", &(element("b:contentId", &id) + &described));
+                    let inner = [element("b:contentId", &id), namespace, described].concat();
+                    headers += &wrap("b:AttachmentHeader", &inner);
                     let content =
                         format!("<b:Id>{id}</b:Id><b:Content>{}</b:Content>", BASE64_STANDARD.encode(bytes));
                     contents += &wrap("b:AttachmentContent", &content);
                 }
                 Transport::Ftp { uuid, digest } => {
-                    // An attachment header has a `FileName` element only from SMEV version 1.3 on.
-                    let name = if self.version < "1.3" { "" } else { &file.name };
+                    let name = extended(element("b:FileName", &file.name));
                     let hash = element("b:Hash", &BASE64_STANDARD.encode(digest));
-                    let inner =
-                        [element("b:uuid", uuid), element("b:FileName", name), hash, described].concat();
+                    let inner = [element("b:uuid", uuid), name, namespace, hash, described].concat();
                     references += &wrap("b:RefAttachmentHeader", &inner);
                 }
             }
         }
+        (
+            wrap("b:AttachmentHeaderList", &headers) + &wrap("b:RefAttachmentHeaderList", &references),
+            wrap("b:AttachmentContentList", &contents),
+        )
+    }
+
+    pub fn request(&self, request: &Request<'_>) -> Unsigned {
+        let none = Envelope::default();
+        let options = request.options.unwrap_or(&none);
+        let (headers, contents) = self.attachments(request.attachments, request.package, options);
         let inner = [
             element("t:MessageID", request.id),
+            element("t:ReferenceMessageID", &options.reference),
+            element("t:TransactionCode", &options.transaction_code),
             element("t:NodeID", self.node_id),
             element("t:EOL", &request.end_of_life.map(|at| format!("{at:.3}")).unwrap_or_default()),
             wrap("b:MessagePrimaryContent", request.content),
             wrap("t:PersonalSignature", request.personal_signature),
-            wrap("b:AttachmentHeaderList", &headers),
-            wrap("b:RefAttachmentHeaderList", &references),
+            headers,
+            wrap("t:BusinessProcessMetadata", &options.process),
             if request.test { "<t:TestMessage/>".to_owned() } else { String::new() },
         ];
         let signed = ("t:SenderProvidedRequestData", r#"Id="SIGNED_BY_CONSUMER""#);
-        Unsigned {
-            contents: wrap("b:AttachmentContentList", &contents),
-            ..self.unsigned("SendRequest", signed, &inner.concat())
-        }
+        let routing = request.routing.to_owned();
+        Unsigned { contents, routing, ..self.unsigned("SendRequest", signed, &inner.concat()) }
     }
 
-    /// Builds a `SendResponse`. `to` is the request's `ReplyTo`.
+    /// Builds the routing of the request with this id, if `options` name recipients. Sealing it yields the `Routing`
+    /// element for [`Request::routing`].
+    pub fn routing(&self, id: &str, options: &Envelope) -> Option<Unsigned> {
+        let list = |name: &str, values: &[String]| -> String {
+            values.iter().map(|value| element(name, value)).collect()
+        };
+        let routes = wrap("r:DynamicRouting", &list("r:DynamicValue", &options.recipients))
+            + &wrap("r:IdentifierRouting", &list("r:IdentifierValue", &options.identifiers));
+        (!routes.is_empty()).then(|| {
+            let attributes = format!(r#"xmlns:r="{TYPES}routing/{}" Id="SIGNED_ROUTING""#, self.version);
+            let inner = element("r:MessageID", id) + &routes;
+            self.unsigned(ROUTING, ("r:RoutingInformation", &attributes), &inner)
+        })
+    }
+
+    /// Builds a `SendResponse` without files. `to` is the request's `ReplyTo`.
     pub fn response(&self, id: &str, to: &str, response: &Response) -> Unsigned {
+        self.response_with(id, to, response, None, &Envelope::default())
+    }
+
+    /// Builds a `SendResponse` like [`Self::response`]. The package goes only with primary content.
+    pub fn response_with(
+        &self,
+        id: &str,
+        to: &str,
+        response: &Response,
+        package: Option<&Package>,
+        options: &Envelope,
+    ) -> Unsigned {
+        let package = package.filter(|_| matches!(response, Response::Content(_)));
+        let (headers, contents) = self.attachments(&[], package, options);
+        // Implementations disagree on how `>` is digested.
+        let described =
+            |name: &str, text: &str| format!("<{name}>{}</{name}>", escaped(&text.replace('>', " ")));
         let content_xml = match response {
-            Response::Content(content) => wrap("b:MessagePrimaryContent", content),
+            Response::Content(content) => wrap("b:MessagePrimaryContent", content) + &headers,
             Response::Rejected(code, description) => {
-                // Implementations disagree on how `>` is digested.
-                let description = element("t:RejectionReasonDescription", &description.replace('>', " "));
+                let description = described("t:RejectionReasonDescription", description);
                 wrap("t:RequestRejected", &(element("t:RejectionReasonCode", code) + &description))
+            }
+            Response::Status(code, description) => {
+                let description = described("t:StatusDescription", description);
+                wrap("t:RequestStatus", &(element("t:StatusCode", &code.to_string()) + &description))
             }
         };
         let inner = [element("t:MessageID", id), element("t:To", to), content_xml].concat();
-        self.unsigned("SendResponse", ("t:SenderProvidedResponseData", r#"Id="SIGNED_BY_PROVIDER""#), &inner)
+        let signed = ("t:SenderProvidedResponseData", r#"Id="SIGNED_BY_PROVIDER""#);
+        Unsigned { contents, ..self.unsigned("SendResponse", signed, &inner) }
     }
 
     /// Builds the operation that fetches the next message from `queue`, whatever its data kind.
@@ -209,13 +297,19 @@ impl Unsigned {
         dsig::signed_info(xml::parse(self.element.as_bytes())?.root_element())
     }
 
-    /// Returns the complete SOAP envelope. `signature` is the XML of the system's `ds:Signature`.
+    /// Returns the complete SOAP envelope, or the `Routing` element. `signature` is the XML of the system's `ds:Signature`.
     pub fn sealed(&self, signature: &str) -> String {
-        let Self { operation, version, element, contents } = self;
+        let Self { operation, version, element, contents, routing } = self;
+        if *operation == ROUTING {
+            return format!(
+                "<r:Routing xmlns:r=\"{TYPES}routing/{version}\">{element}\
+                 <r:RoutingSignature>{signature}</r:RoutingSignature></r:Routing>"
+            );
+        }
         format!(
             "<soap:Envelope xmlns:soap=\"{SOAP}\"><soap:Body><t:{operation}Request {}>{element}{contents}\
              <t:CallerInformationSystemSignature>{signature}</t:CallerInformationSystemSignature>\
-             </t:{operation}Request></soap:Body></soap:Envelope>",
+             {routing}</t:{operation}Request></soap:Body></soap:Envelope>",
             declarations(version)
         )
     }

@@ -102,14 +102,19 @@ impl Fault {
             detail.map(|detail| xml::text_of(detail, "SignatureVerificationFault")).unwrap_or_default();
         let mut name = if inner.is_empty() { name } else { &inner };
         for part in detail.iter().flat_map(Node::children).filter(Node::is_element).take(16) {
-            let part_text = xml::one_line(&xml::text(part), TEXT_MAX);
-            if !text.contains(&part_text) {
-                text = format!("{text} {}: {part_text}", part.tag_name().name());
+            let (label, part_text) = (part.tag_name().name(), xml::one_line(&xml::text(part), TEXT_MAX));
+            // `Code` names a server of SMEV, and `Description` usually repeats the text after a code.
+            if label == "Description" && part_text.contains(&text) {
+                text = part_text;
+            } else if !matches!(label, "Code" | "SignatureVerificationFault") && !text.contains(&part_text) {
+                text = format!("{text} {label}: {part_text}");
             }
         }
         if name.is_empty() {
-            let by_code = CODES.iter().find(|(code, _)| text.contains(code)).map(|(_, name)| *name);
             let code = detail.map(|detail| xml::text_of(detail, "Code"));
+            let is_quoted =
+                |known: &str| text.contains(known) || code.iter().any(|code| code.contains(known));
+            let by_code = CODES.iter().find(|(known, _)| is_quoted(known)).map(|(_, name)| *name);
             let by_name = TABLE.iter().map(|(name, ..)| *name).find(|name| code.as_deref() == Some(*name));
             name = by_name.or(by_code).unwrap_or_default();
         }

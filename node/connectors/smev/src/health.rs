@@ -1,11 +1,11 @@
-//! Checks periodically what the connector needs on its host: the schemas, the signer and its key. The node raises an
+//! Checks periodically what the connector needs on its host: SMEV's certificates, the schemas, the signer and its key. The node raises an
 //! alarm with the result.
 
 use crate::Connector;
 use std::{sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// The interval between checks. A schema can be installed while the connector runs.
+/// The interval between checks. A schema or certificate can be installed while the connector runs.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Checks until `stop` is cancelled, and logs each new problem.
@@ -31,7 +31,11 @@ async fn problems(connector: &Arc<Connector>) -> Vec<String> {
         connector.signer.certificate(&connector.key).await?;
         Ok::<_, okno_signing::Error>(status.problems.into_iter().map(|problem| problem.text).collect())
     };
-    let mut found: Vec<String> = signer.await.unwrap_or_else(|error| vec![error.to_string()]);
+    // The node shows only the beginning of a long text, so the problems that hold up every answer come first.
+    let mut found =
+        tokio::task::block_in_place(|| connector.pins.refresh(jiff::Timestamp::now().as_second()));
+    let of_signer: Vec<String> = signer.await.unwrap_or_else(|error| vec![error.to_string()]);
+    found.extend(of_signer);
     // The first check compiles every schema.
     let shared = connector.clone();
     if let Ok(Err(error)) = tokio::task::spawn_blocking(move || shared.kinds.check_schemas()).await {

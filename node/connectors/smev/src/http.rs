@@ -1,7 +1,7 @@
 //! An HTTP client for SMEV's endpoint, bounded in time and size. Connections can be reused, because every
 //! response identifies its message.
 
-use crate::{Transient, received::IdScanner, settings::Smev};
+use crate::{Transient, rate::CallRates, received::IdScanner, settings::Smev};
 use anyhow::{Context as _, Result, anyhow, bail};
 use bytes::Bytes;
 use http::{Request, Uri, header};
@@ -21,6 +21,7 @@ const BYTES_A_SECOND: u64 = 128 * 1024;
 pub struct Http {
     url: Uri,
     client: Client,
+    rates: CallRates,
     answer: Duration,
     answer_bytes_max: u64,
     kept_bytes_max: u64,
@@ -67,6 +68,7 @@ impl Http {
         Ok(Self {
             client: Client::new(&url, options).map_err(|error| anyhow!("smev.url: {error}"))?,
             url,
+            rates: CallRates::new(smev),
             answer: Duration::from_millis(smev.answer_ms),
             answer_bytes_max: smev.answer_bytes_max,
             kept_bytes_max: smev.kept_bytes_max,
@@ -75,6 +77,7 @@ impl Http {
     }
 
     pub async fn post(&self, operation: &str, envelope: Bytes) -> Result<Reply, Transient> {
+        self.rates.wait(operation).await;
         let within = self.time_for(envelope.len() as u64);
         let request = Request::post(self.url.path_and_query().map_or("/", |path| path.as_str()))
             .header(header::HOST, self.url.authority().map_or("", |authority| authority.as_str()))

@@ -12,23 +12,30 @@ mod body;
 pub mod canonical;
 pub mod dsig;
 pub mod envelope;
+mod extracts;
 pub mod fault;
 mod ftp;
 mod health;
 mod http;
 pub mod ids;
+mod pins;
 mod poll;
 mod provide;
+mod rate;
 mod receive;
 pub mod received;
+mod recheck;
+mod results;
 mod send;
 pub mod settings;
 mod soap;
+mod wrapping;
 pub mod xml;
+pub mod xop;
 
 use okno_client::{Client, v1};
 use okno_connectors::{Setup, notes::Notes};
-use okno_data_kinds::Kinds;
+use okno_data_kinds::LiveKinds;
 use okno_signing::Signer;
 use settings::{Ftp, Smev};
 use std::{sync::Arc, time::Duration};
@@ -49,7 +56,9 @@ pub struct Connector {
     notes: Notes,
     signer: Signer,
     key: String,
-    kinds: Kinds,
+    /// A lookup returns an `Arc<Kind>`, which stays valid when the modules are reloaded.
+    kinds: LiveKinds,
+    pins: pins::Pins,
     smev: Smev,
     ftp: Option<Ftp>,
     http: http::Http,
@@ -95,8 +104,9 @@ impl Connector {
             channel: channel.to_owned(),
             signer: Signer::new(own.signer.socket),
             key: own.signer.key,
-            kinds: Kinds::open(&own.kinds)?,
+            kinds: LiveKinds::open(&own.kinds)?,
             http: http::Http::new(&own.smev)?,
+            pins: pins::Pins::open(&own.smev.certificates)?,
             smev: own.smev,
             ftp: own.ftp,
             problem: watch::Sender::new(None),

@@ -1,7 +1,7 @@
 //! `okno-smev`: a connector that exchanges one channel's messages with SMEV 3. Its settings are described in
 //! `okno_smev::settings`.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use clap::Parser;
 use okno_connectors::program;
 use okno_smev::{Connector, settings};
@@ -17,6 +17,9 @@ struct Arguments {
     /// Check the settings, the modules and their schemas, the certificates and the signer, then exit
     #[arg(long)]
     check: bool,
+    /// For commands: use the modules in this folder, and read no settings file
+    #[arg(long, value_name = "FOLDER", global = true)]
+    modules: Option<PathBuf>,
     #[command(subcommand)]
     command: Option<okno_data_kinds::cli::Command>,
 }
@@ -27,10 +30,15 @@ fn main() -> ExitCode {
     program::main(|| start(arguments))
 }
 
-fn start(Arguments { config, check, command }: Arguments) -> Result<()> {
+fn start(Arguments { config, check, modules, command }: Arguments) -> Result<()> {
     if let Some(command) = command {
-        return Ok(command.run(&settings::kinds(&config)?, &mut std::io::stdout())?);
+        let kinds = match modules {
+            Some(modules) => okno_data_kinds::Setup { modules, ..Default::default() },
+            None => settings::kinds(&config)?,
+        };
+        return Ok(command.run(&kinds, &mut std::io::stdout())?);
     }
+    ensure!(modules.is_none(), "--modules needs a command, such as `module list`");
     let (attachment, own) = settings::load(&config)?;
     program::look_over(&attachment.client.tls, check)?;
     if own.kinds.without_schemas {

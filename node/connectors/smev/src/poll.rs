@@ -71,6 +71,10 @@ pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
         }
         tasks.spawn(poller.tick());
     }
+    let (rechecks, halt) = (crate::recheck::run(connector.clone(), lease_until), stop.clone());
+    tasks.spawn(async move {
+        halt.run_until_cancelled(rechecks).await;
+    });
     let mut request = v1::HoldPolling {
         queue: String::new(),
         holder: okno_client::new_request_id().to_string(),

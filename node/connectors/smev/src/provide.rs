@@ -1,6 +1,6 @@
-//! Serves inbound requests: status queries about cases (R-I9) and results from other centres. The request and
-//! its response are stored as an inbound channel message before the response is sent, and the request is
-//! acknowledged last.
+//! Serves inbound requests: status queries about cases (R-I9), and results from other centres and the portal.
+//! The request and its response are stored as an inbound channel message before the response is sent,
+//! and the request is acknowledged last.
 
 use crate::{
     Connector, Transient,
@@ -8,6 +8,7 @@ use crate::{
     fault::Reaction,
     ids,
     receive::{LINE_MAX, UNREADABLE, VerifiedMessage, as_signed, content, fingerprint, with_retries},
+    results::RESULT_WITHOUT_CASE,
     soap::Receipt,
     xml::{self, Invalid},
 };
@@ -17,7 +18,7 @@ use okno_client::{
     state::{Answer, Outcome},
     v1::{self, message_note::Said},
 };
-use okno_data_kinds::{Error, Kind, MessageInfo, Serves};
+use okno_data_kinds::{Document, Envelope, Error, Incoming, Kind, MessageInfo, Serves};
 
 /// Reason code for parking an inbound message whose response SMEV refused.
 const RESPONSE_REFUSED: &str = "RESPONSE_REFUSED";
@@ -25,9 +26,38 @@ const RESPONSE_REFUSED: &str = "RESPONSE_REFUSED";
 /// The result of serving a request.
 struct Served {
     answer: Answer,
-    response: Response,
+    reply: Reply,
     /// The inbound message to store, still without its body and id.
     inbound: v1::LetterCame,
+}
+
+/// A response with what its kind adds to it.
+struct Reply {
+    response: Response,
+    options: Envelope,
+    documents: Vec<Document>,
+}
+
+impl Reply {
+    fn rejected(code: &'static str, description: &str) -> Self {
+        let response = Response::Rejected(code, description.to_owned());
+        Self { response, options: Envelope::default(), documents: Vec::new() }
+    }
+
+    fn of(kind: &Kind, fields: &serde_json::Value, about: &MessageInfo) -> Result<Self, Error> {
+        // The envelope and the package of a kind that sends requests belong to those.
+        let is_own = !kind.can_request();
+        let options = if is_own { kind.envelope(fields, about)? } else { Envelope::default() };
+        if let Some((code, description)) = options.status.clone() {
+            return Ok(Self {
+                response: Response::Status(code, description),
+                options,
+                documents: Vec::new(),
+            });
+        }
+        let documents = if is_own { kind.package(fields, about)? } else { Vec::new() };
+        Ok(Self { response: Response::Content(kind.respond(fields, about)?), options, documents })
+    }
 }
 
 impl Connector {
@@ -81,7 +111,7 @@ impl Connector {
         let test =
             incoming.signed.provided().is_some_and(|provided| xml::child(provided, "TestMessage").is_some());
         let about = MessageInfo { id: id.to_owned(), now: Timestamp::now(), test };
-        let Served { mut answer, response, mut inbound } = match self.serve(incoming, &about).await? {
+        let Served { mut answer, reply, mut inbound } = match self.serve(incoming, &about).await? {
             Ok(served) => served,
             Err(error) => {
                 let code = if error.is_setup() { "FAILURE" } else { "UNKNOWN_REQUEST_DESCRIPTION" };
@@ -92,7 +122,7 @@ impl Connector {
                         ..Answer::default()
                     },
                     // Do not reveal details of module errors to the requester.
-                    response: Response::Rejected(code, "Запрос не удалось обработать".to_owned()),
+                    reply: Reply::rejected(code, "Запрос не удалось обработать"),
                     inbound: v1::LetterCame {
                         kind: "smev.refused".into(),
                         parked: UNREADABLE.into(),
@@ -105,11 +135,13 @@ impl Connector {
             // A test message must change no case.
             (inbound.about, inbound.settled) = (String::new(), true);
         }
+        let Reply { response, options, documents } = reply;
+        let package = self.pack(documents).await?;
         // A broadcast request has no `ReplyTo`, so it gets no response.
         let envelope = match xml::text_of(incoming.signed.element, "ReplyTo").as_str() {
             "" => None,
             to => Some(
-                self.seal(&self.smev.writer().response(id, to, &response))
+                self.seal(&self.smev.writer().response_with(id, to, &response, package.as_ref(), &options))
                     .await?
                     .map_err(|why| Transient(why.0))?,
             ),
@@ -170,21 +202,25 @@ impl Connector {
             let (namespace, root) =
                 (content.tag_name().namespace().unwrap_or_default(), content.tag_name().name());
             let unknown = || Error::Unreadable(format!("вид сведений {root} ({namespace}) не установлен"));
-            let kind: &Kind = self.kinds.incoming(namespace, root).ok_or_else(unknown)?;
-            Ok((kind, as_signed(content, |node| kind.read_node(node))?))
+            let kind = self.kinds.incoming(namespace, root).ok_or_else(unknown)?;
+            let incoming = as_signed(content, |node| kind.read_node(node))?;
+            Ok((kind, incoming))
         };
         let (kind, incoming) = match read() {
             Ok(read) => read,
             Err(error) => return Ok(Err(error)),
         };
+        if kind.serves() == Some(Serves::Result) {
+            return self.serve_result(came.id, &kind, incoming, about).await;
+        }
         let number = incoming.fields["number"].as_str().unwrap_or_default().to_owned();
         let find = v1::FindCaseByNumberRequest { channel: self.channel.clone(), number };
         let case_id = self.client.call(find).await?.response.case_id;
         let asks_progress = kind.serves() == Some(Serves::Progress);
-        let response = if !asks_progress {
-            kind.respond(&incoming.fields, about).map(Response::Content)
+        let reply = if !asks_progress {
+            Reply::of(&kind, &incoming.fields, about)
         } else if case_id.is_empty() {
-            Ok(Response::Rejected("NO_DATA", "Заявление с таким номером не найдено".to_owned()))
+            Ok(Reply::rejected("NO_DATA", "Заявление с таким номером не найдено"))
         } else {
             let case = self
                 .client
@@ -192,7 +228,7 @@ impl Connector {
                 .await?
                 .response
                 .case;
-            kind.respond(&progress(&case.unwrap_or_default()), about).map(Response::Content)
+            Reply::of(&kind, &progress(&case.unwrap_or_default()), about)
         };
         let mut answer = incoming.answer;
         if answer.summary.is_empty() {
@@ -206,7 +242,32 @@ impl Connector {
             settled: asks_progress,
             ..Default::default()
         };
-        Ok(response.map(|response| Served { answer, response, inbound }))
+        Ok(reply.map(|reply| Served { answer, reply, inbound }))
+    }
+
+    /// Serves a result to be handed out. If its case cannot be opened, the message is parked, and the response says
+    /// that the result is not accepted.
+    async fn serve_result(
+        &self,
+        id: &str,
+        kind: &Kind,
+        incoming: Incoming,
+        about: &MessageInfo,
+    ) -> Result<Result<Served, Error>, Transient> {
+        let Incoming { mut fields, mut answer } = incoming;
+        let mut inbound = v1::LetterCame { kind: kind.code().to_owned(), ..Default::default() };
+        // A test message must open no case.
+        if !about.test {
+            match self.open_result(id, &fields).await? {
+                Ok(case_id) => inbound.about = case_id,
+                Err(why) => {
+                    answer.summary = format!("Дело не открыто: {why}. {}", answer.summary);
+                    RESULT_WITHOUT_CASE.clone_into(&mut inbound.parked);
+                }
+            }
+        }
+        fields["accepted"] = inbound.parked.is_empty().into();
+        Ok(Reply::of(kind, &fields, about).map(|reply| Served { answer, reply, inbound }))
     }
 }
 

@@ -6,8 +6,8 @@ use crate::{
     envelope::Queue,
     heavy,
     http::Reply,
-    received::{self, Signed},
-    soap,
+    received::{self, IdScanner, Signed},
+    soap::{self, Authenticity},
     xml::{self, Invalid},
 };
 use okno_backoff::Backoff;
@@ -18,14 +18,21 @@ use okno_client::{
 use okno_mtom::Parts;
 use roxmltree::Node;
 use sha2::{Digest, Sha256};
-use std::time::Duration;
+use std::{
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
 use tokio::time::{Instant, sleep};
 
 /// Reason codes for parking a message. The channel adds `ANSWER_UNASKED`.
 pub const TOO_LARGE: &str = "ANSWER_TOO_LARGE";
 pub const MALFORMED: &str = "ANSWER_MALFORMED";
 pub const SIGNATURE: &str = "ANSWER_SIGNATURE";
+pub const CERTIFICATE: &str = "ANSWER_CERTIFICATE";
 pub const UNREADABLE: &str = "ANSWER_UNREADABLE";
+/// The prefixes of the ids under which unverified and unreadable messages are parked. These are checked again.
+pub const REFUSED_PREFIX: &str = "refused:";
+pub const UNREADABLE_PREFIX: &str = "unreadable:";
 /// Maximum characters of an inbound message's subject. `TEXT_MAX` limits a summary.
 pub const LINE_MAX: usize = 300;
 pub const TEXT_MAX: usize = 2_000;
@@ -45,6 +52,40 @@ pub struct VerifiedMessage<'a, 'i> {
     pub id: &'a str,
     /// The name in the certificate that signed for SMEV.
     pub by: &'a str,
+}
+
+/// What became of SMEV's response to a poll.
+pub enum Examined {
+    Empty,
+    /// The cluster has the message. `id` acknowledges it, and is empty for a status.
+    Stored {
+        id: String,
+    },
+    /// The message cannot be used now, and nothing was recorded.
+    Unusable(Unusable),
+}
+
+pub struct Unusable {
+    /// The ids that the message claims for itself and for our request; either may be empty.
+    id: String,
+    original: String,
+    /// The reason code for parking it.
+    reason: &'static str,
+    why: Invalid,
+    /// The signer's certificate, if the message may prove genuine and so must stay in SMEV's queue.
+    undecided: Option<Vec<u8>>,
+}
+
+/// Describes a response that cannot be parsed.
+fn unparsed(reply: &Reply, why: Invalid) -> Examined {
+    // An attachment may contain ids too, so only the envelope is scanned if it can be found.
+    let mut ids = IdScanner::default();
+    match Parts::of(&reply.content_type, &reply.body) {
+        Ok(parts) if reply.oversized.is_none() => ids.feed(&parts.envelope),
+        _ => ids.clone_from(&reply.glimpse),
+    }
+    let reason = if reply.oversized.is_some() { TOO_LARGE } else { MALFORMED };
+    Examined::Unusable(Unusable { id: ids.id, original: ids.original, reason, why, undecided: None })
 }
 
 /// Retries a step with backoff until it succeeds or `RETRY_FOR` elapses.
@@ -71,26 +112,51 @@ pub fn fingerprint(bytes: &[u8]) -> String {
 }
 
 impl Connector {
-    /// Polls a queue and processes one message; returns false if the queue is empty. `came` is called as soon
-    /// as a message is found.
-    pub(crate) async fn poll_once(&self, queue: Queue, came: impl FnOnce()) -> Result<bool, Transient> {
+    /// Polls a queue and processes one message; returns false if the next poll should wait. `came` is called as
+    /// soon as a promising message is found.
+    pub(crate) async fn poll_once(
+        &self,
+        queue: Queue,
+        came: impl FnOnce() + Send,
+    ) -> Result<bool, Transient> {
         let reply = &self.call(&self.smev.writer().get(queue, jiff::Timestamp::now())).await?;
-        let unread = async |why: &Invalid| {
-            // A reply without ids is a proxy's error page, so there is nothing to store or acknowledge.
-            if reply.glimpse.id.is_empty() && reply.glimpse.original.is_empty() {
-                return Err(soap::unexpected(reply, why));
+        match self.examine(reply, &[queue], false, came).await? {
+            Examined::Empty => Ok(false),
+            Examined::Stored { id } => self.settle(&id, true).await,
+            // An unparsed reply without ids is a proxy's error page, so there is nothing to store or acknowledge.
+            Examined::Unusable(Unusable { id, original, reason: MALFORMED | TOO_LARGE, why, .. })
+                if id.is_empty() && original.is_empty() =>
+            {
+                Err(soap::unexpected(reply, &why))
             }
-            let reason = if reply.oversized.is_some() { TOO_LARGE } else { MALFORMED };
-            self.refuse(reply, (&reply.glimpse.id, &reply.glimpse.original), reason, why).await
-        };
+            Examined::Unusable(unusable) => self.set_aside(reply, unusable).await,
+        }
+    }
+
+    /// Examines a stored response, which may be from any queue. With `reread`, it is an answer that was recorded
+    /// as unreadable.
+    pub(crate) async fn examine_parked(&self, reply: &Reply, reread: bool) -> Result<Examined, Transient> {
+        self.examine(reply, &[Queue::Responses, Queue::Requests, Queue::Statuses], reread, || ()).await
+    }
+
+    /// Verifies the response to a poll of one of `queues`, and records its message if that is genuine.
+    async fn examine(
+        &self,
+        reply: &Reply,
+        queues: &[Queue],
+        reread: bool,
+        came: impl FnOnce() + Send,
+    ) -> Result<Examined, Transient> {
         let parts = match soap::parts(reply) {
             Ok(parts) => parts,
-            Err(why) => return unread(&why).await,
+            Err(why) => return Ok(unparsed(reply, why)),
         };
         let document = match heavy(parts.envelope.len(), || xml::parse(&parts.envelope)) {
             Ok(document) => document,
-            Err(why) => return unread(&why).await,
+            Err(why) => return Ok(unparsed(reply, why)),
         };
+        let fits = |queue: &Queue| received::body(&document, queue.operation()).is_ok();
+        let queue = queues.iter().copied().find(fits).unwrap_or(queues[0]);
         let found = match received::body(&document, queue.operation()) {
             Ok(Err(fault)) => return Err(Transient(fault.describe())),
             Ok(Ok(answer)) => Signed::of_queue(answer, queue),
@@ -98,14 +164,32 @@ impl Connector {
         };
         let signed = match found {
             Ok(Some(signed)) => signed,
-            Ok(None) => return Ok(false),
-            Err(why) => return unread(&why).await,
+            Ok(None) => return Ok(Examined::Empty),
+            Err(why) => return Ok(unparsed(reply, why)),
         };
-        came();
-        let (id, original) = (signed.id(), signed.original());
-        let by = match with_retries(|| self.verify(signed)).await? {
-            Ok(verified) => verified.name,
-            Err(why) => return self.refuse(reply, (&id, &original), SIGNATURE, &why).await,
+        let id = signed.id();
+        let unusable = |reason, why, undecided| {
+            Examined::Unusable(Unusable {
+                id: signed.id(),
+                original: signed.original(),
+                reason,
+                why,
+                undecided,
+            })
+        };
+        // Verification may be repeated, and only its first attempt reports the message.
+        let came = Mutex::new(Some(came));
+        let report = || {
+            if let Some(came) = came.lock().unwrap_or_else(PoisonError::into_inner).take() {
+                came();
+            }
+        };
+        let by = match with_retries(|| self.verify(signed, report)).await? {
+            Authenticity::Genuine(verified) => verified.name,
+            Authenticity::Undecided { why, certificate } => {
+                return Ok(unusable(CERTIFICATE, why, Some(certificate)));
+            }
+            Authenticity::Forged(why) => return Ok(unusable(SIGNATURE, why, None)),
         };
         // A status has no id, so duplicates are detected by a hash of its content.
         let known_as = match id.as_str() {
@@ -115,12 +199,13 @@ impl Connector {
         let message = VerifiedMessage { reply, parts: &parts, signed, id: &known_as, by: &by };
         let taken = match queue {
             Queue::Requests => self.provide(message).await?,
+            _ if reread => self.answer_again(message).await?,
             Queue::Responses | Queue::Statuses => with_retries(|| self.answer(message)).await?,
         };
-        match taken {
-            Ok(()) => self.settle(&id, true).await,
-            Err(why) => self.refuse(reply, (&id, &original), SIGNATURE, &why).await,
-        }
+        Ok(match taken {
+            Ok(()) => Examined::Stored { id },
+            Err(why) => unusable(SIGNATURE, why, None),
+        })
     }
 
     async fn settle(&self, id: &str, accepted: bool) -> Result<bool, Transient> {
@@ -130,47 +215,60 @@ impl Connector {
         Ok(true)
     }
 
-    /// Parks an unverifiable message and acknowledges it as refused. The request that it names keeps waiting.
-    async fn refuse(
-        &self,
-        reply: &Reply,
-        (id, original): (&str, &str),
-        reason: &str,
-        why: &Invalid,
-    ) -> Result<bool, Transient> {
-        tracing::warn!(id, original, reason, %why, "a message from SMEV is refused");
-        let summary = xml::one_line(&format!("Сообщение из СМЭВ не принято: {why}"), LINE_MAX);
+    /// Parks an unusable message; the request that it names keeps waiting. The message is acknowledged as refused,
+    /// unless it is undecided and no operator has dropped it.
+    async fn set_aside(&self, reply: &Reply, unusable: Unusable) -> Result<bool, Transient> {
+        let Unusable { id, original, reason, why, undecided } = unusable;
+        // Never store it under the bare id that it claims, because the genuine message may still arrive. Each
+        // redelivery has a new timestamp, so a message that is large or comes again and again is not keyed by its bytes.
+        let mark = match &undecided {
+            Some(certificate) if !id.is_empty() => format!("{CERTIFICATE}:{}", fingerprint(certificate)),
+            None if reason == TOO_LARGE && !id.is_empty() => TOO_LARGE.to_owned(),
+            _ => fingerprint(&reply.body),
+        };
+        let known_as = format!("{REFUSED_PREFIX}{id}:{mark}");
+        let verdict = if undecided.is_some() {
+            "ждёт проверки администратором"
+        } else {
+            "не принято"
+        };
+        let summary = xml::one_line(&format!("Сообщение из СМЭВ {verdict}: {why}"), LINE_MAX);
+        if let Some(certificate) = &undecided {
+            let find = Said::Find(v1::FindMessage { outside_id: String::new(), answer_id: known_as.clone() });
+            let earlier = with_retries(|| async { Ok(self.notes.say(find.clone()).await?) }).await?;
+            if earlier.ended {
+                self.pins.forget_unknown(certificate);
+                return self.settle(&id, false).await;
+            }
+            if earlier.duplicate {
+                return Ok(false);
+            }
+        }
+        tracing::warn!(id, original, reason, %why, "a message from SMEV is parked");
         let answer = Answer {
             outcome: Outcome::Refused,
             summary: summary.clone(),
-            message_id: original.to_owned(),
-            answer_id: id.to_owned(),
+            message_id: original.clone(),
+            answer_id: id.clone(),
             ..Answer::default()
-        };
-        // Never store it under the bare id that it claims, because the genuine message may still arrive.
-        let known_as = if reason == TOO_LARGE && !id.is_empty() {
-            // Omit the content hash from the key. Each redelivery has a new timestamp, and would otherwise
-            // store another oversized copy.
-            format!("refused:{id}:{TOO_LARGE}")
-        } else {
-            format!("refused:{id}:{}", fingerprint(&reply.body))
         };
         with_retries(|| self.park(&known_as, reason, answer.clone(), reply)).await?;
         if !original.is_empty() {
-            let effect = v1::AnswerEffect::Progress.into();
-            let (outside_id, answer_id) = (original.to_owned(), format!("{known_as}:told"));
             let progress_note = Said::Answer(v1::AnswerCame {
-                outside_id,
-                answer_id,
-                effect,
+                outside_id: original,
+                answer_id: format!("{known_as}:told"),
+                effect: v1::AnswerEffect::Progress.into(),
                 text: summary,
                 ..Default::default()
             });
             with_retries(|| async { Ok(self.notes.say(progress_note.clone()).await?) }).await?;
         }
+        if undecided.is_some() {
+            return Ok(true);
+        }
         // A message without an id cannot be acknowledged and will be redelivered, so pause before the next
         // poll.
-        Ok(self.settle(id, false).await? && !id.is_empty())
+        Ok(self.settle(&id, false).await? && !id.is_empty())
     }
 
     pub(crate) async fn park(

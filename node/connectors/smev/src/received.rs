@@ -68,12 +68,17 @@ impl<'a, 'i> Signed<'a, 'i> {
     /// Returns the signature, if its digest matches this element and it names one of SMEV's `certificates`
     /// (DER).
     pub fn claim(&self, certificates: &[Vec<u8>]) -> Result<Claim, Invalid> {
-        let holder = only(self.holder, "SMEVSignature").or_else(|_| invalid("нет подписи СМЭВ"))?;
-        let claim = dsig::claim(holder, self.element)?;
+        let claim = self.claim_by_anyone()?;
         if !certificates.contains(&claim.certificate) {
             return invalid("подписано не сертификатом СМЭВ");
         }
         Ok(claim)
+    }
+
+    /// Returns the signature if its digest matches this element, whatever certificate it names.
+    pub fn claim_by_anyone(&self) -> Result<Claim, Invalid> {
+        let holder = only(self.holder, "SMEVSignature").or_else(|_| invalid("нет подписи СМЭВ"))?;
+        dsig::claim(holder, self.element)
     }
 
     /// Returns the sender's own part: `SenderProvidedResponseData` or `SenderProvidedRequestData`.

@@ -62,7 +62,7 @@ impl Handler for Sender {
     }
 
     async fn handle(&self, message: Message, work: Work) -> Verdict {
-        let is_feed = self.0.kinds.get(&message.kind).is_some_and(Kind::is_feed);
+        let is_feed = self.0.kinds.get(&message.kind).is_some_and(|kind| kind.is_feed());
         let verdict = match self.0.deliver(&message, &work).await {
             Ok(verdict) => verdict,
             Err(Stop::Later(later)) => Verdict::Postpone(postponed(later.0)),
@@ -83,7 +83,7 @@ impl Handler for Sender {
 
 impl Connector {
     async fn deliver(&self, message: &Message, work: &Work) -> Result<Verdict, Stop> {
-        if work.doubted && !self.kinds.get(&message.kind).is_some_and(Kind::is_repeatable) {
+        if work.doubted && !self.kinds.get(&message.kind).is_some_and(|kind| kind.is_repeatable()) {
             return Err(Stop::Operator(DOUBTED.to_owned()));
         }
         let (id, envelope) = match self.earlier_send(message, work).await? {
@@ -104,7 +104,7 @@ impl Connector {
                     let body = serde_json::to_vec(&answer).map_err(malformed)?;
                     return Ok(Verdict::complete(answer.summary, body));
                 }
-                let (id, envelope) = self.build((message, work), kind, &fields, &extras).await?;
+                let (id, envelope) = self.build((message, work), &kind, &fields, &extras).await?;
                 self.record_send((message, work), &id, &envelope).await?;
                 (id, envelope)
             }
@@ -174,14 +174,23 @@ impl Connector {
         let (now, test) = (Timestamp::now(), self.smev.test || extras.test);
         let earlier = work.left.as_ref().filter(|_| !work.doubted);
         let id = earlier.map_or_else(|| ids::fresh(now, test), |(id, _)| id.clone());
+        let about = MessageInfo { id: id.clone(), now, test };
         let (content, personal_signature) = if extras.content.is_empty() && extras.signature.is_empty() {
-            (
-                kind.request(fields, &MessageInfo { id: id.clone(), now, test }).map_err(of_kind)?,
-                String::new(),
-            )
+            (kind.request(fields, &about).map_err(of_kind)?, String::new())
         } else {
             self.ready_made(kind, extras).await?
         };
+        let options = kind.envelope(fields, &about).map_err(of_kind)?;
+        let routing = self.route(&id, &options).await?.map_err(malformed)?;
+        if !routing.is_empty() && !self.smev.writer().is_extended() {
+            let why = format!(
+                "Вид сведений {} называет получателей, а для этого нужна версия СМЭВ 1.3",
+                kind.code()
+            );
+            return Err(Stop::Operator(why));
+        }
+        let documents = kind.package(fields, &about).map_err(of_kind)?;
+        let package = self.pack(documents).await?;
         let attachments = self.enclose((message, work), &extras.attachments).await?;
         let span = self
             .smev
@@ -193,6 +202,9 @@ impl Connector {
             content: &content,
             personal_signature: &personal_signature,
             attachments: &attachments,
+            package: package.as_ref(),
+            options: Some(&options),
+            routing: &routing,
             end_of_life: span.and_then(|span| now.checked_add(span).ok()),
             test,
         };

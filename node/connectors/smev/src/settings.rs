@@ -12,6 +12,8 @@ use std::{
 };
 
 const FORMAT: u32 = 1;
+/// The prefix of the codes of the kinds of GIS GMP.
+pub(crate) const GMP: &str = "gmp.";
 const MIB: u64 = 1024 * 1024;
 
 #[derive(Deserialize)]
@@ -60,11 +62,8 @@ pub struct Smev {
     pub proxy: Option<String>,
     /// A file with one line `user:password` for the proxy.
     pub proxy_credentials_file: Option<PathBuf>,
-    /// Files with the certificates by which SMEV signs.
+    /// Files, or folders of files, with the certificates by which SMEV signs.
     pub certificates: Vec<PathBuf>,
-    /// The contents of `certificates`, in DER.
-    #[serde(skip)]
-    pub pinned: Vec<Vec<u8>>,
     pub version: String,
     pub node_id: String,
     /// If true, every outbound request is marked as a test message.
@@ -78,6 +77,10 @@ pub struct Smev {
     pub pollers: u64,
     /// Rate limit per queue, in messages per second, so that a backlog leaves capacity for officers.
     pub answers_a_second: u32,
+    /// Rate limit of all calls of this process, including polls and acknowledgements.
+    pub calls_a_second: u32,
+    /// Rate limit of `SendRequest`. These calls also count towards `calls_a_second`.
+    pub requests_a_second: u32,
     pub poll_ms: u64,
     pub lease_ms: u64,
     pub connect_ms: u64,
@@ -93,10 +96,11 @@ pub struct Smev {
 impl Default for Smev {
     fn default() -> Self {
         let gmp = StatusCodes {
-            kinds: "gmp.".into(),
+            kinds: GMP.into(),
             again: vec![1],
             rejected: vec![11],
             operator: vec![13, 21, 23, 27, 30, 31],
+            progress: None,
         };
         Self {
             url: String::new(),
@@ -104,14 +108,15 @@ impl Default for Smev {
             proxy: None,
             proxy_credentials_file: None,
             certificates: Vec::new(),
-            pinned: Vec::new(),
             version: "1.3".into(),
             node_id: String::new(),
             test: false,
             provider: true,
             statuses: None,
-            pollers: 32,
-            answers_a_second: 250,
+            pollers: 4,
+            answers_a_second: 10,
+            calls_a_second: 20,
+            requests_a_second: 5,
             poll_ms: 3_000,
             lease_ms: 30_000,
             connect_ms: 5_000,
@@ -131,8 +136,7 @@ impl Smev {
 }
 
 /// A `[[smev.status]]` entry, which lists the codes of a provider's `RequestStatus` after which no answer
-/// comes. The request is then resent (`again`), rejected (`rejected`) or made a dead letter (`operator`). Any
-/// other code counts as a progress report.
+/// comes. The request is then resent (`again`), rejected (`rejected`) or made a dead letter (`operator`).
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct StatusCodes {
@@ -141,6 +145,9 @@ pub struct StatusCodes {
     pub again: Vec<i64>,
     pub rejected: Vec<i64>,
     pub operator: Vec<i64>,
+    /// The only codes that report progress; any unlisted code then rejects the request. If unset, unlisted codes
+    /// count as progress, except in GIS GMP, where every code but 0 is an error.
+    pub progress: Option<Vec<i64>>,
 }
 
 /// The `[ftp]` section.
@@ -195,8 +202,10 @@ pub fn kinds(path: &Path) -> Result<okno_data_kinds::Setup> {
 fn parse(text: &str, folder: &Path) -> Result<(Attachment, SmevSettings)> {
     let FileV1 { format, okno, connector, mut signer, kinds, mut smev, ftp } = okno_client::from_toml(text)?;
     ensure!(format == FORMAT, "format: expected {FORMAT}");
-    let bounds: [(&str, u64, RangeInclusive<u64>); 9] = [
+    let bounds: [(&str, u64, RangeInclusive<u64>); _] = [
         ("answers_a_second", smev.answers_a_second.into(), 1..=100_000),
+        ("calls_a_second", smev.calls_a_second.into(), 1..=100_000),
+        ("requests_a_second", smev.requests_a_second.into(), 1..=100_000),
         ("pollers", smev.pollers, 1..=64),
         ("poll_ms", smev.poll_ms, 10..=TIME_MAX_MS),
         ("lease_ms", smev.lease_ms, 1_000..=TIME_MAX_MS),
@@ -211,13 +220,8 @@ fn parse(text: &str, folder: &Path) -> Result<(Attachment, SmevSettings)> {
     }
     let is_version = matches!(smev.version.as_bytes(), [b'1'..=b'9', b'.', b'0'..=b'9']);
     ensure!(is_version, "smev.version: expected one like 1.3");
-    ensure!(
-        !smev.certificates.is_empty(),
-        "smev.certificates: expected the files of the certificates by which SMEV signs"
-    );
-    for path in &smev.certificates {
-        smev.pinned.extend(certificates(&folder.join(path))?.iter().map(|certificate| certificate.to_vec()));
-    }
+    smev.certificates = smev.certificates.iter().map(|path| folder.join(path)).collect();
+    crate::pins::read(&smev.certificates)?;
     if let Some(ftp) = &ftp {
         let port = ftp.address.rsplit_once(':').map(|(_, port)| port.parse::<u16>());
         ensure!(matches!(port, Some(Ok(_))), "ftp.address: expected HOST:PORT");

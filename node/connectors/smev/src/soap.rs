@@ -8,10 +8,11 @@ use crate::{
     http::Reply,
     received::{self, Signed},
     xml::{self, Invalid},
+    xop,
 };
 use bytes::Bytes;
 use okno_mtom::Parts;
-use okno_signing::Verified;
+use okno_signing::{Reason, Verified};
 
 /// The result of sending a message.
 pub enum Receipt {
@@ -19,6 +20,18 @@ pub enum Receipt {
     Taken,
     /// SMEV returned a fault; the bytes are its raw response.
     Fault(Fault, Bytes),
+}
+
+/// The result of checking SMEV's signature.
+pub enum Authenticity {
+    Genuine(Verified),
+    /// The signature is sound and its authority is trusted, but the certificate is not pinned or cannot be checked
+    /// for revocation. Both are ours to fix, so the message must not be refused.
+    Undecided {
+        why: Invalid,
+        certificate: Vec<u8>,
+    },
+    Forged(Invalid),
 }
 
 /// Builds the error for a reply that is neither a valid response nor a fault, such as a proxy's error page.
@@ -46,19 +59,46 @@ impl Connector {
         self.http.post(unsigned.operation, envelope).await
     }
 
-    /// Verifies that SMEV signed this element and returns the certificate's details.
+    /// Checks whether SMEV signed this element. `promising` is called before the signer is asked, if the digest
+    /// matches and the certificate is pinned.
     pub(crate) async fn verify(
         &self,
         signed: Signed<'_, '_>,
-    ) -> Result<Result<Verified, Invalid>, Transient> {
-        match heavy(signed.element.range().len(), || signed.claim(&self.smev.pinned)) {
-            Ok(claim) => Ok(claim.verify(&self.signer).await?),
-            Err(wrong) => Ok(Err(wrong)),
+        promising: impl FnOnce(),
+    ) -> Result<Authenticity, Transient> {
+        let pinned = self.pins.current();
+        let found = heavy(signed.element.range().len(), || match signed.claim(&pinned) {
+            Ok(claim) => Ok((claim, None)),
+            Err(unpinned) => signed.claim_by_anyone().map(|claim| (claim, Some(unpinned))),
+        });
+        let (dsig::Claim { signed_info, value, certificate }, unpinned) = match found {
+            Ok(found) => found,
+            Err(wrong) => return Ok(Authenticity::Forged(wrong)),
+        };
+        if unpinned.is_none() {
+            promising();
         }
+        let checked = self.signer.try_verify_raw(&certificate, signed_info.as_bytes(), &value).await?;
+        Ok(match (checked.map_err(|refusal| refusal.reason), unpinned) {
+            (Ok(verified), None) => Authenticity::Genuine(verified),
+            (Err(reason @ Reason::RevocationUnknown), None) => {
+                Authenticity::Undecided { why: Invalid(dsig::in_russian(reason)), certificate }
+            }
+            (Ok(_) | Err(Reason::RevocationUnknown), Some(_)) => {
+                self.pins.note_unknown(&certificate);
+                let why =
+                    Invalid("сертификат подписи не значится в настройках как сертификат СМЭВ".to_owned());
+                Authenticity::Undecided { why, certificate }
+            }
+            (Err(reason), None) => Authenticity::Forged(Invalid(dsig::in_russian(reason))),
+            (Err(reason), Some(unpinned)) => {
+                Authenticity::Forged(Invalid(format!("{unpinned}: {}", dsig::in_russian(reason))))
+            }
+        })
     }
 
-    /// Posts a `SendRequest` or `SendResponse` for the message with this id. A receipt without SMEV's valid
-    /// signature counts as no receipt.
+    /// Posts a `SendRequest` or `SendResponse` for the message with this id. A forged receipt counts as no receipt.
+    /// An undecided one counts, because a repetition would bring only the unsigned fault `MessageIsAlreadySent`.
     pub(crate) async fn send(
         &self,
         operation: &str,
@@ -75,7 +115,9 @@ impl Connector {
             Err(fault) => return Ok(Receipt::Fault(fault, reply.body.clone())),
         };
         let signed = Signed::of_receipt(answer).map_err(strange)?;
-        self.verify(signed).await?.map_err(strange)?;
+        if let Authenticity::Forged(why) = self.verify(signed, || ()).await? {
+            return Err(strange(why));
+        }
         let named = xml::text_of(signed.element, "MessageId");
         if !named.is_empty() && !named.eq_ignore_ascii_case(id) {
             return Err(strange(Invalid("это квитанция другого сообщения".into())));
@@ -105,10 +147,11 @@ impl Connector {
     }
 }
 
-/// Splits a reply into its envelope and attachments. Fails if the reply exceeds the size limit for parsing.
+/// Splits a reply into its envelope, as it was signed, and the attachments. Fails if the reply exceeds the size
+/// limit for parsing.
 pub fn parts(reply: &Reply) -> Result<Parts, Invalid> {
     if reply.oversized.is_some() {
         return Err(Invalid(format!("в нём {} байт, это больше допустимого", reply.size)));
     }
-    Parts::of(&reply.content_type, &reply.body).map_err(|error| Invalid(error.to_string()))
+    heavy(reply.body.len(), || xop::unpack(&reply.content_type, &reply.body))
 }

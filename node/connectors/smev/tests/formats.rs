@@ -109,6 +109,33 @@ fn our_envelopes_have_the_digests_of_the_recorded_ones() {
 }
 
 #[test]
+fn the_routing_has_its_own_signature_and_follows_the_callers() {
+    let options = okno_data_kinds::Envelope {
+        transaction_code: "t".into(),
+        recipients: vec!["MFC<01".into()],
+        ..Default::default()
+    };
+    assert_eq!(WRITER.routing(ASKED, &Default::default()), None);
+    let routing = WRITER.routing(ASKED, &options).unwrap();
+    let info = routing.signed_info().unwrap();
+    let routing = routing.sealed(&dsig::signature(&info, &[7; 64], b"certificate"));
+    let request = Request {
+        id: ASKED,
+        content: "<a xmlns='u'/>",
+        options: Some(&options),
+        routing: &routing,
+        ..Request::default()
+    };
+    let sealed = WRITER.request(&request).sealed("");
+    let document = xml::parse(sealed.as_bytes()).unwrap();
+    let named = |name: &str| document.descendants().find(|node| node.tag_name().name() == name).unwrap();
+    let signed = named("RoutingInformation");
+    assert_eq!(dsig::claim(named("RoutingSignature"), signed).unwrap().signed_info, info);
+    assert_eq!(named("CallerInformationSystemSignature").next_sibling_element(), signed.parent());
+    assert_eq!((named("DynamicValue").text(), named("TransactionCode").text()), (Some("MFC<01"), Some("t")));
+}
+
+#[test]
 fn only_a_signature_of_smev_over_the_message_itself_counts() {
     let good = sample("signed/answer-get-response.xml");
     let expected = claim(&good).unwrap();

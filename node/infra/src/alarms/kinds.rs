@@ -131,6 +131,7 @@ kinds! {
     CHANNEL_UNSERVED: Warning, false, "channel-unserved", "Запросы во внешнюю систему никто не отправляет";
     CHANNEL_BEHIND: Warning, false, "channel-behind", "Запросы во внешнюю систему ждут больше четырёх часов";
     CHANNEL_BREAKER_OPEN: Warning, false, "channel-breaker", "Внешняя система отвечает ошибками: запросы ждут";
+    CHANNEL_PARKED: Warning, false, "channel-parked", "Сообщения из внешней системы отложены и ждут разбора";
     CHANNEL_DEAD_LETTERS: Warning, false, "channel-dead-letters", "Некоторые запросы во внешнюю систему не доставлены";
     FEED_BEHIND: Warning, false, "feed-behind", "Статусы для портала или факты для мониторинга давно не уходят";
     // Office servers (R-R8).

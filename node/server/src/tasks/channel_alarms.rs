@@ -11,8 +11,8 @@ use okno_domain::{
 use okno_infra::alarms::{
     Alarms,
     kinds::{
-        CHANNEL_BEHIND, CHANNEL_BREAKER_OPEN, CHANNEL_DEAD_LETTERS, CHANNEL_UNSERVED, CONNECTOR_ABSENT,
-        CONNECTOR_PROBLEM, CONNECTOR_REFUSED,
+        CHANNEL_BEHIND, CHANNEL_BREAKER_OPEN, CHANNEL_DEAD_LETTERS, CHANNEL_PARKED, CHANNEL_UNSERVED,
+        CONNECTOR_ABSENT, CONNECTOR_PROBLEM, CONNECTOR_REFUSED,
     },
     listing,
 };
@@ -29,12 +29,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(3);
 const BEHIND_MS: i64 = 4 * HOUR_MS;
 /// The leader's alarms, each with the time for which its condition must last and the start of its reason. A connector
 /// reattaches within ten seconds, and the other times are those of the alert rules.
-const CONDITIONS: [(&str, Duration, &str); 5] = [
+const CONDITIONS: [(&str, Duration, &str); 6] = [
     (CONNECTOR_ABSENT, Duration::from_secs(30), "no connector is attached to the channel"),
     (CHANNEL_UNSERVED, Duration::from_secs(20 * 60), "messages wait and none is dispatched"),
     (CHANNEL_BEHIND, Duration::ZERO, "the oldest message has waited for hours"),
     (CHANNEL_BREAKER_OPEN, Duration::from_secs(5 * 60), "the circuit breaker stays open"),
     (CHANNEL_DEAD_LETTERS, Duration::ZERO, "there are dead letters"),
+    (CHANNEL_PARKED, Duration::from_secs(3_600), "inbound messages stay parked"),
 ];
 
 /// What the leader remembers of a channel between two checks.
@@ -66,6 +67,7 @@ impl Watch {
             (waiting > 0 && age_ms > BEHIND_MS).then(|| format!("{code} ({} h)", age_ms / HOUR_MS)),
             (!is_closed).then(|| code.clone()),
             (counts.dead > 0).then(|| format!("{code} ({})", counts.dead)),
+            (counts.parked > 0).then(|| format!("{code} ({})", counts.parked)),
         ];
         for ((text, since), (_, lasts, _)) in found.iter_mut().zip(&mut self.since).zip(CONDITIONS) {
             *since = text.as_ref().map(|_| since.unwrap_or(now));
@@ -175,6 +177,14 @@ mod tests {
         assert!(channel.alarms(true, 31).is_empty() && channel.alarms(false, 32).is_empty());
         channel.head.root.mode = Mode::Paused;
         assert!(channel.alarms(false, 100).is_empty(), "a paused channel needs no connector");
+    }
+
+    #[test]
+    fn parked_messages_raise_an_alarm_after_an_hour() {
+        let mut channel = Channel::new();
+        channel.head.root.counts.parked = 1;
+        assert!(channel.alarms(true, 0).is_empty() && channel.alarms(true, 3_599).is_empty());
+        assert_eq!(channel.alarms(true, 3_600), [CHANNEL_PARKED]);
     }
 
     #[test]

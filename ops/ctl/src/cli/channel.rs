@@ -9,8 +9,8 @@ use okno_client::v1::{
     AssignLetterRequest, AttachedConnector, ChannelFigures, DiscardDeadLettersRequest, DrainChannelRequest,
     DropLetterRequest, FailedAttempt, GetChannelBodyRequest, InstallModuleRequest, ListChannelsRequest,
     ListDeadLettersRequest, ListDeadLettersResponse, ListParkedLettersRequest, ListParkedLettersResponse,
-    PauseChannelRequest, RedriveDeadLettersRequest, ResumeChannelRequest, ShowChannelRequest,
-    get_channel_body_request::Whose,
+    PauseChannelRequest, RecheckLettersRequest, RedriveDeadLettersRequest, ResumeChannelRequest,
+    ShowChannelRequest, get_channel_body_request::Whose,
 };
 use std::path::PathBuf;
 
@@ -65,6 +65,8 @@ pub enum ChannelCommand {
     },
     /// List inbound messages that are waiting to be assigned or dropped
     Parked { channel: String },
+    /// Ask the connector to check the parked messages again; those that now pass reach their requests
+    Recheck { channel: String },
     /// Show the body of an inbound message that no case holds, to decide where it belongs; the read is logged
     Letter {
         channel: String,
@@ -214,6 +216,12 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
             let request = ListParkedLettersRequest { channel, page_size, page_token, read: session.read() };
             let response = every_page!(session, request, letters);
             output::print(session.format, &response, parked_table);
+        }
+        ChannelCommand::Recheck { channel } => {
+            let response = session.call(RecheckLettersRequest { meta: session.meta(), channel }).await?;
+            output::print(session.format, &response, |r| {
+                format!("{} messages are parked; the connector checks them again within seconds", r.parked)
+            });
         }
         ChannelCommand::Letter { channel, letter, out } => {
             let whose = Whose::Letter(letter);

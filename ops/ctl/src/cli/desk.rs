@@ -49,6 +49,9 @@ pub enum AskCommand {
         /// Request the next page of the answer
         #[arg(long)]
         next_page: bool,
+        /// Stop waiting for its answer first; unanswered requests that were sent together with it are resent too
+        #[arg(long, conflicts_with = "next_page")]
+        give_up: bool,
     },
     /// List a case's requests with their status
     List {
@@ -119,7 +122,10 @@ pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> 
             }
             ask(session, case_id, requests, in_order).await?;
         }
-        AskCommand::Again { case, number, next_page } => {
+        AskCommand::Again { case, number, give_up: true, .. } => {
+            restart(session, cases::resolve_case_id(session, case).await?, number).await?;
+        }
+        AskCommand::Again { case, number, next_page, give_up: false } => {
             let request = v1::KindRequest { again: number, next_page, ..Default::default() };
             ask(session, cases::resolve_case_id(session, case).await?, vec![request], false).await?;
         }
@@ -190,6 +196,20 @@ async fn check(session: &Session, case_id: &str, requests: Vec<v1::KindRequest>)
         });
     }
     if good { Ok(()) } else { Err(Failure::Broken("a request cannot be sent as it is".to_owned())) }
+}
+
+/// Gives up on a request and sends it again. A request that has already ended is just sent again.
+async fn restart(session: &Session, case_id: String, number: u32) -> Result<(), Failure> {
+    let listed = session.call(v1::ListKindRequestsRequest { read: None, case_id: case_id.clone() }).await?;
+    let Some(plan) = okno_client::state::Restart::of(&listed.requests, number) else {
+        return ask(session, case_id, vec![v1::KindRequest { again: number, ..Default::default() }], false)
+            .await;
+    };
+    let first = session.preliminary();
+    first
+        .call(v1::GiveUpAskRequest { meta: first.meta(), case_id: case_id.clone(), asking: plan.asking })
+        .await?;
+    ask(session, case_id, plan.requests(), plan.sequential).await
 }
 
 async fn ask(

@@ -142,7 +142,11 @@ fn notices_text(response: &ListCaseNoticesResponse) -> String {
             one.number.to_string(),
             one.occasion.clone(),
             if one.way == "call" { format!("call {}", one.to) } else { one.to.clone() },
-            one.state.clone(),
+            if one.delivery.is_empty() {
+                one.state.clone()
+            } else {
+                format!("{} ({})", one.state, one.delivery)
+            },
             timestamp(one.state_since.as_ref()),
             why.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": "),
         ]

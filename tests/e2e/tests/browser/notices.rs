@@ -82,6 +82,8 @@ async fn notice_preferences_are_taken_at_reception_and_the_case_shows_delivery_s
     clerk.see("#told .chosen", "+79000000001").await;
     shows(&clerk, "[data-way=mail]", "отправлено").await;
     shows(&clerk, "[data-state=failed]", "проверьте номер").await;
+    clerk.see("#told .detail", "СМС-шлюз отклонил сообщение").await;
+    clerk.click("#told .technical summary").await;
     clerk.see("#told .detail", "<img src=x>").await;
     clerk.click("#told [data-way=mail] summary").await;
     clerk.see("#told .said", "Образцова Анна").await;

@@ -148,6 +148,19 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     clerk.tab("Бланки").await;
     clerk.see("#prints td", "Платёжный документ").await;
 
+    // The tax service finds an ИНН by the passport in the case, and the officer enters it.
+    let case = channel::accepted_case(&desk, 2).await.expect("a case");
+    clerk.go(&format!("{home}/cases/{case}/ask/inn.by-document/1")).await;
+    send(&clerk, "Отправить запрос", "Посетителев").await;
+    clerk.see("#summary", "ИНН 9900").await;
+    clerk.click("#fill").await;
+    clerk.see("#from-answer td", "пусто, заполнить").await;
+    clerk.is_accessible().await;
+    clerk.click("#confirm").await;
+    clerk.see_not("#from-answer").await;
+    clerk.go(&format!("{home}/cases/{case}/answers/1/fill")).await;
+    clerk.see("#from-answer td", "совпадает").await;
+
     // ЕСИА rejects a document for a person's account, and the officer corrects it. Then the channel is
     // paused.
     let case = channel::accepted_case(&desk, 9999).await.expect("a case");
@@ -175,6 +188,9 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     cluster.admin().call(pause).await.expect("a pause");
     send(&clerk, "Повторить запрос", "009998").await;
     clerk.see("#advice", "Администратор приостановил обмен").await;
+    send(&clerk, "Запросить заново", "009998").await;
+    clerk.see("#question", "Запрос № 4").await;
     clerk.press("Не ждать ответа").await;
     clerk.see("#ask-3", "отменён").await;
+    clerk.see("#ask-4", "отменён").await;
 }

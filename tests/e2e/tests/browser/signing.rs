@@ -19,6 +19,11 @@ use serde_json::json;
 const ADMIN: &str = "berezina";
 const PLUG_IN: &str = "[data-plug-in]";
 
+const EXTENSION_ALONE: &str = r"
+    window.cpcsp_chrome_nmcades = { check_chrome_plugin() { window.checked = true; } };
+    addEventListener('message', ({ data }) => { if (data === 'cadesplugin_echo_request') postMessage('cadesplugin_loaded', '*'); });
+";
+
 /// A stub of the script that the extension injects. Its objects are as strict as the real ones: properties
 /// are promises, set through `propset_`. It does not sign; it stores the request in `asked` for the test to
 /// answer.
@@ -42,7 +47,11 @@ const PLUG_IN_STUB: &str = r"
     ];
     const makers = {
         'CAdESCOM.About': () => object({}),
-        'CAdESCOM.Store': () => object({ Certificates: object({ Count: all.length }, { Item: async (place) => all[place - 1] }) }, { Open: async () => {}, Close: async () => {} }),
+        'CAdESCOM.Store': () => object({ Certificates: null }, { Close: async () => {}, async Open(location) {
+            // The officer's certificate is only on a token, and the colleague's is also installed.
+            const held = location === 100 ? [all[0], all[3]] : all.slice(0, 3);
+            await this.propset_Certificates(object({ Count: held.length }, { Item: async (place) => held[place - 1] }));
+        } }),
         'CAdESCOM.CPSigner': () => object({ Certificate: null }),
         'CAdESCOM.HashedData': () => object({ Algorithm: 0, DataEncoding: 0 }, { bytes: '', async Hash(piece) {
             if (await this.Algorithm !== 101 || await this.DataEncoding !== 1) throw { message: 'another digest' };
@@ -126,6 +135,13 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     browser.go(&format!("{home}/cases/{case}/scans/{document}")).await;
     choose(&browser, "#add", &[sample("page.jpg")]).await;
     browser.click(PLUG_IN).await;
+    browser.see("#trouble", "не установлен").await;
+
+    // The extension alone answers the page, but never calls back from its check of the native plug-in.
+    browser.client.execute(EXTENSION_ALONE, Vec::new()).await.expect("the stand-in");
+    browser.click(PLUG_IN).await;
+    let reported = "return window.checked && !document.querySelector('[data-plug-in][aria-busy]')";
+    browser.until("the end of the wait for the plug-in", reported, Vec::new()).await;
     browser.see("#trouble", "не установлен").await;
 
     browser.client.execute(PLUG_IN_STUB, Vec::new()).await.expect("the stand-in");

@@ -2,11 +2,15 @@
 //! (R-I4).
 
 use super::support::{CHANNEL, Policy, SOON, World, answer_to};
+use okno_client::v1;
 use okno_e2e::{
+    channel,
     cluster::{Cluster, sibling},
-    eventually,
+    desk, eventually,
+    people::QUIET_OFFICE,
     pki::{Authority, Leaf},
     process::{child_of, signal_child},
+    queue,
 };
 use rustls::{RootCertStore, ServerConfig, server::WebPkiClientVerifier};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
@@ -14,12 +18,16 @@ use std::{net::Ipv4Addr, path::Path, sync::Arc};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
+    sync::watch,
 };
 use tokio_rustls::TlsAcceptor;
 
-/// Starts a TLS service that answers each request with its reversed body. It requires client certificates
-/// from this authority.
-async fn service(authority: &Path, certificate: &Path, key: &Path) -> u16 {
+/// The head and the body of the latest form that the service has received.
+type Form = (String, Vec<u8>);
+
+/// Starts a TLS service that takes forms, and answers any other request with its reversed body. It requires
+/// client certificates from this authority.
+async fn service(authority: &Path, certificate: &Path, key: &Path, forms: watch::Sender<Form>) -> u16 {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(authority).expect("PEM")).expect("an authority");
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -36,13 +44,13 @@ async fn service(authority: &Path, certificate: &Path, key: &Path) -> u16 {
     let port = listener.local_addr().expect("bound").port();
     tokio::spawn(async move {
         while let Ok((tcp, _)) = listener.accept().await {
-            tokio::spawn(answer(acceptor.clone(), tcp));
+            tokio::spawn(answer(acceptor.clone(), tcp, forms.clone()));
         }
     });
     port
 }
 
-async fn answer(acceptor: TlsAcceptor, tcp: TcpStream) -> Option<()> {
+async fn answer(acceptor: TlsAcceptor, tcp: TcpStream, forms: watch::Sender<Form>) -> Option<()> {
     let mut stream = acceptor.accept(tcp).await.ok()?;
     let mut seen = Vec::new();
     let end = loop {
@@ -57,7 +65,12 @@ async fn answer(acceptor: TlsAcceptor, tcp: TcpStream) -> Option<()> {
     while seen.len() < end + length {
         stream.read_buf(&mut seen).await.ok().filter(|read| *read > 0)?;
     }
-    let body = answer_to(&seen[end..]);
+    let body = if head.contains("multipart/form-data") {
+        forms.send_replace((head, seen[end..].to_vec()));
+        b"taken".to_vec()
+    } else {
+        answer_to(&seen[end..])
+    };
     let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len());
     stream.write_all(head.as_bytes()).await.ok()?;
     stream.write_all(&body).await.ok()?;
@@ -66,21 +79,27 @@ async fn answer(acceptor: TlsAcceptor, tcp: TcpStream) -> Option<()> {
 
 /// Writes the connector's file and names it in a node's settings.
 async fn prepare(cluster: &Cluster, node: u64) {
+    let base = format!("[connector]\nchannel = \"{CHANNEL}\"\nworkers = 4\n[service]\nanswer_ms = 5000\n");
+    prepare_from(cluster, node, "egrn-1", &base).await;
+}
+
+/// Like [`prepare`], but only sets the addresses and certificates in the file `base`.
+async fn prepare_from(cluster: &Cluster, node: u64, id: &str, base: &str) -> watch::Receiver<Form> {
     let folder = cluster.scratch();
-    let uri = format!("okno://{}/connector/egrn-1", cluster.file.cluster);
+    let uri = format!("okno://{}/connector/{id}", cluster.file.cluster);
     let own = cluster.authority("clients").issue(folder, "local", &Leaf::client(&uri, 71));
     // The service is external, so it uses another authority, which also issues our client certificate.
     let realm = &cluster.file.authorities["peers"];
     let outside = Authority::open(realm);
     let server = outside.issue(folder, "service", &Leaf::server("https://egrn.test/", 72));
     let ours = outside.issue(folder, "for-service", &Leaf::client("https://mfc.test/", 73));
-    let port = service(&realm.certificate, &server.certificate, &server.key).await;
+    let (forms, received) = watch::channel(Form::default());
+    let port = service(&realm.certificate, &server.certificate, &server.key, forms).await;
     let quoted = |path: &Path| toml::Value::from(path.display().to_string()).to_string();
     let endpoints: Vec<String> = cluster.file.nodes.iter().map(|node| node.clients.to_string()).collect();
     let text = format!(
         "[okno]\nendpoints = {}\ncluster = \"{}\"\nca = {}\ncert = {}\nkey = {}\n\
-         [connector]\nchannel = \"{CHANNEL}\"\nworkers = 4\n\
-         [service]\nurl = \"https://127.0.0.1:{port}/egrn\"\nca = {}\ncert = {}\nkey = {}\nanswer_ms = 5000\n",
+         [service]\nurl = \"https://127.0.0.1:{port}/egrn\"\nca = {}\ncert = {}\nkey = {}\n",
         toml::Value::from(endpoints),
         cluster.file.cluster,
         quoted(&cluster.file.authorities["clients"].certificate),
@@ -90,11 +109,16 @@ async fn prepare(cluster: &Cluster, node: u64) {
         quoted(&ours.certificate),
         quoted(&ours.key),
     );
+    let mut sections: std::collections::BTreeMap<String, toml::Table> = toml::from_str(base).expect("TOML");
+    for (name, keys) in text.parse::<toml::Table>().expect("TOML") {
+        sections.entry(name).or_default().extend(keys.as_table().expect("a section").clone());
+    }
     let file = folder.join("https.toml");
-    std::fs::write(&file, text).expect("written");
+    std::fs::write(&file, toml::to_string(&sections).expect("TOML")).expect("written");
     let program = sibling("okno-https").display().to_string();
     let command = vec![program, "--config".to_owned(), file.display().to_string()];
     cluster.add_connector(node, "egrn", command);
+    received
 }
 
 /// The connector that a process started.
@@ -160,4 +184,60 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
         eventually("it is started with the node", SOON, async || connector_of(parent).ok_or("none")).await;
     assert!(world.cluster.terminate(node).await.success());
     gone(fresh).await;
+}
+
+#[tokio::test]
+async fn a_set_reaches_the_authority_with_its_files_by_the_shipped_settings() {
+    let mut cluster = Cluster::prepare(1);
+    let shipped = include_str!("../../../../ops/packaging/sets.toml");
+    let received = prepare_from(&cluster, 1, "rosreestr-1", shipped).await;
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    queue::wait_level(&cluster).await;
+    let module = include_str!("../../../../ops/packaging/sets-channel.toml");
+    cluster.admin().call(channel::install(module)).await.unwrap();
+
+    let officer = cluster.officer();
+    let (case_id, mut document) = (officer.open(1).await.unwrap(), 0);
+    for kind in ["application", "passport", "title"] {
+        let add = v1::AddDocumentRequest { kind: kind.into(), ..desk::document(&case_id, "") };
+        document = officer.call(add).await.unwrap().document_number;
+    }
+    let mut files = Vec::new();
+    for name in ["page.jpg", "page.sig"] {
+        let bytes = std::fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("samples").join(name)).unwrap();
+        let id = officer.client.upload_file(QUIET_OFFICE, name, &bytes).await.unwrap().id;
+        files.push((v1::NamedFile { id, name: name.into() }, bytes));
+    }
+    let (scan, signature) = (files[0].0.clone(), Some(files[1].0.clone()));
+    let signs = scan.id.clone();
+    let add = v1::AddScanRequest { meta: None, case_id: case_id.clone(), document, files: vec![scan] };
+    officer.call(add).await.unwrap();
+    let sign =
+        v1::AttachSignatureRequest { meta: None, case_id: case_id.clone(), document, signs, signature };
+    officer.call(sign).await.unwrap();
+    officer.step(&case_id, v1::advance_case_request::Step::Accept(v1::AcceptStep {})).await.unwrap();
+    eventually("the case's number", SOON, async || {
+        if officer.case(&case_id).await.unwrap().number.is_empty() { Err("none yet") } else { Ok(()) }
+    })
+    .await;
+    let reason = "остальное передано на бумаге".into();
+    let send = v1::SendDocumentSetRequest { case_id: case_id.clone(), reason, ..Default::default() };
+    officer.call(send).await.unwrap();
+    let case = eventually("the case at the authority", SOON, async || {
+        let case = officer.case(&case_id).await.unwrap();
+        if case.state() == v1::CaseState::AtAuthority { Ok(case) } else { Err(case.state()) }
+    })
+    .await;
+
+    let (head, body) = received.borrow().clone();
+    let boundary = head.split_once("boundary=").unwrap().1.lines().next().unwrap();
+    let has = |part: &[u8]| body.windows(part.len()).any(|window| window == part);
+    assert!(has(case.number.as_bytes()) && !has(case_id.as_bytes()) && !head.contains(&case_id), "{head}");
+    for (file, bytes) in &files {
+        assert!(has(format!("name=\"{}\"; filename=\"{}\"", file.id, file.name).as_bytes()), "{}", file.name);
+        let part = [b"\r\n\r\n".as_slice(), bytes.as_slice(), b"\r\n--".as_slice(), boundary.as_bytes()];
+        assert!(has(&part.concat()), "{}", file.name);
+    }
 }

@@ -54,7 +54,7 @@ async fn a_step_sends_an_email_and_a_failing_gateway_blocks_nothing() {
     portal.call(choice(&case, "Анна <anna@example.test>", "8 (900) 000-00-01")).await.expect("kept");
     step(&case, Step::Accept(Default::default())).await;
     let notices = wait_notices(&portal, &case, &["accepted mail sent", "accepted sms sending …"]).await;
-    assert_eq!(notices[1].detail, "HTTP 503 на обслуживании");
+    assert_eq!(notices[1].detail, "СМС-шлюз ответил ошибкой. Подробности: HTTP 503 на обслуживании");
     let email = region.exim.emails(1).await.remove(0);
     let number = officer.case(&case).await.expect("the case").number;
     assert_eq!(email.read("Subject").replace(' ', ""), format!("МФЦ:документыприняты,дело{number}"));
@@ -147,6 +147,17 @@ async fn a_step_sends_an_email_and_a_failing_gateway_blocks_nothing() {
     assert!(listed["notices"].as_array().is_none_or(Vec::is_empty), "nothing without a choice: {listed}");
     assert_eq!(region.exim.emails(2).await.len(), 2);
     assert!(region.gateway.requests().iter().all(|asked| asked.body.contains("79000000001")));
+
+    // The gateway accepts a message, but then reports that it did not arrive.
+    region.load(&own, &[]).await.result().expect("loaded");
+    region.gateway.answers(200, r#"{"status":"ok","id":17,"state":"expired"}"#);
+    officer.call(choice(&silent, "", "+7 900 000-00-01")).await.expect("kept");
+    let lost = wait_notices(&officer, &silent, &["accepted sms failed rejected…"]).await.remove(0);
+    assert!(lost.delivery == "undelivered" && lost.detail.starts_with("Сообщение не дошло"), "{lost:?}");
+    assert!(!lost.text.is_empty(), "the text that was sent is still shown");
+    let query = region.gateway.requests().pop().expect("a query");
+    assert!(query.head.starts_with("GET /v1/status?id=17 ") && !query.head.contains(&silent), "{query:?}");
+
     // Run the connector's self-checks, as an administrator would.
     for (options, code) in
         [(&["--check"][..], 0), (&["--try", "admin@example.test"], 0), (&["--try", "gone@example.test"], 2)]

@@ -126,7 +126,10 @@ async fn a_rating_given_before_the_channel_existed_reaches_the_monitoring() {
         assert!(rates.contains(&format!("value-id=\"{value}\"")), "{rates}");
     }
     assert!(survey.contains("9000000001") && !rates.contains("9000000001"), "{survey}");
+    assert!(survey.contains(">+79000000001<") && survey.contains("list-version>"), "{survey}");
     for xml in [rates, survey] {
+        let received = xml.split("received-date>").nth(1).and_then(|rest| rest.split('<').next()).unwrap();
+        assert!(received.parse::<jiff::Timestamp>().is_ok(), "{xml}");
         assert!(
             xml.contains("32401000000") && !xml.contains(&case.case_id) && !xml.contains(&case.number),
             "{xml}"

@@ -172,8 +172,9 @@ async fn a_caller_hears_case_status_and_guessing_is_refused() {
     a_thousand_guesses_shut_out_the_guesser_alone(&cluster, &older).await;
 }
 
-/// Processes the next call file as Asterisk would, ending it with `status`. Returns its text.
-async fn dialled(spool: &Path, status: &str) -> String {
+/// Processes the next call file as Asterisk would, ending it with `status`. The dial plan leaves `report`, unless
+/// it is empty. Returns the file's text.
+async fn dialled(spool: &Path, status: &str, report: &str) -> String {
     let next = async || fs::read_dir(spool.join("outgoing")).unwrap().next().ok_or("none");
     let file = eventually("a call file", SOON, next).await.unwrap();
     let text = fs::read_to_string(file.path()).unwrap();
@@ -181,6 +182,10 @@ async fn dialled(spool: &Path, status: &str) -> String {
         fs::File::options().append(true).open(path).unwrap().write_all(line.as_bytes()).unwrap();
     };
     append(&file.path(), "\nStartRetry: 1 1 (1)\n");
+    if !report.is_empty() {
+        let name = text.lines().find_map(|line| line.strip_prefix("Setvar: OKNO_OUTCOME=")).unwrap();
+        fs::write(spool.join("tmp").join(name), report).unwrap();
+    }
     let done = spool.join("outgoing_done").join(file.file_name());
     fs::rename(file.path(), &done).unwrap();
     append(&done, &format!("Status: {status}\n"));
@@ -219,13 +224,15 @@ async fn an_applicant_is_called_and_the_case_records_the_outcome() {
     assert_eq!(choose("8 809 000-00-00").await.refused(), "FIELD_INVALID");
     choose("8 (384) 200-00-00").await.result().unwrap();
     make_ready(&officer, &case).await;
-    // Two failures of the PBX do not count: the applicant is still called three times.
-    for _ in 0..2 {
-        dialled(&spool, "Failed").await;
-    }
-    for _ in 0..3 {
-        let file = dialled(&spool, "Expired").await;
-        assert!(file.starts_with("Channel: Local/73842000000@okno-dial/n\n"), "{file}");
+    // Failures of the PBX and its trunk do not count: the applicant is still called three times.
+    dialled(&spool, "Failed", "").await;
+    dialled(&spool, "Expired", "CONGESTION 34 SIP 503").await;
+    for report in ["BUSY 17 SIP 486", "", "NOANSWER 0 SIP 180"] {
+        let file = dialled(&spool, "Expired", report).await;
+        assert!(
+            file.starts_with("Channel: Local/73842000000@okno-dial/n\nCallerID: <+73842000000>\n"),
+            "{file}"
+        );
         assert!(file.contains(&format!("Setvar: OKNO_SAY={}&okno/news-ready", named(&case))), "{file}");
     }
     let missed = ended(1).await;
@@ -233,15 +240,15 @@ async fn an_applicant_is_called_and_the_case_records_the_outcome() {
     assert_eq!(missed.detail, "Не ответили или занято, попыток: 3");
 
     choose("8 900 000-00-01").await.result().unwrap();
-    dialled(&spool, "Expired").await;
+    dialled(&spool, "Expired", "").await;
     let answered_from = jiff::Timestamp::now().as_second();
-    assert!(dialled(&spool, "Completed").await.contains("Local/79000000001@"));
+    assert!(dialled(&spool, "Completed", "").await.contains("Local/79000000001@"));
     let reached = ended(2).await;
     assert_eq!([reached.occasion, reached.to, reached.state], ["ready", "+79000000001", "sent"]);
     assert!(reached.state_since.unwrap().seconds >= answered_from);
     assert_eq!(
-        fs::read_dir(spool.join("outgoing_done")).unwrap().count(),
-        0,
+        ["tmp", "outgoing_done"].map(|folder| fs::read_dir(spool.join(folder)).unwrap().count()),
+        [0, 0],
         "no number stays at the exchange"
     );
 }

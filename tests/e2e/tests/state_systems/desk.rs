@@ -269,6 +269,11 @@ async fn a_case_queries_registers_accounts_addresses_and_other_centres() {
     let sent = rig.received().await.pop().unwrap()["xml"].as_str().unwrap().to_owned();
     assert!(sent.contains(">Посетителев<") && sent.contains("+7(900)0000009"), "{sent}");
     assert!(sent.contains("SnilsOperator>123-456-789 64<"), "the officer's own, whatever is typed: {sent}");
+    let found = work.asks(request("esia.find", &own)).await;
+    assert_eq!(found.summary, "Учётная запись найдена: упрощённая");
+    let oid = found.sections[0].rows[0].value.as_str();
+    let upgrade = [own[0], ("oid", oid), ("gender", "M"), ("birth_place", "г. Примерск")];
+    assert_eq!(work.asks(request("esia.upgrade", &upgrade)).await.summary, "Учётная запись подтверждена");
     assert_eq!(work.asks(request("esia.confirm", &own)).await.summary, "Учётная запись подтверждена");
     assert_eq!(work.asks(request("esia.restore", &own)).await.summary, "Доступ восстановлен");
     let refused = work.asks(request("esia.restore", &[own[0], own[1], ("number", "009999")])).await;

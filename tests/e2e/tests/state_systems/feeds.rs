@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const WINDOW: &str = "1";
 /// The types of one visitor's facts, in the order in which they happen.
-const VISIT: [&str; 13] = ["4", "2", "3", "34", "5", "9", "25", "11", "8", "18", "17", "23", "22"];
+const VISIT: [&str; 13] = ["4", "2", "3", "34", "5", "9", "8", "25", "11", "18", "17", "22", "23"];
 
 async fn switch_on(cluster: &Cluster, module: &str) {
     let text = std::fs::read_to_string(rig::modules().join(module).join("module.toml")).unwrap();
@@ -75,7 +75,11 @@ fn between<'a>(xml: &'a str, before: &str, after: char) -> &'a str {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn events_are_published_once_and_in_order_across_a_pause_and_leader_change() {
-    let (mut cluster, rig) = Rig::start(3).await;
+    let (mut cluster, mut rig) = Rig::start(3).await;
+    rig.kill_connector();
+    let targets = format!("epgu.targets.'{SERVICE}' = '10000000001'");
+    rig.set("kinds", "settings", targets.parse::<toml::Table>().unwrap());
+    rig.start_connector();
     let (officer, admin) = (cluster.officer(), cluster.admin());
     // The feeds are off by default, so nothing about this visitor is ever sent.
     visit(&officer, 1).await;
@@ -130,14 +134,13 @@ async fn events_are_published_once_and_in_order_across_a_pause_and_leader_change
     assert_eq!(facts.len(), 3 * VISIT.len() + 1);
     let mut seen = BTreeSet::new();
     facts.retain(|xml| seen.insert(between(xml, " id=\"", '"').to_owned()));
-    let (mut first_of, mut visits) = (BTreeMap::new(), BTreeMap::<&str, Vec<&str>>::new());
+    let (mut first_of, mut visits) = (BTreeMap::<&str, &str>::new(), BTreeMap::<&str, Vec<&str>>::new());
     for xml in &facts {
-        let (id, previous) = (between(xml, " id=\"", '"'), between(xml, " previous=\"", '"'));
-        let first = if previous.is_empty() {
-            id
-        } else {
-            *first_of.get(previous).expect("the fact before came before")
-        };
+        let id = between(xml, " id=\"", '"');
+        let link = xml
+            .split(['<', '>'])
+            .find(|text| text.len() == id.len() && text.matches('-').count() == 4 && *text != id);
+        let first = link.map_or(id, |link| *first_of.get(link).expect("the linked fact came before"));
         first_of.insert(id, first);
         visits.entry(first).or_default().push(between(xml, " type=\"", '"'));
     }
@@ -150,7 +153,7 @@ async fn events_are_published_once_and_in_order_across_a_pause_and_leader_change
         let codes: Vec<_> = own.iter().map(|xml| between(xml, ":status>", '<')).collect();
         assert_eq!(codes, ["6", "14", "6", "2", "7", "7", "3"], "{own:?}");
         assert!(
-            own[0].contains("CreateOrdersRequest") && own[0].contains(&people::snils(visitor)),
+            own[0].contains("serviceTargetCode>10000000001<") && own[0].contains(&people::snils(visitor)),
             "{}",
             own[0]
         );

@@ -16,6 +16,8 @@ use serde_json::json;
 use std::path::Path;
 
 const MANUAL: &str = include_str!("../../../../docs/administrator/modules.md");
+/// The most requests that one group may have.
+const GROUP_MAX: usize = 16;
 /// The samples' charge, which has no payments in the emulator. `PAID` has one.
 const UNPAID: &str = "18810000000000000001";
 const PAID: &str = "18810000000000000079";
@@ -67,25 +69,36 @@ fn samples() -> Vec<(String, serde_json::Value)> {
 async fn every_shipped_kind_round_trips_with_its_sample() {
     let (cluster, rig) = Rig::start(1).await;
     let (officer, samples) = (cluster.officer(), samples());
-    assert_eq!(samples.len(), 16);
+    assert_eq!(samples.len(), 25);
     // A test-only request definition also covers the kinds that officers never request.
-    let requests: Vec<_> =
-        samples.iter().map(|(code, _)| format!("{{ channel = \"{CHANNEL}\", kind = \"{code}\" }}")).collect();
+    let group = |(number, samples): (usize, &[(String, serde_json::Value)])| {
+        let requests: Vec<_> = samples
+            .iter()
+            .map(|(code, _)| format!("{{ channel = \"{CHANNEL}\", kind = \"{code}\" }}"))
+            .collect();
+        format!(
+            "[[process.ask]]\ncode = \"all-{number}\"\ntitle = {{ ru = \"Все\", en = \"All\" }}\nrequests = [{}]\n",
+            requests.join(", ")
+        )
+    };
     let module = format!(
-        "{}\n[[process]]\nservice = \"{}\"\n[[process.ask]]\ncode = \"all\"\ntitle = {{ ru = \"Все\", en = \"All\" }}\nrequests = [{}]",
+        "{}\n[[process]]\nservice = \"{}\"\n{}",
         std::fs::read_to_string(rig::modules().join("smev.toml")).unwrap(),
         okno_e2e::people::SERVICE,
-        requests.join(", ")
+        samples.chunks(GROUP_MAX).enumerate().map(group).collect::<String>()
     );
     cluster.admin().call(channel::install(&module)).await.unwrap();
     let case = channel::accepted_case(&officer, 1).await.unwrap();
-    let mut ask = channel::outbound_request(&case, "all", b"");
-    let one = ask.bodies.remove(0);
-    for (_, sample) in &samples {
-        ask.bodies.push(one.clone());
-        ask.bodies.last_mut().unwrap().body = sample.to_string().replace(UNPAID, PAID).into_bytes().into();
+    for (number, samples) in samples.chunks(GROUP_MAX).enumerate() {
+        let mut ask = channel::outbound_request(&case, &format!("all-{number}"), b"");
+        let one = ask.bodies.remove(0);
+        for (_, sample) in samples {
+            ask.bodies.push(one.clone());
+            ask.bodies.last_mut().unwrap().body =
+                sample.to_string().replace(UNPAID, PAID).into_bytes().into();
+        }
+        officer.call(ask).await.unwrap();
     }
-    officer.call(ask).await.unwrap();
     let exchanges = eventually("the end of all requests", ANSWERED_WITHIN, async || {
         let all = channel::exchanges(&officer, &case).await.map_err(|error| error.to_string())?.exchanges;
         if all.iter().all(|one| one.state != "sent") { Ok(all) } else { Err(format!("{all:?}")) }
@@ -99,6 +112,10 @@ async fn every_shipped_kind_round_trips_with_its_sample() {
         let (code, in_russian) = (exchange.kind, answer.summary.contains(|c| ('а'..='я').contains(&c)));
         assert!(answer.outcome == Outcome::Data && in_russian, "{code}: {answer:?}");
         assert!(!answer.signed_by.is_empty(), "{code}: {answer:?}");
+        if code == "egrn.extract" {
+            // The provider found this number in the signed package, and the connector read it in the answer's archive.
+            assert!(answer.summary.starts_with("Помещение 50:00:0000000:1"), "{answer:?}");
+        }
     }
 
     // Now test the inbound kinds.
@@ -121,6 +138,46 @@ async fn every_shipped_kind_round_trips_with_its_sample() {
         v1::GetAnswerRequest { case_id: case.clone(), number: letter.number, letter: true, read: None };
     let result = officer.call(wanted).await.unwrap().answer.unwrap();
     assert!(result.summary.contains("98-000001: услуга оказана"), "{result:?}");
+
+    // A result from the portal opens one case, also if it is delivered twice. One for an unknown centre is parked.
+    rig.order(json!({ "do": "repeat" })).await;
+    rig.order(json!({ "do": "send-portal-result", "order": "4000000001", "centre": "trial" })).await;
+    rig.order(json!({ "do": "send-portal-result", "order": "4000000002", "centre": "unknown" })).await;
+    eventually("both responses and the repeat's Ack", ANSWERED_WITHIN, async || {
+        let received = json!(rig.received().await).to_string();
+        let acknowledged = rig.delivered().await.into_iter().filter(|one| one["accepted"] == true);
+        let ids: Vec<String> = acknowledged.map(|one| one["id"].to_string()).collect();
+        let is_repeated = ids.iter().enumerate().any(|(place, id)| ids[..place].contains(id));
+        let responses =
+            ["4000000001</ns1:OrderNumber><ns1:Code>0<", "4000000002</ns1:OrderNumber><ns1:Code>1<"];
+        let is_done = responses.iter().all(|text| received.contains(text)) && is_repeated;
+        is_done.then_some(()).ok_or(received)
+    })
+    .await;
+    let inbox = v1::ListInboxRequest { office: okno_e2e::people::QUIET_OFFICE.into(), ..Default::default() };
+    let [entry] = <[v1::InboxEntry; 1]>::try_from(officer.call(inbox).await.unwrap().entries).unwrap();
+    let case_id = entry.case.unwrap().case_id;
+    let letter = eventually("the result in its case", ANSWERED_WITHIN, async || {
+        officer
+            .call(v1::GetAnswerRequest { case_id: case_id.clone(), number: 1, letter: true, read: None })
+            .await
+            .map_err(|error| error.to_string())
+    })
+    .await;
+    assert!(
+        letter.files.iter().any(|file| file.role == "attachment" && !file.signed_by.is_empty()),
+        "{letter:?}"
+    );
+    let step = v1::RegisterResultStep { reference: "4000000001".into(), note: String::new() };
+    let step = Some(v1::advance_case_request::Step::RegisterResult(step));
+    officer
+        .call(v1::AdvanceCaseRequest { case_id: case_id.clone(), step, ..Default::default() })
+        .await
+        .unwrap();
+    assert_eq!(officer.case(&case_id).await.unwrap().state(), v1::CaseState::ReadyForIssue);
+    let parked = v1::ListParkedLettersRequest { channel: CHANNEL.into(), ..Default::default() };
+    let parked = cluster.admin().call(parked).await.unwrap().letters;
+    assert!(parked.iter().any(|letter| letter.reason == "RESULT_WITHOUT_CASE"), "{parked:?}");
 }
 
 /// Writes the named file with the contents shown in the manual, and returns them.
@@ -165,6 +222,7 @@ async fn a_region_adds_a_kind_by_the_manual_and_nothing_leaves_without_its_schem
     .await;
     assert!(dead.reason.contains("311-14/4.0.6"), "{dead:?}");
     assert!(command(&rig, &["module", "try", "heads.of-company"]).unwrap_err().contains("is not installed"));
+    assert!(command(&rig, &["--check"]).unwrap_err().contains("have no schema"));
     assert_eq!(rig.received().await.len(), 0);
 
     std::fs::create_dir(rig.keys.join("given")).unwrap();
@@ -191,4 +249,32 @@ async fn a_region_adds_a_kind_by_the_manual_and_nothing_leaves_without_its_schem
     let against = ended(&officer, &case, ask("0000000018").await).await.request.unwrap();
     assert!(against.state == "rejected" && against.summary.contains("не соответствует схеме"), "{against:?}");
     assert_eq!(rig.received().await.len(), 2);
+
+    // A drafted module is offered and answered while the node and the connector keep running.
+    let sample = "<FNSVipULRequest xmlns='urn://x-artefacts-fns-vipul-tosmv-ru/311-14/4.0.6' \
+        ИдДок='00000000-0000-0000-0000-000000000001'><ЗапросЮЛ><ИННЮЛ>9900000024</ИННЮЛ></ЗапросЮЛ></FNSVipULRequest>";
+    std::fs::write(rig.keys.join("given/sample.xml"), sample).unwrap();
+    command(
+        &rig,
+        &["module", "new", "drafted", "--schema", "given/схема.xsd", "--sample", "given/sample.xml"],
+    )
+    .unwrap();
+    command(&rig, &["--check"]).unwrap();
+    let drafted = std::fs::read_to_string(rig.keys.join("modules/drafted/module.toml")).unwrap();
+    admin.call(channel::install(&drafted)).await.unwrap();
+    let offered =
+        officer.call(v1::ProposeRequestsRequest { case_id: case.clone(), read: None }).await.unwrap();
+    assert!(
+        offered.proposals.iter().any(|one| one.kind.as_ref().unwrap().code == "drafted.request"),
+        "{offered:?}"
+    );
+    let request = v1::KindRequest {
+        kind: "drafted.request".into(),
+        values: [("inn".into(), "9900000024".into())].into(),
+        ..Default::default()
+    };
+    let send = v1::AskKindsRequest { case_id: case.clone(), requests: vec![request], ..Default::default() };
+    let number = officer.call(send).await.unwrap().requests[0];
+    let answer = ended(&officer, &case, number).await.answer.unwrap();
+    assert!(answer.sections[0].rows.iter().any(|row| row.value == "ДИРЕКТОР"), "{answer:?}");
 }

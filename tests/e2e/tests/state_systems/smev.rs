@@ -216,6 +216,7 @@ async fn every_fault_and_status_has_its_reaction() {
         (json!({"with": "interim"}), "answered", "Начислений"),
         (json!({"with": "status", "code": 1}), "answered", "Начислений"),
         (json!({"with": "status", "code": 11}), "rejected", "код 11"),
+        (json!({"with": "status", "code": 234}), "rejected", "код 234"),
     ];
     let mut told = Vec::new();
     for (visitor, (mut order, state, words)) in (100..).zip(statuses) {
@@ -342,10 +343,8 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
         let held =
             officer.call(v1::GetFileRequest { id: attachment.file.clone(), ..Default::default() }).await;
         assert_eq!(held.unwrap().goes_at, None, "{transport}");
-        assert_eq!(answer.received.file.is_empty(), transport == "ftp", "{transport}");
-        if transport != "ftp" {
-            assert_eq!(file(&officer, &answer.received.file).await.len() as u64, answer.received.size);
-        }
+        // Even with FTP the envelope is binary, because the file's signature is an MTOM part.
+        assert_eq!(file(&officer, &answer.received.file).await.len() as u64, answer.received.size);
     }
     rig.order(json!({"do": "charges", "count": 130})).await;
     let (exchange, answer) = ended(&officer, &marked(&officer, 4).await.0).await;

@@ -8,6 +8,10 @@ use okno_e2e::{
 };
 use std::{fs, path::PathBuf};
 
+/// The gateway's delivery reports, which are asked for only if its response has an id.
+const REPORT: &str = "report = { reference = '/id', path = '/v1/status?id={reference}', \
+    delivered = { field = '/state', is = ['delivered'] }, undelivered = [{ field = '/state', is = ['expired'] }] }";
+
 pub struct Region {
     pub cluster: Cluster,
     pub exim: Exim,
@@ -29,7 +33,7 @@ impl Region {
         let mut cluster = Cluster::prepare(3);
         let smtp = format!("host = '127.0.0.1'\nport = {}\nca = {:?}", exim.starttls, exim.certificate());
         connector(&cluster, 1, "mail", ("host = \"smtp.example\"", &smtp));
-        let url = format!("url = 'http://127.0.0.1:{}/v1/send'\nplain_http = true", gateway.port);
+        let url = format!("url = 'http://127.0.0.1:{}/v1/send'\nplain_http = true\n{REPORT}", gateway.port);
         connector(&cluster, 2, "sms", ("url = \"https://sms.example/v1/send\"", &url));
         cluster.start_all();
         cluster.wait_ready().await;

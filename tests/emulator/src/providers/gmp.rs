@@ -7,7 +7,8 @@ use crate::xml::{self, all, escape};
 use jiff::civil::Date;
 use roxmltree::Node;
 
-pub const VERSION: &str = "2.1.1";
+/// The versions whose requests and answers are known to have the same form.
+pub const VERSIONS: [&str; 4] = ["2.1.1", "2.2.0", "2.4.0", "2.6.0"];
 /// Default number of charges per payer. Their statuses cycle through unpaid, paid and annulled.
 pub const USUAL_CHARGES: u32 = 3;
 const STATUS_CYCLE: [char; 3] = ['0', PAID, ANNULLED];
@@ -171,8 +172,10 @@ pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Payload> {
     };
     let mut items = charges.iter().filter_map(item).skip((page - 1).saturating_mul(length));
     let page_xml: String = items.by_ref().take(length).collect();
+    let (_, version) = request.tag_name().namespace()?.rsplit_once('/')?;
+    let version = escape(version);
     let spaces = [("com", "Common"), ("chg", "Charge"), ("org", "Organization"), ("pmnt", "Payment")]
-        .map(|(prefix, part)| format!("xmlns:{prefix}=\"http://roskazna.ru/gisgmp/xsd/{part}/{VERSION}\""));
+        .map(|(prefix, part)| format!("xmlns:{prefix}=\"http://roskazna.ru/gisgmp/xsd/{part}/{version}\""));
     Some(Payload::Data(format!(
         "<g:Export{name}Response xmlns:g=\"{}\" {} Id=\"R_{:x}\" RqId=\"{}\" recipientIdentifier=\"{sender}\" \
          timestamp=\"{}\" hasMore=\"{}\">{page_xml}</g:Export{name}Response>",

@@ -1,7 +1,10 @@
 //! Fictitious data providers. Their answers are derived from the request, so a test knows what to expect.
 
+pub mod egrn;
 pub mod fns;
 pub mod gmp;
+pub mod people;
+pub mod portal;
 pub mod small;
 
 use crate::smev::message::Payload;
@@ -14,12 +17,22 @@ pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Payload> {
     let only = |known: &str, payload| if version == known { payload } else { unknown() };
     Some(match family {
         _ if family.starts_with("urn://roskazna.ru/gisgmp/xsd/services/export-") => {
-            only(gmp::VERSION, gmp::answer(request, charges)?)
+            let payload = gmp::answer(request, charges)?;
+            if gmp::VERSIONS.contains(&version) { payload } else { unknown() }
         }
         "urn://x-artefacts-fns-vipul-tosmv-ru/311-14" => only("4.0.6", fns::company(request)),
         "urn://x-artefacts-fns-vipip-tosmv-ru/311-15" => only("4.0.5", fns::trader(request)),
-        _ => small::answer(request)?,
+        _ => people::answer(request).or_else(|| small::answer(request))?,
     })
+}
+
+/// Returns the file that a provider sends with this content, if it sends one.
+pub fn file(payload: &Payload) -> Option<Vec<u8>> {
+    match payload {
+        Payload::Data(xml) => egrn::file(xml),
+        Payload::Request(xml) => portal::file(xml),
+        _ => None,
+    }
 }
 
 /// Returns a provider's rejection of an unknown version or format.

@@ -9,64 +9,107 @@ use crate::smev::message::Payload;
 use crate::xml::{all, child, deep_text, escape, text};
 use roxmltree::Node;
 
+const ESIA_VERSIONS: [&str; 2] = ["1.4.1", "1.4.6"];
+
 /// The answer to a request. `None`: no such kind of data.
 pub fn answer(request: Node<'_, '_>) -> Option<Payload> {
     let (namespace, root) = (request.tag_name().namespace()?, request.tag_name().name());
     let (family, version) = namespace.rsplit_once('/')?;
-    let (known, inner) = match (family, root) {
-        ("http://epgu.gosuslugi.ru/elk/status", "ElkOrderRequest") => ("1.0.2", orders(request)),
-        ("urn://mincomsvyaz/esia/reg_service/register", "ESIARegisterRequest") => ("1.4.1", account(request)),
-        ("urn://okno/esia/accounts", "ESIAConfirmRequest" | "ESIARecoverRequest") => {
-            ("1.0.0", account(request))
+    let (known, inner): (&[&str], _) = match (family, root) {
+        ("http://epgu.gosuslugi.ru/elk/status", "ElkOrderRequest") => (&["1.0.2"], orders(request)),
+        ("urn://mincomsvyaz/esia/reg_service/find_account", "ESIAFindAccountRequest") => {
+            (&["1.4.6"], search(request, &esia_types(version)))
         }
-        ("http://vashkontrol.ru/service/rates", "RatesRequest") => ("1.2.0", packet(request, "form")),
-        ("http://vashkontrol.ru/service/events", "EventsRequest") => ("1.2.0", packet(request, "event")),
-        ("urn://okno/mdm/facts", "FactRequest") => ("1.0.0", fact(request)),
+        ("urn://mincomsvyaz/esia/reg_service/register", "ESIARegisterRequest") => {
+            (&ESIA_VERSIONS, account(request, &esia_types(version)))
+        }
+        ("urn://mincomsvyaz/esia/reg_service/register_by_simplified", "ESIARegisterBySimplifiedRequest") => {
+            (&ESIA_VERSIONS, child(request, "oid").and_then(|_| account(request, &esia_types(version))))
+        }
+        ("urn://okno/esia/accounts", "ESIAConfirmRequest" | "ESIARecoverRequest") => {
+            (&["1.0.0"], account(request, namespace))
+        }
+        ("http://vashkontrol.ru/service/rates", "RatesRequest") => (&["1.2.0"], packet(request, "form")),
+        ("http://vashkontrol.ru/service/events", "EventsRequest") => (&["1.2.0"], packet(request, "event")),
+        ("urn://okno/mdm/facts", "FactRequest") => (&["1.0.0", "2.0.0"], fact(request)),
         ("urn://okno/mfc/result", "ResultRequest") => {
-            ("1.0.0", child(request, "SenderCase").map(|_| "<Accepted>true</Accepted>".into()))
+            (&["1.0.0"], child(request, "SenderCase").map(|_| "<Accepted>true</Accepted>".into()))
         }
         _ => return None,
     };
     let root = root.replace("Request", "Response");
     let data = inner
-        .filter(|_| version == known)
+        .filter(|_| known.contains(&version))
         .map(|inner| format!("<{root} xmlns=\"{namespace}\">{inner}</{root}>"));
     Some(data.map_or_else(unknown, Payload::Data))
 }
 
+/// Answers as the real portal does. It does not know a target that ends in 9999.
 fn orders(request: Node<'_, '_>) -> Option<String> {
     let verb = ["Create", "Update"]
         .into_iter()
         .find(|verb| child(request, &format!("{verb}OrdersRequest")).is_some())?;
-    let orders = all(request, "order").map(|order| {
+    let (mut orders, mut summary) = (String::new(), "<code>0</code><message>OK</message>");
+    for order in all(request, "order") {
         let number = escape(text(order, "orderNumber"));
-        let (status, message) = match deep_text(order, "status") {
-            "" => (1, "Нет статуса"),
-            _ if number.is_empty() => (1, "Нет номера заявления"),
-            _ => (0, "Принято"),
+        let (id, status, message) = if number.is_empty() || deep_text(order, "status").is_empty() {
+            (0, 5, "Incorrect request parameters")
+        } else if text(order, "serviceTargetCode").ends_with("9999") {
+            (0, 13, "Incorrect eServiceCode or serviceTargetCode")
+        } else {
+            (4_000_000_000 + stable_hash(&number) % 1_000_000_000, 0, "OK")
         };
-        format!("<order><orderNumber>{number}</orderNumber><status>{status}</status><message>{message}</message></order>")
-    });
+        if status != 0 {
+            summary = "<code>11</code><message>Completed with errors</message>";
+        }
+        orders += &format!(
+            "<order><elkOrderNumber>{id}</elkOrderNumber><orderNumber>{number}</orderNumber>\
+             <status>{status}</status><message>{message}</message></order>"
+        );
+    }
+    Some(format!("<{verb}OrdersResponse>{summary}<orders>{orders}</orders></{verb}OrdersResponse>"))
+}
+
+/// Returns the namespace of ESIA's common types.
+fn esia_types(version: &str) -> String {
+    format!("urn://mincomsvyaz/esia/commons/rg_sevices_types/{}", escape(version))
+}
+
+fn esia_error(types: &str, code: &str, message: &str) -> String {
+    format!(
+        "<errorStatusInfo xmlns:t=\"{types}\"><t:Code>{code}</t:Code><t:Message>{message}</t:Message></errorStatusInfo>"
+    )
+}
+
+/// Returns the number of the request's document, and a number that identifies its person.
+fn person<'a>(request: Node<'a, '_>) -> Option<(&'a str, u64)> {
+    let document = text(child(request, "doc")?, "number");
+    Some((document, stable_hash(&format!("{}{document}", text(request, "lastName"))) % 1_000_000_000))
+}
+
+/// The end of the document's number selects the account: 9999 has none, 8888 has a standard one, 7777 has a
+/// confirmed one, and any other has a simplified one.
+fn search(request: Node<'_, '_>, types: &str) -> Option<String> {
+    child(child(request, "doc")?, "issueDate")?;
+    let (document, person) = person(request)?;
+    if document.ends_with("9999") {
+        return Some(esia_error(types, "ESIA-020002", "Учётная запись не найдена"));
+    }
+    let states = [("8888", "verified"), ("7777", "trusted"), ("", "unverified")];
+    let (_, state) = states.into_iter().find(|(end, _)| document.ends_with(*end))?;
     Some(format!(
-        "<{verb}OrdersResponse><code>0</code><message>Обработано</message><orders>{}</orders></{verb}OrdersResponse>",
-        orders.collect::<String>()
+        "<account><oid>2{person:09}</oid><stu>{state}</stu><matches><t:match xmlns:t=\"{types}\">idoc</t:match>\
+         </matches><regDate>01.02.2020</regDate><biomStu>N</biomStu></account>"
     ))
 }
 
-/// A document whose number ends in 9999 does not pass the check.
-fn account(request: Node<'_, '_>) -> Option<String> {
-    let document = text(child(request, "doc")?, "number");
-    let person = stable_hash(&format!("{}{document}", text(request, "lastName"))) % 1_000_000_000;
+/// A document whose number ends in 9999 does not pass the check. `types` is the namespace of an error's parts.
+fn account(request: Node<'_, '_>, types: &str) -> Option<String> {
+    let (document, person) = person(request)?;
     Some(if document.ends_with("9999") {
-        // The public schema puts an error's parts in its common namespace; our substitute has only one
-        // namespace.
-        let namespace = match request.tag_name().name() {
-            "ESIARegisterRequest" => "urn://mincomsvyaz/esia/commons/rg_sevices_types/1.4.1",
-            _ => "urn://okno/esia/accounts/1.0.0",
-        };
         format!(
-            "<status>VALIDATION_FAILED</status><errorStatusInfo xmlns:t=\"{namespace}\"><t:Code>ESIA-910100</t:Code>\
-             <t:Message>Документ не прошёл проверку</t:Message></errorStatusInfo>"
+            "<status>VALIDATION_FAILED</status>{}",
+            esia_error(types, "ESIA-910100", "Документ не прошёл проверку")
         )
     } else {
         format!("<status>SUCCEEDED</status><oid>2{person:09}</oid><requestId>{person}</requestId>")

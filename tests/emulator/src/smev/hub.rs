@@ -80,6 +80,10 @@ pub struct Hub {
     pub slow: Duration,
     pub redeliver: Duration,
     pub charges: u32,
+    /// If true, responses without parts are bare XML.
+    pub plain: bool,
+    /// If true, SMEV signs with its next certificate.
+    pub rotated: bool,
     pub counts: Counts,
     pub received: VecDeque<Received>,
     pub delivered: VecDeque<Delivered>,
@@ -112,6 +116,8 @@ impl Hub {
             Action::Slow { ms } => self.slow = Duration::from_millis(*ms),
             Action::Redeliver { ms } => self.redeliver = Duration::from_millis(*ms),
             Action::Charges { count } => self.charges = *count,
+            Action::Frame { plain } => self.plain = *plain,
+            Action::Rotate {} => self.rotated = true,
             Action::Hold {} => self.holding = true,
             Action::Release {} => self.release(),
             Action::Behave {} => {
@@ -122,6 +128,9 @@ impl Hub {
             Action::Ask { xml } => return self.queue_request(xml, store).map(Some),
             Action::AskProgress { number } => {
                 return self.queue_request(&providers::small::progress(number), store).map(Some);
+            }
+            Action::SendPortalResult { order, centre } => {
+                return self.queue_request(&providers::portal::result(order, centre), store).map(Some);
             }
             Action::SendResult { number } => {
                 return self.queue_request(&providers::small::result(number), store).map(Some);
@@ -231,7 +240,8 @@ impl Hub {
                     Action::Attach { way, bytes } => Some((*way, *bytes)),
                     _ => None,
                 })
-                .map(|(way, bytes)| File::made_up(way, bytes));
+                .map(|(way, bytes)| File::made_up(way, bytes))
+                .or_else(|| providers::file(&message.payload).map(File::of));
         }
         if let Some(file) = message.file.as_ref().filter(|file| file.way == FileTransport::Ftp) {
             store.put(&format!("{}/{}", file.uuid, File::NAME), file.bytes.clone());

@@ -1,7 +1,7 @@
 //! A queued message and the signed envelope in which it is delivered, either genuine or forged.
 
 use crate::control::{FileTransport, Forgery};
-use crate::gost::{self, Keys};
+use crate::gost::{self, Key, Keys};
 use crate::smev::{Reply, Version, mtom};
 use crate::xml::{escape, now};
 use crate::{dsig, ftp};
@@ -53,6 +53,20 @@ pub struct File {
 }
 
 impl File {
+    /// A provider's own file.
+    pub fn of(bytes: Vec<u8>) -> Self {
+        Self { way: FileTransport::Mtom, uuid: new_id(), bytes: Arc::new(bytes) }
+    }
+
+    /// Returns the name and the media type, which follow from the content.
+    pub fn name_and_type(&self) -> (&'static str, &'static str) {
+        if self.bytes.starts_with(b"PK") {
+            ("attachment.zip", "application/zip")
+        } else {
+            (Self::NAME, "text/plain")
+        }
+    }
+
     pub const NAME: &str = "attachment.txt";
 
     /// Generates a file of repeated digits 0 to 9, so that the recipient can check that it is intact.
@@ -100,6 +114,9 @@ impl Message {
     pub fn falsified(&self, lie: Forgery) -> Self {
         let mut copy = Self { id: new_id(), lie: Some(lie), repeats: false, ..self.clone() };
         match (lie, &mut copy.payload) {
+            (Forgery::ChangedPart | Forgery::MissingPart | Forgery::PartTwice | Forgery::ForgedFile, _) => {
+                copy.file = Some(File::made_up(FileTransport::Mtom, 1_000));
+            }
             (Forgery::Unasked, _) => copy.original = new_id(),
             (Forgery::UnknownVersion, Payload::Data(xml) | Payload::Request(xml)) => {
                 let version = self.kind.0.rsplit('/').next().unwrap_or_default();
@@ -146,8 +163,9 @@ impl Message {
     fn file_header(&self, keys: &Keys) -> anyhow::Result<String> {
         let Some(file) = &self.file else { return Ok(String::new()) };
         let signature = gost::encode_base64(&keys.provider.sign_detached(&file.bytes)?);
+        let (name, media_type) = file.name_and_type();
         let tail =
-            format!("<b:MimeType>text/plain</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
+            format!("<b:MimeType>{media_type}</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
         Ok(match file.way {
             FileTransport::Ftp => format!(
                 "<b:RefAttachmentHeaderList><b:RefAttachmentHeader><b:uuid>{}</b:uuid><b:Hash>{}</b:Hash>{tail}\
@@ -156,9 +174,8 @@ impl Message {
                 gost::encode_base64(&gost::digest(&file.bytes)?),
             ),
             FileTransport::Inline | FileTransport::Mtom => format!(
-                "<b:AttachmentHeaderList><b:AttachmentHeader><b:contentId>{}</b:contentId>{tail}\
-                 </b:AttachmentHeader></b:AttachmentHeaderList>",
-                File::NAME
+                "<b:AttachmentHeaderList><b:AttachmentHeader><b:contentId>{name}</b:contentId>{tail}\
+                 </b:AttachmentHeader></b:AttachmentHeaderList>"
             ),
         })
     }
@@ -218,7 +235,7 @@ impl Message {
     }
 
     /// The answer to `GetStatus`.
-    pub fn deliver_status(&self, version: Version, keys: &Keys) -> anyhow::Result<Reply> {
+    pub fn deliver_status(&self, version: Version, keys: &Keys, smev: &Key) -> anyhow::Result<Reply> {
         let (spaces, content) = (version.declarations(), self.content(keys)?);
         let data = format!(
             "<AsyncProcessingStatusData {spaces} Id=\"SIGNED_BY_SMEV\">{content}</AsyncProcessingStatusData>"
@@ -226,20 +243,20 @@ impl Message {
         Ok(Reply::soap(&format!(
             "<GetStatusResponse {spaces}><SmevAsyncProcessingMessage>{data}<SMEVSignature>{}</SMEVSignature>\
              </SmevAsyncProcessingMessage></GetStatusResponse>",
-            dsig::sign(&data, &keys.smev)?
+            dsig::sign(&data, smev)?
         )))
     }
 
     /// Builds the response to `GetResponse` or `GetRequest`. `entity` is the emulator's own URL, for a forged
     /// external entity.
-    pub fn deliver(&self, version: Version, keys: &Keys, entity: &str) -> anyhow::Result<Reply> {
+    pub fn deliver(&self, version: Version, keys: &Keys, smev: &Key, entity: &str) -> anyhow::Result<Reply> {
         let honest = self.signed_part(version, keys)?;
         let key = match self.lie {
             Some(Forgery::ForeignCertificate) => &keys.foreign,
             Some(Forgery::ExpiredCertificate) => &keys.expired,
             Some(Forgery::RevokedCertificate) => &keys.withdrawn,
             Some(Forgery::OtherSigner) => &keys.provider,
-            _ => &keys.smev,
+            _ => smev,
         };
         let decoy = "<d:Decoy xmlns:d=\"urn:okno:emulator\" Id=\"DECOY\">1</d:Decoy>";
         let (header, signed) = match self.lie {
@@ -251,7 +268,7 @@ impl Message {
             Some(Forgery::Unsigned) => String::new(),
             _ => format!("<SMEVSignature>{}</SMEVSignature>", dsig::sign(signed, key)?),
         };
-        let (doctype, delivered) = match self.lie {
+        let (doctype, mut delivered) = match self.lie {
             Some(Forgery::ChangedBody | Forgery::WrongElement | Forgery::Wrapped) => {
                 (String::new(), tamper(&honest, FORGED))
             }
@@ -268,33 +285,55 @@ impl Message {
             }
             _ => (String::new(), honest),
         };
-        let attachments = self.file.as_ref().filter(|file| file.way != FileTransport::Ftp).map(|file| {
-            let content = match file.way {
-                FileTransport::Mtom => "<xop:Include xmlns:xop=\"http://www.w3.org/2004/08/xop/include\" \
-                              href=\"cid:file%40emulator\"/>"
-                    .to_owned(),
-                _ => gost::encode_base64(&file.bytes),
-            };
-            format!(
-                "<b:AttachmentContentList><b:AttachmentContent><b:Id>{}</b:Id><b:Content>{content}</b:Content>\
-                 </b:AttachmentContent></b:AttachmentContentList>",
-                File::NAME
-            )
-        });
+        let mut parts = Vec::new();
+        let attachments = self.file.as_ref().and_then(|file| self.enclose(file, &mut delivered, &mut parts));
         let word = if matches!(self.payload, Payload::Request(_)) { "Request" } else { "Response" };
         let body = format!(
             "<Get{word}Response {}><{word}Message>{delivered}{}{signature}</{word}Message></Get{word}Response>",
             version.declarations(),
             attachments.unwrap_or_default(),
         );
-        let envelope = doctype + &Reply::envelope(&header, &body);
-        Ok(match &self.file {
-            Some(file) if file.way == FileTransport::Mtom => {
-                let (content_type, body) = mtom::join(&envelope, "file@emulator", &file.bytes);
-                Reply { fault: false, content_type, body }
+        Ok(Reply { fault: false, xml: doctype + &Reply::envelope(&header, &body), parts })
+    }
+
+    /// Returns the list with the file's content, unless it goes by FTP. As in SMEV, the file and its signature
+    /// become `parts` after signing, unless the file is inline.
+    fn enclose(
+        &self,
+        file: &File,
+        signed: &mut String,
+        parts: &mut Vec<(String, Vec<u8>)>,
+    ) -> Option<String> {
+        let (signature_id, signature_include) = mtom::reference();
+        if file.way != FileTransport::Inline
+            && let Some((head, rest)) = signed.split_once("<b:SignaturePKCS7>")
+            && let Some((signature, tail)) = rest.split_once('<')
+        {
+            let mut signature = gost::decode_base64(signature).unwrap_or_default();
+            *signed = format!("{head}<b:SignaturePKCS7>{signature_include}<{tail}");
+            if self.lie == Some(Forgery::ChangedPart) {
+                signature.push(0);
             }
-            _ => Reply::xml(envelope),
-        })
+            if self.lie != Some(Forgery::MissingPart) {
+                parts.push((signature_id, signature));
+            }
+        }
+        let content = match file.way {
+            FileTransport::Ftp => return None,
+            FileTransport::Inline => gost::encode_base64(&file.bytes),
+            FileTransport::Mtom if self.lie == Some(Forgery::PartTwice) => signature_include,
+            FileTransport::Mtom => {
+                let (id, include) = mtom::reference();
+                let forged = if self.lie == Some(Forgery::ForgedFile) { FORGED } else { "" };
+                parts.push((id, [forged.as_bytes(), file.bytes.as_slice()].concat()));
+                include
+            }
+        };
+        Some(format!(
+            "<b:AttachmentContentList><b:AttachmentContent><b:Id>{}</b:Id><b:Content>{content}</b:Content>\
+             </b:AttachmentContent></b:AttachmentContentList>",
+            file.name_and_type().0
+        ))
     }
 }
 

@@ -56,11 +56,12 @@ impl Version {
     }
 }
 
-/// An HTTP response, sent with status 200, or 500 for a fault.
+/// A response, sent with HTTP status 200, or 500 for a fault.
 pub struct Reply {
     pub fault: bool,
-    pub content_type: String,
-    pub body: Vec<u8>,
+    xml: String,
+    /// The MTOM parts, each with its `Content-ID`.
+    parts: Vec<(String, Vec<u8>)>,
 }
 
 impl Reply {
@@ -68,12 +69,17 @@ impl Reply {
         format!("<soap:Envelope xmlns:soap=\"{SOAP}\">{header}<soap:Body>{body}</soap:Body></soap:Envelope>")
     }
 
-    fn xml(envelope: String) -> Self {
-        Self { fault: false, content_type: "text/xml; charset=UTF-8".into(), body: envelope.into_bytes() }
+    fn soap(body: &str) -> Self {
+        Self { fault: false, xml: Self::envelope("", body), parts: Vec::new() }
     }
 
-    fn soap(body: &str) -> Self {
-        Self::xml(Self::envelope("", body))
+    /// Returns the content type and the body. SMEV frames even an empty queue as multipart, but not a fault. With
+    /// `plain`, only a response that has parts is multipart.
+    pub fn framed(self, plain: bool) -> (String, Vec<u8>) {
+        if self.parts.is_empty() && (plain || self.fault) {
+            return ("text/xml; charset=UTF-8".into(), self.xml.into_bytes());
+        }
+        mtom::join(&self.xml, &self.parts)
     }
 }
 
@@ -90,6 +96,13 @@ pub fn serve(emulator: &Emulator, action: &str, content_type: &str, body: &[u8])
         emulator.hub.lock().refused(call.record, &fault);
         Reply { fault: true, ..Reply::soap(&fault.xml(call.version)) }
     }))
+}
+
+impl Emulator {
+    /// Returns the key with which SMEV signs now.
+    fn smev_key(&self) -> &gost::Key {
+        self.keys.smev_next.as_ref().filter(|_| self.hub.lock().rotated).unwrap_or(&self.keys.smev)
+    }
 }
 
 struct Call<'a> {
@@ -220,9 +233,11 @@ impl Call<'_> {
         Ok(match message {
             None => Reply::soap(&format!("<{operation:?}Response {}/>", self.version.declarations())),
             Some(message) if operation == Operation::GetStatus => {
-                message.deliver_status(self.version, &emulator.keys)?
+                message.deliver_status(self.version, &emulator.keys, emulator.smev_key())?
             }
-            Some(message) => message.deliver(self.version, &emulator.keys, &emulator.entity)?,
+            Some(message) => {
+                message.deliver(self.version, &emulator.keys, emulator.smev_key(), &emulator.entity)?
+            }
         })
     }
 
@@ -273,12 +288,14 @@ impl Call<'_> {
             let charges = emulator.hub.lock().charges;
             let payload = match objection {
                 Some(objection) => Payload::Smev("requestIsRejectedBySmev", objection),
-                None => providers::answer(content, charges).ok_or_else(|| {
-                    Fault::new(
-                        "BusinessDataTypeIsNotSupported",
-                        format!("нет вида сведений {:?}", content.tag_name()),
-                    )
-                })?,
+                None => providers::egrn::answer(content, &emulator.keys)
+                    .or_else(|| providers::answer(content, charges))
+                    .ok_or_else(|| {
+                        Fault::new(
+                            "BusinessDataTypeIsNotSupported",
+                            format!("нет вида сведений {:?}", content.tag_name()),
+                        )
+                    })?,
             };
             let mut hub = emulator.hub.lock();
             hub.accept(&self.record)?;
@@ -303,7 +320,7 @@ impl Call<'_> {
         );
         Ok(Reply::soap(&format!(
             "<{operation:?}Response {spaces}>{metadata}<SMEVSignature>{}</SMEVSignature></{operation:?}Response>",
-            dsig::sign(&metadata, &emulator.keys.smev)?
+            dsig::sign(&metadata, emulator.smev_key())?
         )))
     }
 }

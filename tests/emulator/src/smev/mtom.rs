@@ -2,7 +2,9 @@
 
 /// Limit on the number of MIME parts in one message.
 const PARTS_MAX: usize = 256;
-const BOUNDARY: &str = "uuid:0b7e2f52-emulator-boundary";
+const ROOT: &str = "<root.message@cxf.apache.org>";
+/// The end of every `Content-ID`. CXF takes it from the namespace of the element that the part replaces.
+const DOMAIN: &str = "urn://x-artefacts-smev-gov-ru/services/message-exchange/types/basic/1.2";
 
 /// The envelope, and the other parts by their `Content-ID`.
 pub struct Parts<'a> {
@@ -47,19 +49,36 @@ pub fn split<'a>(content_type: &str, body: &'a [u8]) -> Option<Parts<'a>> {
     Some(Parts { envelope: files.remove(root).1, files })
 }
 
-/// Content type and body of an envelope with one file.
-pub fn join(envelope: &str, id: &str, file: &[u8]) -> (String, Vec<u8>) {
-    let mut body = format!(
-        "--{BOUNDARY}\r\nContent-Type: application/xop+xml; charset=UTF-8; type=\"text/xml\"\r\n\
-         Content-Transfer-Encoding: binary\r\nContent-ID: <root@emulator>\r\n\r\n{envelope}\r\n--{BOUNDARY}\r\n\
-         Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: binary\r\nContent-ID: <{id}>\r\n\r\n"
-    )
-    .into_bytes();
-    body.extend_from_slice(file);
-    body.extend_from_slice(format!("\r\n--{BOUNDARY}--\r\n").as_bytes());
+/// Returns a new `Content-ID`, and the `xop:Include` that names it with a percent-encoded `cid:`, as SMEV does.
+pub fn reference() -> (String, String) {
+    let (id, domain) = (random_uuid(), DOMAIN.replace(':', "%3A").replace('/', "%2F"));
+    let include = format!(
+        "<xop:Include xmlns:xop=\"http://www.w3.org/2004/08/xop/include\" href=\"cid:{id}-1@{domain}\"/>"
+    );
+    (format!("{id}-1@{DOMAIN}"), include)
+}
+
+fn random_uuid() -> uuid::Uuid {
+    uuid::Builder::from_random_bytes(rand::random()).into_uuid()
+}
+
+/// Returns the content type and body of an envelope with its parts, framed as Apache CXF does in SMEV.
+pub fn join(envelope: &str, parts: &[(String, Vec<u8>)]) -> (String, Vec<u8>) {
+    let boundary = format!("uuid:{}", random_uuid());
+    let head = |kind: &str, id: &str| {
+        format!(
+            "\r\n--{boundary}\r\nContent-Type: {kind}\r\nContent-Transfer-Encoding: binary\r\nContent-ID: {id}\r\n\r\n"
+        )
+    };
+    let mut body = head("application/xop+xml; charset=UTF-8; type=\"text/xml\"", ROOT).into_bytes();
+    body.extend_from_slice(envelope.as_bytes());
+    for (id, bytes) in parts {
+        body.extend_from_slice(head("application/octet-stream", &format!("<{id}>")).as_bytes());
+        body.extend_from_slice(bytes);
+    }
+    body.extend_from_slice(format!("\r\n--{boundary}--").as_bytes());
     let kind = format!(
-        "multipart/related; type=\"application/xop+xml\"; boundary=\"{BOUNDARY}\"; start=\"<root@emulator>\"; \
-         start-info=\"text/xml\""
+        "multipart/related; type=\"application/xop+xml\"; boundary=\"{boundary}\"; start=\"{ROOT}\"; start-info=\"text/xml\""
     );
     (kind, body)
 }

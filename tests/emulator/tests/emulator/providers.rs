@@ -44,6 +44,10 @@ fn gis_gmp_answers_the_six_queries_in_pages() {
         }
         state.order(json!({"do": "answer", "with": "ask-again"}));
         assert!(ask("1-charges-by-uin", "", "").1.contains("needReRequest=\"true\""));
+        let current = ask("1-charges-by-uin", "", "").0;
+        let answer = state.round_trip(&sample("gisgmp/1-charges-by-uin.xml").replace("2.1.1", "2.6.0"));
+        assert!(answer.contains("xsd/Charge/2.6.0") && !answer.contains("xsd/Charge/2.1.1"), "{answer}");
+        assert_eq!(answer.matches(" supplierBillID=").count(), current);
         let newer = state.round_trip(&sample("gisgmp/1-charges-by-uin.xml").replace("2.1.1", "2.5.0"));
         assert_eq!(text(&newer, "RejectionReasonCode"), "UNKNOWN_REQUEST_DESCRIPTION");
     });
@@ -82,6 +86,18 @@ fn the_registers_and_esia_answer() {
             ));
             lint("esia-xsd/esia_rg_register.xsd", &part(&answer, "ESIARegisterResponse").expect(&answer));
             assert_eq!(text(&answer, "status"), status);
+        }
+        for (number, element, value) in [("007777", "stu", "trusted"), ("009999", "Code", "ESIA-020002")] {
+            let answer = state.round_trip(&format!(
+                "<ESIAFindAccountRequest xmlns='urn://mincomsvyaz/esia/reg_service/find_account/1.4.6' \
+                 xmlns:t='urn://mincomsvyaz/esia/commons/rg_sevices_types/1.4.6'><RoutingCode>DEV</RoutingCode>\
+                 <SnilsOperator>000-000-001 01</SnilsOperator><ra>1</ra><lastName>Образцов</lastName><firstName>Пример</firstName>\
+                 <doc><t:type>RF_PASSPORT</t:type><t:number>{number}</t:number><t:issueDate>01.01.2020</t:issueDate></doc>\
+                 </ESIAFindAccountRequest>"
+            ));
+            let content = part(&answer, "ESIAFindAccountResponse").expect(&answer);
+            lint("more/esia/find_account-1.4.6.xsd", &content);
+            assert_eq!(text(&content, element), value);
         }
     });
 }

@@ -1,8 +1,8 @@
 //! Tests the emulated SMEV: the life cycle of a message, refusals and control commands.
 
 use crate::support::{State, TYPES, lint, part, sample, text, with_engine};
-use okno_emulator::smev::fault;
 use okno_emulator::smev::message::{FORGED, new_id};
+use okno_emulator::smev::{fault, mtom};
 use okno_emulator::{dsig, gost, xml};
 use serde_json::json;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -271,13 +271,38 @@ fn files_travel_in_the_message_beside_it_and_by_ftp() {
 
         let [inline, beside, stored] = [(); 3].map(|()| state.get("GetResponse"));
         assert_eq!(gost::decode_base64(&text(&inline, "Content")).unwrap(), b"012345678901");
-        assert!(beside.contains("<file@emulator>\r\n\r\n012345678901\r\n--"), "{beside}");
+        assert_eq!(text(&beside, "Content"), text(&inline, "Content"));
+        assert!(signer_of(&beside).is_ok() && signer_of(&stored).is_ok(), "the digests cover the base64");
         let (user, password) = (text(&stored, "UserName"), text(&stored, "Password"));
         let fetch = format!("RETR {}{}", text(&stored, "uuid"), text(&stored, "FileName"));
         assert_eq!(ftp(&state, (&user, &password), &fetch, b"").1, b"012345678901");
         assert_eq!(ftp(&state, (&user, &password), &format!("RETR {folder}/a.txt"), b"").0, "550");
-        for reply in [inline, stored] {
+        for reply in [inline, beside, stored] {
             lint(TYPES, &part(&reply, "GetResponseResponse").unwrap());
         }
+    });
+}
+
+#[test]
+fn responses_are_multipart_by_default_and_the_certificate_can_change() {
+    with_engine(|| {
+        let state = State::start();
+        let poll = || state.post_raw("GetResponse", &state.poll("GetResponse"), None).unwrap();
+        assert!(poll().0.starts_with("multipart/related"), "an empty queue is framed too");
+        state.order(json!({"do": "attach", "bytes": 12}));
+        state.send(&new_id(), &content());
+        let (kind, body) = poll();
+        let parts = mtom::split(&kind, &body).unwrap();
+        let envelope = std::str::from_utf8(parts.envelope).unwrap();
+        assert!(
+            envelope.contains("<b:SignaturePKCS7><xop:Include")
+                && envelope.contains("@urn%3A%2F%2Fx-artefacts")
+        );
+        assert_eq!((parts.files.len(), parts.files[1].1), (2, &b"012345678901"[..]));
+
+        state.order(json!({"do": "frame", "plain": true}));
+        assert!(poll().0.starts_with("text/xml"));
+        state.order(json!({"do": "rotate"}));
+        assert_eq!(signer_of(&state.round_trip(&content())), Ok(state.key("smev-next").certificate.der));
     });
 }

@@ -89,11 +89,15 @@ impl State {
 
     /// Returns `None` if the connection broke.
     pub fn http(&self, request: request::Builder, body: &[u8]) -> Option<Response<String>> {
+        Some(self.fetch(request, body)?.map(|body| String::from_utf8(body).unwrap()))
+    }
+
+    fn fetch(&self, request: request::Builder, body: &[u8]) -> Option<Response<Vec<u8>>> {
         let (client, request) =
             (okno_http::Client::plain(self.http), request.body(body.to_vec().into()).unwrap());
         let response =
             self.runtime.block_on(client.fetch(request, std::time::Duration::from_secs(120), usize::MAX));
-        Some(response.ok()?.map(|body| String::from_utf8(body.into()).unwrap()))
+        Some(response.ok()?.map(Vec::from))
     }
 
     pub fn order(&self, order: Value) -> Value {
@@ -119,12 +123,34 @@ impl State {
         Reply::envelope("", &call)
     }
 
-    /// Posts an envelope and returns the response body. `file` is attached by MTOM as `cid:file`.
-    pub fn post(&self, operation: &str, envelope: &str, file: Option<&[u8]>) -> String {
-        let (kind, body) =
-            file.map_or(("text/xml".into(), envelope.into()), |file| mtom::join(envelope, "file", file));
+    /// Posts an envelope and returns the response's content type and body. `file` is attached by MTOM as `cid:file`.
+    pub fn post_raw(
+        &self,
+        operation: &str,
+        envelope: &str,
+        file: Option<&[u8]>,
+    ) -> Option<(String, Vec<u8>)> {
+        let (kind, body) = match file {
+            Some(file) => mtom::join(envelope, &[("file".to_owned(), file.to_vec())]),
+            None => ("text/xml".into(), envelope.into()),
+        };
         let request = Request::post("/smev/v1.3/ws").header("soapaction", format!("\"urn:{operation}\""));
-        self.http(request.header("content-type", kind), &body).map(Response::into_body).unwrap_or_default()
+        let (head, body) = self.fetch(request.header("content-type", kind), &body)?.into_parts();
+        Some((head.headers["content-type"].to_str().unwrap().to_owned(), body))
+    }
+
+    /// Posts an envelope and returns the response's envelope, with each MTOM part put back as base64.
+    pub fn post(&self, operation: &str, envelope: &str, file: Option<&[u8]>) -> String {
+        let Some((kind, body)) = self.post_raw(operation, envelope, file) else { return String::new() };
+        let parts = mtom::split(&kind, &body).unwrap();
+        parts.files.iter().fold(String::from_utf8(parts.envelope.to_vec()).unwrap(), |text, (id, bytes)| {
+            let href = id.replace(':', "%3A").replace('/', "%2F");
+            let include = format!(
+                "<xop:Include xmlns:xop=\"http://www.w3.org/2004/08/xop/include\" href=\"cid:{href}\"/>"
+            );
+            assert!(text.contains(&include), "nothing refers to the part {id}");
+            text.replace(&include, &gost::encode_base64(bytes))
+        })
     }
 
     pub fn request(&self, id: &str, content: &str, headers: &str, beside: &str) -> String {
@@ -138,9 +164,13 @@ impl State {
         self.post("SendRequest", &self.request(id, content, "", ""), None)
     }
 
-    pub fn get(&self, operation: &str) -> String {
+    pub fn poll(&self, operation: &str) -> String {
         let inner = format!("<b:Timestamp>{}</b:Timestamp>", xml::now());
-        self.post(operation, &self.envelope(operation, "b:MessageTypeSelector", &inner, ""), None)
+        self.envelope(operation, "b:MessageTypeSelector", &inner, "")
+    }
+
+    pub fn get(&self, operation: &str) -> String {
+        self.post(operation, &self.poll(operation), None)
     }
 
     pub fn ack(&self, id: &str) -> String {

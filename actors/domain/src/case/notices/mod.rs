@@ -2,7 +2,7 @@
 //! its delivery status.
 //!
 //! `news` determines what there is to notify about. `round` handles the timer that creates, sends and drops
-//! notices and deletes their bodies.
+//! notices and deletes their bodies. `report` finds out whether a sent notice arrived.
 //!
 //! Invariants:
 //!
@@ -14,7 +14,10 @@
 
 mod correction;
 mod news;
+mod report;
 mod round;
+
+pub use report::DeliveryReport;
 
 use super::{
     Case, Event, Numbered, Part, Reply, State,
@@ -24,9 +27,11 @@ use super::{
 use crate::{
     entity::{BodyWrite, Context, Decision, EntityRef, PartName, Refusal, TimerChange},
     exchange::{BodyRef, ChannelAnswer, Content, LINE_MAX, Outcome},
+    level,
     message::Message,
     notice::{self, Method, Occasion},
     refusal::{CASE_CLOSED, FIELD_INVALID, refuse},
+    since::Since,
     validators,
 };
 use serde::{Deserialize, Serialize};
@@ -44,7 +49,7 @@ pub struct Addresses {
     /// The mobile number for SMS. When stored, it is normalised by `crate::notice::mobile`.
     pub phone: String,
     /// The number for voice calls. When stored, it is normalised by `crate::notice::callable`.
-    #[serde(with = "crate::since::Since::<7>")]
+    #[serde(with = "Since::<7>")]
     pub call: String,
 }
 
@@ -98,6 +103,8 @@ pub struct Notice {
     pub others: Vec<BodyRef>,
     /// True once the retention year is over (R-I2). The bodies are deleted, but their hashes remain.
     pub forgotten: bool,
+    #[serde(with = "Since::<9>", skip_serializing_if = "Since::<9>::is_absent")]
+    pub report: DeliveryReport,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -239,7 +246,7 @@ impl Case {
         }
         let call = to.of(Method::Call).map(notice::callable);
         if call.is_some() {
-            crate::level::require(crate::level::STATE, context)?;
+            level::require(level::STATE, context)?;
         }
         if call == Some(None) {
             invalid = invalid.with("call", "one Russian number with its area code, e.g. +7 384 200-00-00");
@@ -278,8 +285,12 @@ impl Case {
         &self,
         source: &EntityRef,
         message: &Message,
-        now_ms: i64,
+        context: &Context<'_>,
     ) -> Option<Decision<Self>> {
+        let now_ms = context.now_ms;
+        if let Some(decision) = self.take_report_message(source, message, now_ms) {
+            return Some(decision);
+        }
         let named = |id: &str| {
             let notice = get(&self.told.as_ref()?.notices, notice::number_of(id)?)?;
             let handed = matches!(notice.fate, NoticeStatus::Sending | NoticeStatus::Recalled(_));
@@ -293,7 +304,7 @@ impl Case {
                 }
                 Notice { trouble: text.clone(), ..notice }
             }
-            Message::ChannelAnswer(answer) => answered(named(&answer.id)?, answer, now_ms),
+            Message::ChannelAnswer(answer) => answered(named(&answer.id)?, answer, context),
             Message::Refused { reason, of } => {
                 let Message::ChannelRequest(request) = of.as_ref() else { return None };
                 let fate = NoticeStatus::Failed(Outcome::Refused { reason: reason.clone() });
@@ -301,9 +312,10 @@ impl Case {
             }
             _ => return None,
         };
-        // Run another round if the notice must be resent or may need a correction, or if the case has ended and the retention of its
-        // bodies must be scheduled.
+        // Run another round if the notice must be resent, awaits a report or may need a correction, or if the
+        // case has ended and the retention of its bodies must be scheduled.
         let again = matches!(notice.fate, NoticeStatus::Waiting { .. })
+            || notice.report != DeliveryReport::Untracked
             || !self.revoked.is_empty()
             || self.ended_ms().is_some();
         let noticed = Noticed { notices: vec![Arc::new(notice)], orders: Vec::new() };
@@ -313,7 +325,8 @@ impl Case {
     }
 }
 
-fn answered(mut notice: Notice, answer: &ChannelAnswer, now_ms: i64) -> Notice {
+fn answered(mut notice: Notice, answer: &ChannelAnswer, context: &Context<'_>) -> Notice {
+    let now_ms = context.now_ms;
     let line = |text: &String| text.chars().take(LINE_MAX).collect();
     notice.fate = match (&answer.outcome, &notice.fate) {
         // The notice counts as sent even if the case tried to withdraw it, but too late.
@@ -331,6 +344,11 @@ fn answered(mut notice: Notice, answer: &ChannelAnswer, now_ms: i64) -> Notice {
     };
     if notice.fate == NoticeStatus::Sent {
         notice.trouble.clear();
+        if answer.summary.starts_with(report::PENDING)
+            && level::allows(context.level, level::DELIVERY_REPORTS)
+        {
+            notice.report = DeliveryReport::Pending { passed: 0 };
+        }
     }
     notice.since_ms = now_ms;
     notice.answer.clone_from(&answer.body);

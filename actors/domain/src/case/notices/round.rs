@@ -1,8 +1,8 @@
 //! A notice round, which runs when a case's notice timer fires. It creates notices for the occasions that
-//! apply, drops outdated ones, sends the rest outside quiet hours, and deletes bodies after their retention
-//! year. Each round calculates when the next is due.
+//! apply, drops outdated ones, sends the rest outside quiet hours, asks for delivery reports, and deletes bodies
+//! after their retention year. Each round calculates when the next is due.
 
-use super::{DropReason, NOTICES_MAX, Notice, NoticeStatus, Noticed, news::News, wake};
+use super::{DeliveryReport, DropReason, NOTICES_MAX, Notice, NoticeStatus, Noticed, news::News, wake};
 use crate::{
     case::{Case, Event, Reply, deadlines::TermContext, decide::done},
     channel::by_holder,
@@ -54,6 +54,7 @@ impl Case {
                 round.reconcile(method, rules, &mut last);
             }
         }
+        round.ask_for_reports();
         round.forget();
         let Round { noticed, sends, next_ms, .. } = round;
         let changes = !noticed.notices.is_empty() || next_ms.is_some();
@@ -144,6 +145,7 @@ impl Round<'_> {
             answer: None,
             others: Vec::new(),
             forgotten: false,
+            report: DeliveryReport::Untracked,
         };
         self.send(notice, rules, true);
     }
@@ -221,6 +223,26 @@ impl Round<'_> {
         self.put(notice, NoticeStatus::Sending);
     }
 
+    /// Sends the queries for delivery reports that are due. A query passes the applicant's number to the gateway,
+    /// so none is sent for a case that may send no notices.
+    fn ask_for_reports(&mut self) {
+        let case = self.case;
+        let silenced = case.choice().is_some_and(|choice| case.is_silenced(choice.at_ms));
+        for notice in case.notices() {
+            let Some(next) = notice.advance_report(&case.id, self.now_ms) else { continue };
+            if let Some(query) = next.query.filter(|_| !silenced) {
+                let message = Message::ChannelRequest(Box::new(query));
+                self.sends.push(Send { target: channel(&notice.channel), message });
+            }
+            if next.report != notice.report {
+                self.noticed.notices.push(Arc::new(Notice { report: next.report, ..notice.clone() }));
+            }
+            if let Some(at_ms) = next.wake_ms {
+                self.wake_at(at_ms);
+            }
+        }
+    }
+
     /// Deletes bodies after the retention year (R-I2). The case deletes its orders and asks the channels to
     /// delete the responses.
     fn forget(&mut self) {
@@ -236,7 +258,10 @@ impl Round<'_> {
             return self.wake_at(over_ms);
         }
         // Skip open notices. Each triggers another round when it finishes.
-        retained.retain(|notice| !notice.fate.is_open() && !changed(notice));
+        retained.retain(|notice| !notice.fate.is_open() && !changed(notice) && !awaits_report(notice));
+        if self.case.notices().any(awaits_report) {
+            self.wake_at(self.now_ms + DAY_MS);
+        }
         if retained.len() > SWEEP_NOTICES {
             retained.truncate(SWEEP_NOTICES);
             self.wake_at(self.now_ms + SWEEP_PAUSE_MS);
@@ -250,6 +275,11 @@ impl Round<'_> {
             self.noticed.notices.push(Arc::new(Notice { forgotten: true, ..notice.clone() }));
         }
     }
+}
+
+/// Returns true if the notice's answer is still needed, as the body of the queries for its report.
+const fn awaits_report(notice: &Notice) -> bool {
+    matches!(notice.report, DeliveryReport::Pending { .. })
 }
 
 fn channel(code: &str) -> EntityRef {

@@ -37,7 +37,7 @@ const METHODS: Texts = &[
     ("AskKinds AskSigned AskChannels RecordRequest", "Запрос в ведомство", "Request to an authority"),
     ("ListKindRequests ListExchanges", "Просмотр запросов в ведомства", "Viewing requests to authorities"),
     (
-        "GetAnswer GetMessageBody GetChannelBody",
+        "GetAnswer GetMessageBody GetChannelBody FetchParkedLetters",
         "Чтение сообщения или ответа",
         "Reading a message or an answer",
     ),

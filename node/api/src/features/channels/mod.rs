@@ -289,7 +289,8 @@ pub fn routes(routes: &mut Routes) {
         .unary(list_parked_letters)
         .unary(get_channel_body)
         .write(assign_letter)
-        .write(drop_letter);
+        .write(drop_letter)
+        .write(recheck_letters);
 }
 
 async fn install_module(
@@ -561,6 +562,18 @@ async fn drop_letter(
     let command = Command::DropLetter { letter: message.number, reason: message.reason };
     let (_, meta) = backend.channel_command(&context, request, &message.channel, command).await?;
     Ok(v1::DropLetterResponse { meta })
+}
+
+async fn recheck_letters(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RecheckLettersRequest,
+) -> Result<v1::RecheckLettersResponse, Failure> {
+    match backend.channel_command(&context, request, &message.channel, Command::RecheckLetters).await? {
+        (Reply::Moved { left, .. }, meta) => Ok(v1::RecheckLettersResponse { parked: left, meta }),
+        _ => Err(unexpected_reply()),
+    }
 }
 
 /// Truncates a caller-supplied id for the log. Valid ids have at most 128 characters.

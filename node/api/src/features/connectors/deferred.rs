@@ -21,6 +21,7 @@ use okno_domain::{
     },
     exchange::FILES_MAX,
     file::FileId,
+    level,
     refusal::{POLLER_OTHER, refuse},
     registry::{AnyCommand, AnyReply},
 };
@@ -46,6 +47,9 @@ impl NodeBackend {
             // it can read itself.
             for id in note.files() {
                 self.file_readable(context, *id).await?;
+            }
+            if matches!(note, Note::Recovered { .. }) {
+                self.require_level(context, level::RECHECKS).await?;
             }
             if let Note::Poll { queue, for_ms: 1.., .. } = note {
                 self.read_barrier(context, None).await?;
@@ -143,11 +147,12 @@ fn note_from(note: v1::MessageNote) -> Result<Note, Failure> {
             },
         },
         Some(Said::Poll(poll)) => Note::Poll { queue: poll.queue, holder: poll.holder, for_ms: poll.for_ms },
+        Some(Said::Recovered(recovered)) => Note::Recovered { letter: recovered.number },
         None => {
             return Err(Failure::field(
                 "notes",
-                "ожидается leaves, find, answer, letter или poll",
-                "expected leaves, find, answer, letter or poll",
+                "ожидается leaves, find, answer, letter, poll или recovered",
+                "expected leaves, find, answer, letter, poll or recovered",
             ));
         }
     })

@@ -4,6 +4,7 @@
 
 pub(crate) mod deferred;
 pub mod dispatch;
+pub(crate) mod parked;
 pub mod refusals;
 pub(crate) mod streams;
 
@@ -162,6 +163,7 @@ pub fn routes(routes: &mut Routes) {
         .unary(bring_letters)
         .unary(note_messages)
         .unary(find_case_by_number)
+        .unary(parked::fetch_parked_letters)
         .unary(fetch_body);
 }
 

@@ -121,9 +121,13 @@ async fn get_file_content(
     context: CallContext,
     message: v1::GetFileContentRequest,
 ) -> Result<ReceiverStream<ContentItem>, Failure> {
-    let known =
-        known(&backend, &context, (&message.id, message.read.as_ref(), message.carried), &message.case_id)
-            .await?;
+    let known = match &message.parked {
+        Some(letter) => backend.parked_file(&context, &message.id, letter).await?,
+        None => {
+            let named = (message.id.as_str(), message.read.as_ref(), message.carried);
+            known(&backend, &context, named, &message.case_id).await?
+        }
+    };
     let (file, entity) = (Some(file_ref(&known.file)), known.file.id.entity());
     let content = RangeReader::new(backend.clone(), known, message.offset, message.length)?;
     backend.record_read(&context, &entity.to_string())?;

@@ -96,6 +96,7 @@ pub fn notice(case: &str, notice: &Notice, words: SentText) -> v1::CaseNotice {
         subject: words.subject,
         text: words.text,
         forgotten: notice.forgotten,
+        delivery: notice.report.name().to_owned(),
         channel: notice.channel.clone(),
         message_id: notice
             .order

@@ -14,7 +14,7 @@ use crate::{
 use okno_domain::{
     case::{
         self, Case,
-        notices::{Addresses, NOTICES_MAX, Notice, NoticeStatus},
+        notices::{Addresses, DeliveryReport, NOTICES_MAX, Notice, NoticeStatus},
     },
     catalogue::{self, Catalogue},
     entity::{EntityRef, Kind},
@@ -30,8 +30,8 @@ const ADDRESS_BYTES_MAX: usize = 1_024;
 impl Backend {
     /// Returns the subject and text of a sent notice, as the connector reported them.
     fn sent_text(&self, notice: &Notice) -> Result<SentText, Failure> {
-        let answer =
-            notice.answer.as_ref().filter(|_| notice.fate == NoticeStatus::Sent && !notice.forgotten);
+        let sent = notice.fate == NoticeStatus::Sent || notice.report == DeliveryReport::Undelivered;
+        let answer = notice.answer.as_ref().filter(|_| sent && !notice.forgotten);
         let bytes = answer.map(|body| self.body_bytes(body)).transpose()?.flatten();
         Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default())
     }

@@ -7,6 +7,9 @@
 
 mod addresses;
 mod answers;
+mod drafts;
+mod everyday;
+mod forms;
 mod requests;
 mod schemas;
 

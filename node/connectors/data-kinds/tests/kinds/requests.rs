@@ -6,7 +6,8 @@ use serde_json::json;
 
 #[test]
 fn the_six_queries_of_gis_gmp_are_those_that_its_schemas_took_byte_for_byte() {
-    let kinds = kinds();
+    let settings = toml::from_str("gmp.version = '2.1.1'").unwrap();
+    let kinds = Kinds::open(&Setup { settings, ..trial() }).unwrap();
     let files = std::fs::read_dir("tests/kinds/gisgmp").unwrap();
     let compared = files.map(|file| {
         let path = file.unwrap().path();
@@ -26,7 +27,7 @@ fn every_shipped_kind_makes_its_sample_and_those_of_our_own_form_are_checked() {
         assert_eq!(printed.contains("not checked"), !kind.bundles_schema(), "{printed}");
         assert_eq!(kind.bundles_schema(), kind.namespace().starts_with("urn://okno/"));
     }
-    assert_eq!(kinds.iter().count(), 18);
+    assert_eq!(kinds.iter().count(), 28);
     let result = kinds.get("mfc.result").unwrap();
     let mut fields = result.sample();
     fields["outcome"] = json!("perhaps");
@@ -82,7 +83,7 @@ fn versions_and_code_lists_are_settings() {
         .unwrap()
         .request(&json!({ "uin": "1", "page": 2 }), &about())
         .unwrap();
-    assert!(!xml.contains("2.1.1"));
+    assert!(!xml.contains("2.6.0"));
     for part in [
         "export-charges/2.5.0",
         "\"0a0b0c\"",

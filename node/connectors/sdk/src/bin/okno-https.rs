@@ -5,7 +5,7 @@ use anyhow::Result;
 use clap::Parser;
 use okno_client::TlsFiles;
 use okno_connectors::{
-    https::{HttpsConnector, settings},
+    https::{HttpsConnector, sets::SetsConnector, settings},
     program,
 };
 use std::{path::PathBuf, process::ExitCode};
@@ -29,11 +29,20 @@ fn main() -> ExitCode {
 }
 
 fn start(arguments: &Arguments) -> Result<()> {
-    let (settings::Settings { attachment, service }, proxy) = settings::load_with_proxy(&arguments.config)?;
+    let (settings::Settings { attachment, service }, proxy, sets) =
+        settings::load_with_sets(&arguments.config)?;
     program::look_over(&attachment.client.tls, arguments.check)?;
     if let Some((cert, key)) = service.own.clone() {
         program::look_over(&TlsFiles { ca: service.ca.clone(), cert, key }, arguments.check)?;
     }
     let software = concat!("okno-https ", env!("CARGO_PKG_VERSION"));
-    attachment.serve(software, HttpsConnector::with_proxy(service, proxy)?, arguments.check)
+    let plain = HttpsConnector::with_proxy(service, proxy)?;
+    let Some(sets) = sets else { return attachment.serve(software, plain, arguments.check) };
+    attachment.serve_by(software, async |client, setup, stop| {
+        if !arguments.check {
+            let handler = SetsConnector::new(plain, sets, client.clone(), &setup.channel);
+            okno_connectors::run(client, setup, handler, stop).await;
+        }
+        Ok(())
+    })
 }

@@ -94,6 +94,15 @@ impl Exchange {
         self.send(self.request(message)?, &message.id).await
     }
 
+    /// Sends the message like [`Self::post`], with this content type instead of the service's.
+    pub async fn post_as(&self, message: &Message, content_type: &str) -> Result<Answer, Fault> {
+        let mut request = self.request(message)?;
+        let content_type =
+            HeaderValue::from_str(content_type).map_err(|error| Fault::Request(error.to_string()))?;
+        request.headers_mut().insert(header::CONTENT_TYPE, content_type);
+        self.send(request, &message.id).await
+    }
+
     /// Sends a request built by the caller for the message with this id, and waits for the whole response.
     pub async fn send(&self, request: Request<Full<Bytes>>, id: &str) -> Result<Answer, Fault> {
         let response = self.client.send(request, self.service.answer).await;
@@ -127,7 +136,7 @@ impl Exchange {
 }
 
 /// Percent-encodes a text for a header: `%` and everything but printable ASCII.
-fn encoded(text: &str) -> String {
+pub(super) fn encoded(text: &str) -> String {
     let mut value = String::with_capacity(text.len());
     for byte in text.bytes() {
         if byte == b' ' || (byte.is_ascii_graphic() && byte != b'%') {

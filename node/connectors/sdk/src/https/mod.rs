@@ -2,7 +2,7 @@
 //!
 //! The request carries the message id as `Idempotency-Key`, its kind as `Okno-Kind`, its ordering key as
 //! `Okno-Key` and its delivery number as `Okno-Delivery`. If the response has an `Idempotency-Key`, it must
-//! match. An alias replaces the case id in these headers.
+//! match. An alias replaces the case id in these headers. [`sets`] adds the files to a case's document set.
 //!
 //! | Response | Verdict |
 //! |---|---|
@@ -12,11 +12,12 @@
 //! | no connection, an invalid certificate, a timeout, a broken or oversized response | fail |
 
 pub mod exchange;
+pub mod sets;
 pub mod settings;
 
 use crate::message::{Handler, Message, Verdict, Work};
 use bytes::Bytes;
-use exchange::{Answer, Exchange};
+use exchange::{Answer, Exchange, Fault};
 use http::StatusCode;
 pub use okno_http::Proxy;
 use settings::Service;
@@ -44,14 +45,25 @@ impl HttpsConnector {
 
 impl Handler for HttpsConnector {
     async fn handle(&self, message: Message, work: Work) -> Verdict {
+        if message.kind == sets::SET_KIND {
+            tracing::warn!(
+                message = message.id,
+                "a set leaves without its files, because [sets] is not configured"
+            );
+        }
         let outside =
             Message { id: work.outside(&message.id), key: work.outside(&message.key), ..message.clone() };
-        match self.exchange.post(&outside).await {
-            Ok(answer) => verdict_for(answer),
-            Err(fault) => {
-                tracing::info!(message = message.id, %fault, "the service did not answer as it should");
-                Verdict::fail(fault.to_string())
-            }
+        verdict_of(&message, self.exchange.post(&outside).await)
+    }
+}
+
+/// Maps the result of posting a message to a verdict.
+fn verdict_of(message: &Message, result: Result<Answer, Fault>) -> Verdict {
+    match result {
+        Ok(answer) => verdict_for(answer),
+        Err(fault) => {
+            tracing::info!(message = message.id, %fault, "the service did not answer as it should");
+            Verdict::fail(fault.to_string())
         }
     }
 }

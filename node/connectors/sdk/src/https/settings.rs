@@ -24,7 +24,10 @@
 //! # proxy = "http://proxy.example:3128"   # an outbound proxy that allows CONNECT
 //! # proxy_credentials_file = "proxy.secret"   # one line: user:password
 //! ```
+//!
+//! An optional section `[sets]` has the keys of [`Sets`].
 
+use super::sets::{self, Sets};
 use crate::{
     message::BODY_BYTES_MAX,
     program::{Attachment, ConnectorV1, FILE_MAX, OknoV1, TIME_MAX_MS},
@@ -45,6 +48,7 @@ struct FileV1 {
     okno: OknoV1,
     connector: ConnectorV1,
     service: ServiceV1,
+    sets: Option<Sets>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -113,13 +117,26 @@ pub fn load(path: &Path) -> Result<Settings> {
 }
 
 /// Reads and validates a file that may set `service.proxy`.
+///
+/// A file with `[sets]` is an error here, so that no set loses its files by accident: use [`load_with_sets`].
 pub fn load_with_proxy(path: &Path) -> Result<(Settings, Option<Proxy>)> {
+    match load_with_sets(path)? {
+        (settings, proxy, None) => Ok((settings, proxy)),
+        (.., Some(_)) => bail!("{}: sets: this program does not send the files of sets", path.display()),
+    }
+}
+
+/// Reads and validates a file that may have `service.proxy` and `[sets]`.
+pub fn load_with_sets(path: &Path) -> Result<(Settings, Option<Proxy>, Option<Sets>)> {
     let text = okno_client::text::read_text(path, FILE_MAX).with_context(|| path.display().to_string())?;
     parse(&text, path.parent().unwrap_or(Path::new(""))).with_context(|| path.display().to_string())
 }
 
-fn parse(text: &str, folder: &Path) -> Result<(Settings, Option<Proxy>)> {
-    let FileV1 { okno, connector, service } = okno_client::from_toml(text)?;
+fn parse(text: &str, folder: &Path) -> Result<(Settings, Option<Proxy>, Option<Sets>)> {
+    let FileV1 { okno, connector, service, sets } = okno_client::from_toml(text)?;
+    if sets.is_some_and(|given| !(1..=sets::BYTES_MAX).contains(&given.bytes_max)) {
+        bail!("sets.bytes_max: expected 1 to {}", sets::BYTES_MAX);
+    }
     let here = |path: PathBuf| if path.is_relative() { folder.join(path) } else { path };
     let url: Uri = service.url.parse().context("service.url")?;
     if url.scheme_str() != Some("https") || url.host().is_none() {
@@ -153,7 +170,7 @@ fn parse(text: &str, folder: &Path) -> Result<(Settings, Option<Proxy>)> {
             content_type: service.content_type.parse().context("service.content_type")?,
         },
     };
-    Ok((settings, proxy))
+    Ok((settings, proxy, sets))
 }
 
 #[cfg(test)]
@@ -170,7 +187,7 @@ mod tests {
 
     #[test]
     fn the_documented_file_is_good_and_paths_are_relative_to_it() {
-        let (settings, _) = parse(&documented(), Path::new("/etc/okno")).expect("as documented");
+        let (settings, ..) = parse(&documented(), Path::new("/etc/okno")).expect("as documented");
         assert_eq!((settings.attachment.channel.as_str(), settings.attachment.workers), ("egrn", 8));
         assert_eq!(settings.service.ca, Path::new("/etc/okno/egrn-ca.pem"));
         assert_eq!(settings.attachment.client.tls.ca, Path::new("/etc/okno/ca.pem"));
@@ -180,7 +197,7 @@ mod tests {
     #[test]
     fn the_packaged_example_is_good_and_the_manual_page_has_its_keys() {
         let example = include_str!("../../../../../ops/packaging/egrn.toml");
-        let (settings, _) = parse(example, Path::new("/etc/okno")).expect("good");
+        let (settings, ..) = parse(example, Path::new("/etc/okno")).expect("good");
         assert_eq!(settings.attachment.client.tls.key, Path::new("/etc/okno/tls/egrn-1.key"));
         let page = include_str!("../../../../../ops/packaging/okno-https.1");
         let sections: toml::Table = example.parse().expect("TOML");
@@ -192,6 +209,15 @@ mod tests {
                 assert!(named, "{section}.{key}");
             }
         }
+    }
+
+    #[test]
+    fn the_packaged_file_for_sets_switches_them_on_within_bounds() {
+        let example = include_str!("../../../../../ops/packaging/sets.toml");
+        assert_eq!(parse(example, Path::new("")).expect("good").2, Some(Sets::default()));
+        assert_eq!(parse(&documented(), Path::new("")).expect("good").2, None);
+        let error = parse(&example.replace("104857600", "0"), Path::new("")).expect_err("out of bounds");
+        assert!(error.to_string().contains("sets.bytes_max"), "{error}");
     }
 
     #[test]

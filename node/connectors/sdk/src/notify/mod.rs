@@ -5,13 +5,18 @@
 //! with the text that was sent and the server's reply. Addresses and texts are never logged.
 //!
 //! A permanent error that concerns one notice rejects it. Every other error is retried, so that no notice is
-//! lost while a wrong password or an empty account is being fixed.
+//! lost while a wrong password or an empty account is being fixed. Officers read the reasons, so they are in Russian,
+//! followed by the technical details.
+//!
+//! If the gateway has delivery reports, the answer also has its id of the message. The case later sends that answer
+//! back as a message of the kind `sms-report`, whose summary tells it whether the SMS arrived.
 
 mod gateway;
+mod refusal;
 mod smtp;
 
 use crate::{
-    message::{Handler, Message, Verdict, Work},
+    message::{Handler, Message, Verdict, Work, explained},
     program::{Attachment, ConnectorV1, FILE_MAX, OknoV1, TIME_MAX_MS},
 };
 use anyhow::{Context as _, Result, bail};
@@ -29,6 +34,8 @@ const SECRET_MAX: u64 = 4_096;
 const SUBJECT_MAX: usize = 250;
 /// Maximum characters of a server's reply quoted in a reason.
 const REPLY_QUOTE_MAX: usize = 200;
+/// The summary by which a case knows that it should ask for a delivery report, or ask again.
+const PENDING: &str = "delivery-pending";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -109,6 +116,22 @@ struct Accepted {
     summary: String,
     /// The server's reply.
     reply: String,
+    /// The gateway's id of the message, if its delivery report can be asked for.
+    reference: Option<String>,
+}
+
+/// The body of a query for a delivery report, which is the answer that was given when the notice was sent.
+#[derive(Deserialize)]
+struct ReportRequest {
+    to: String,
+    reference: String,
+}
+
+/// What a gateway says about a message that it has accepted.
+enum Delivery {
+    Pending,
+    Confirmed,
+    Failed(String),
 }
 
 impl NoticeRequest {
@@ -145,8 +168,13 @@ impl Notifier {
             Transport::Sms(gateway) => gateway.send(&letter).await,
         };
         match sent {
-            Ok(Accepted { summary, reply }) => {
-                let answer = json!({ "subject": letter.subject, "text": letter.text, "reply": reply });
+            Ok(Accepted { mut summary, reply, reference }) => {
+                let mut answer = json!({ "subject": letter.subject, "text": letter.text, "reply": reply });
+                if let Some(reference) = reference {
+                    answer["to"] = letter.to.into();
+                    answer["reference"] = reference.into();
+                    summary = format!("{PENDING}: {summary}");
+                }
                 Verdict::complete(summary, answer.to_string())
             }
             Err(verdict) => {
@@ -157,24 +185,47 @@ impl Notifier {
     }
 }
 
+/// Answers a query for a delivery report. It is never retried, because the case asks again by its own schedule.
+async fn report(gateway: &gateway::Gateway, id: &str, body: &[u8]) -> Verdict {
+    let Ok(ReportRequest { to, reference }) = serde_json::from_slice(body) else {
+        return Verdict::reject("the body names no sent message");
+    };
+    let summary = match gateway.delivery(id, &to, &reference).await {
+        Delivery::Pending => PENDING.to_owned(),
+        Delivery::Confirmed => "delivery-confirmed".to_owned(),
+        Delivery::Failed(reason) => format!("delivery-failed: {reason}"),
+    };
+    Verdict::Complete { summary, body: None }
+}
+
 impl Handler for Notifier {
     async fn handle(&self, message: Message, work: Work) -> Verdict {
-        let own = match self.0 {
+        let id = work.outside(&message.id);
+        let own = match &self.0 {
+            Transport::Sms(gateway) if message.kind == "sms-report" => {
+                return report(gateway, &id, &message.body).await;
+            }
             Transport::Mail(_) => "mail",
             Transport::Sms(_) => "sms",
         };
+        let misconfigured = |details: &str| explained("Уведомления настроены неверно", details);
         if message.kind != own {
-            return Verdict::reject(format!("this connector sends {own}, not {}", message.kind));
+            return Verdict::reject(misconfigured(&format!(
+                "this connector sends {own}, not {}",
+                message.kind
+            )));
         }
         let Ok(order) = serde_json::from_slice::<NoticeRequest>(&message.body) else {
-            return Verdict::reject("the body is no order of a notice");
+            return Verdict::reject(misconfigured("the body is no order of a notice"));
         };
-        let id = work.outside(&message.id);
+        let unwritten = |details: &str| explained("Не удалось составить текст по шаблону", details);
         match tokio::task::spawn_blocking(move || order.fill(id)).await {
-            Ok(Ok(letter)) if letter.text.is_empty() => Verdict::reject("the template gives no text"),
+            Ok(Ok(letter)) if letter.text.is_empty() => {
+                Verdict::reject(unwritten("the template gives no text"))
+            }
             Ok(Ok(letter)) => self.send(letter).await,
-            Ok(Err(error)) => Verdict::reject(format!("the template cannot be filled: {error}")),
-            Err(_) => Verdict::fail("the template was not filled"),
+            Ok(Err(error)) => Verdict::reject(unwritten(&format!("the template cannot be filled: {error}"))),
+            Err(_) => Verdict::fail(unwritten("the template was not filled")),
         }
     }
 }

@@ -3,13 +3,16 @@
 //! | Server response | Verdict |
 //! |---|---|
 //! | accepts the message | complete |
-//! | 5xx to the recipient or the message | reject |
-//! | 5xx about the sender (greeting, password, address, relaying); 4xx; no connection or STARTTLS; an invalid certificate; a timeout | fail |
+//! | 5xx about the recipient or the message ([`Refusal`]) | reject |
+//! | 5xx about the sender (greeting, password, address, relaying, spam); 4xx; no connection or STARTTLS; an invalid certificate; a timeout | fail |
 //!
 //! The commands are sent one by one, because lettre's transport does not report which one was refused.
 
-use super::{Accepted, Notice, REPLY_QUOTE_MAX, authorities, one_line, secret, time};
-use crate::{https::exchange::certificates, message::Verdict};
+use super::{Accepted, Notice, REPLY_QUOTE_MAX, authorities, one_line, refusal::Refusal, secret, time};
+use crate::{
+    https::exchange::certificates,
+    message::{Verdict, explained},
+};
 use anyhow::{Context as _, Result, bail};
 use lettre::{
     Address, Message,
@@ -126,11 +129,16 @@ impl Smtp {
     }
 
     pub async fn send(&self, letter: &Notice) -> Result<Accepted, Verdict> {
-        let to = address(&letter.to).ok_or_else(|| Verdict::reject("mail cannot go to such an address"))?;
+        let to = address(&letter.to).ok_or_else(|| {
+            Verdict::reject(explained("Адрес указан неверно", "mail cannot go to such an address"))
+        })?;
         let mail = self
             .compose(letter, &to)
-            .map_err(|error| Verdict::reject(format!("no letter comes of it: {error}")))?;
-        let late = |_| Verdict::fail(format!("the mail server has not taken it within {:?}", self.within));
+            .map_err(|error| Verdict::reject(explained("Не удалось составить письмо", &error.to_string())))?;
+        let late = |_| {
+            let details = format!("the mail server has not taken it within {:?}", self.within);
+            Verdict::fail(explained("Почтовый сервер не отвечает", &details))
+        };
         let (mut connection, taken) = timeout(self.within, self.deliver(to, &mail)).await.map_err(late)??;
         let _gone = timeout(QUIT_WITHIN, connection.quit()).await;
         Ok(taken)
@@ -167,24 +175,33 @@ impl Smtp {
     }
 
     async fn deliver(&self, to: Address, mail: &[u8]) -> Result<(AsyncSmtpConnection, Accepted), Verdict> {
-        let ours = |what: &'static str| move |error: Error| Verdict::fail(describe(what, &error));
+        let failed = |sentence: &'static str, what: &'static str| {
+            move |error: Error| Verdict::fail(explained(sentence, &describe(what, &error)))
+        };
+        let ours = |what: &'static str| failed(Refusal::Sender.sentence(), what);
         let server = (self.host.as_str(), self.port);
         let connection =
             AsyncSmtpConnection::connect_tokio1(server, None, &self.hello, self.tls.clone(), None);
-        let mut connection = connection.await.map_err(ours("no connection"))?;
+        let mut connection =
+            connection.await.map_err(failed("Нет связи с почтовым сервером", "no connection"))?;
         if let Some(tls) = &self.starttls {
-            connection.starttls(tls.clone(), &self.hello).await.map_err(ours("STARTTLS"))?;
+            connection
+                .starttls(tls.clone(), &self.hello)
+                .await
+                .map_err(failed("Нет защищённой связи с почтовым сервером", "STARTTLS"))?;
         }
         if let Some(credentials) = &self.credentials {
             connection
                 .auth(&[Mechanism::Plain, Mechanism::Login], credentials)
                 .await
-                .map_err(ours("signing in"))?;
+                .map_err(failed("Не удалось войти на почтовый сервер", "signing in"))?;
         }
         let mut parameters = Vec::new();
         if !to.user().is_ascii() {
             if !connection.server_info().supports_feature(Extension::SmtpUtfEight) {
-                return Err(Verdict::reject("the mail server takes only Latin letters before the @"));
+                return Err(Verdict::reject(
+                    "Почтовый сервер принимает только адреса с латинскими буквами до знака @",
+                ));
             }
             parameters.push(MailParameter::SmtpUtfEight);
         }
@@ -200,7 +217,7 @@ impl Smtp {
         let response = connection.message(mail).await.map_err(|error| verdict_for("the letter", &error))?;
         let reply = format!("{} {}", response.code(), response.message().collect::<Vec<_>>().join(" "));
         let reply = one_line(&reply, REPLY_QUOTE_MAX);
-        Ok((connection, Accepted { summary: reply.clone(), reply }))
+        Ok((connection, Accepted { summary: reply.clone(), reply, reference: None }))
     }
 }
 
@@ -220,24 +237,12 @@ fn describe(what: &str, error: &Error) -> String {
     format!("SMTP, {what}: {}", one_line(&error.to_string(), REPLY_QUOTE_MAX))
 }
 
-/// Maps an SMTP error to a verdict. Servers often report problems with the sender only at the recipient step,
-/// so these are retried: authentication (RFC 4954), policy (5.7.x of RFC 3463) and relaying, which may have
-/// no code.
+/// Maps the refusal of the recipient or the message to a verdict.
 fn verdict_for(what: &str, error: &Error) -> Verdict {
-    let reason = describe(what, error);
-    let code = error.status().map(|code| code.to_string()).unwrap_or_default();
-    let lower = reason.to_lowercase();
-    let words: Vec<_> = lower.split(' ').filter(|word| !word.contains('@')).collect();
-    let about_us = code.starts_with("53")
-        || words.iter().any(|word| {
-            ["5.7.", "relay", "sender", "authenticat"].iter().any(|prefix| word.starts_with(prefix))
-        });
-    // An unknown mailbox or host, or a bad address, is permanent whatever the text says ("unknown in relay
-    // recipient table").
-    let about_them = words.iter().any(|word| ["5.1.1", "5.1.2", "5.1.3"].contains(word));
-    if error.is_permanent() && (about_them || !about_us) {
-        Verdict::reject(reason)
-    } else {
-        Verdict::fail(reason)
-    }
+    let refusal = match error.status() {
+        Some(code) if error.is_permanent() => Refusal::of(&code.to_string(), &error.to_string()),
+        _ => Refusal::Temporary,
+    };
+    let reason = explained(refusal.sentence(), &describe(what, error));
+    if refusal.is_final() { Verdict::reject(reason) } else { Verdict::fail(reason) }
 }

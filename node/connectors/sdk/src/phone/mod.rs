@@ -7,6 +7,7 @@
 
 pub mod calls;
 pub mod menu;
+mod outcome;
 pub mod prompts;
 
 use crate::program::{Attachment, ConnectorV1, FILE_MAX, OknoV1};

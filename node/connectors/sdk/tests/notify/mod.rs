@@ -1,5 +1,6 @@
 //! The connectors for notices, set up by the shipped files: mail against a real server, text messages against a gateway.
 
+mod presets;
 mod servers;
 
 use okno_connectors::{Handler, Message, Verdict, Work, notify};
@@ -114,6 +115,8 @@ async fn only_permanent_failures_are_rejected() {
     let to = async |notifier: &notify::Notifier, to: &str| send(notifier, "mail", to, "Готово").await;
     is(&to(&good, "gone@example.test").await, "reject", "no such mailbox");
     is(&to(&good, "moved@example.test").await, "reject", "5.1.1");
+    is(&to(&good, "yandex@example.test").await, "reject", "Такого почтового ящика нет");
+    is(&to(&good, "spam@example.test").await, "fail", "считает письма МФЦ спамом");
     is(&to(&good, "busy@example.test").await, "fail", "try later");
     is(&to(&good, "anna@example.test>\r\nRCPT TO:<other@example.test").await, "reject", "such an address");
     is(&send(&good, "mail", "anna@example.test", "{{ passport }}").await, "reject", "template");
@@ -214,6 +217,19 @@ async fn the_settings_file_defines_how_responses_are_classified() {
     let trusting = texter(&gateway, "/", &[("success", "")]).expect("good");
     gateway.answers(200, r#"{"error":"bad_number"}"#);
     is(&trusting.trial("+79000000000").await, "reject", "bad_number");
+    // Without `success`, as in some files of earlier releases, the usual forms of an error are still errors.
+    for (body, kind) in [
+        (r#"{"error":"no money","error_code":3}"#, "fail"),
+        (r#"{"status":"OK","sms":{"79000000000":{"status":"ERROR"}}}"#, "fail"),
+        (r#"{"success":false}"#, "fail"),
+        ("ERROR = 2 (authorise error)", "fail"),
+        (r#"{"id":1,"error":null,"errors":[],"errorCode":"0"}"#, "complete"),
+        (r#"{"error":{"code":0,"message":"OK"}}"#, "complete"),
+        ("", "complete"),
+    ] {
+        gateway.answers(200, body);
+        is(&trusting.trial("+79000000000").await, kind, "HTTP 200");
+    }
     let by_words =
         texter(&gateway, "/", &[("success", "{ status = [202], contains = '0: Accepted' }")]).expect("good");
     gateway.answers(202, "0: Accepted for delivery");
@@ -265,6 +281,18 @@ async fn settings_errors_are_reported_before_anything_is_sent() {
         ("secret_file", "'none'", "gateway.secret_file"),
         ("success", "{ field = 'status' }", "gateway.success.field"),
         ("rejected", "[{}]", "gateway.rejected"),
+        ("retried", "[{ reason = 'Сбой' }]", "gateway.retried"),
+        ("json", "{ to = '{to}', text = '{text}', id = '{reference}' }", "only in [gateway.report]"),
+        (
+            "report",
+            "{ reference = '/id', path = '/s', delivered = { field = '/a' }, undelivered = [] }",
+            "{reference}",
+        ),
+        (
+            "report",
+            "{ reference = '/id', path = '/{reference}', delivered = {}, undelivered = [] }",
+            "report.delivered",
+        ),
         ("sucess", "{}", "sucess"),
     ] {
         let error = texter(&gateway, "/", &[(key, value)]).err().expect(key);

@@ -23,7 +23,8 @@ const SOON: Duration = Duration::from_secs(60);
 const NOBODY: u32 = 65_534;
 
 /// An Exim server that accepts mail for `example.test` and `пример.test` from senders authenticated over TLS.
-/// `gone@` and `moved@` are unknown, and `busy@` is deferred.
+/// `gone@` and `moved@` are unknown, and `busy@` is deferred. `yandex@` is unknown in the words of Yandex, and
+/// `spam@` is refused in those of Mail.ru.
 pub struct Exim {
     process: Child,
     folder: tempfile::TempDir,
@@ -76,6 +77,10 @@ recipient:
           message = no such mailbox
   deny    local_parts = moved
           message = 550 5.1.1 User unknown in relay recipient table
+  deny    local_parts = yandex
+          message = 550 5.7.1 No such user!
+  deny    local_parts = spam
+          message = 550 spam message rejected
   defer   local_parts = busy
           message = try later
   accept  domains = example.test : xn--e1afmkfd.test

@@ -39,7 +39,7 @@ pub fn parse_form(l: Language, json: &str) -> PageResult<Form> {
 }
 
 /// Returns a case's answers with the form that they were given to.
-async fn stored(signed: &SignedIn, case: &v1::Case) -> PageResult<(Form, Answers)> {
+pub(super) async fn stored(signed: &SignedIn, case: &v1::Case) -> PageResult<(Form, Answers)> {
     if !case.has_answers {
         return Ok((Form::default(), Answers::new()));
     }
@@ -54,7 +54,7 @@ pub fn parse(l: Language, form_json: &str, answers_json: &str) -> PageResult<(Fo
     Ok((parse_form(l, form_json)?, answers))
 }
 
-fn is_correctable(case: &v1::Case) -> bool {
+pub(super) fn is_correctable(case: &v1::Case) -> bool {
     case.state() == CaseState::Draft || case.returned.is_some()
 }
 

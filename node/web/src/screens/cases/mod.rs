@@ -8,6 +8,7 @@ mod correct;
 pub mod documents;
 mod fee;
 pub mod find;
+mod from_answer;
 mod handing_out;
 mod history;
 mod internal;
@@ -34,6 +35,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(documents::routes())
         .merge(correct::routes())
         .merge(answers::routes())
+        .merge(from_answer::routes())
         .merge(fee::routes())
         .merge(internal::routes())
         .merge(handing_out::routes())

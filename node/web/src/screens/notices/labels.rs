@@ -29,6 +29,8 @@ pub fn status(l: Language, notice: &CaseNotice) -> (&'static str, &str) {
         "sending" if notice.way == "call" => ("soon", l.t("дозваниваемся", "being called")),
         "sent" if notice.way == "call" => ("", l.t("дозвонились", "answered")),
         "failed" if notice.way == "call" => ("late", l.t("не дозвонились", "not reached")),
+        "sent" if notice.delivery == "delivered" => ("", l.t("доставлено", "delivered")),
+        "failed" if notice.delivery == "undelivered" => ("late", l.t("не доставлено", "not delivered")),
         "waiting" => ("soon", l.t("ждёт до", "waits until")),
         "sending" => ("soon", l.t("отправляется", "being sent")),
         "sent" => ("", l.t("отправлено", "sent")),
@@ -43,7 +45,14 @@ pub fn why(l: Language, notice: &CaseNotice) -> Option<&'static str> {
         ("waiting" | "sending", _) if !notice.detail.is_empty() => {
             l.t("Пока не получилось, попытки продолжаются", "It has failed so far, and is tried again")
         }
-        (_, "rejected") if notice.way == "call" => {
+        ("sent", _) if notice.delivery == "pending" => {
+            l.t("Ждём отчёта о доставке", "Awaiting the delivery report")
+        }
+        ("sent", _) if notice.delivery == "unknown" => l.t(
+            "Отчёт о доставке не пришёл: сообщение могло не дойти",
+            "No delivery report came: it may not have arrived",
+        ),
+        (_, "rejected") if notice.way == "call" || notice.delivery == "undelivered" => {
             l.t("Сообщите заявителю сами", "Tell the applicant yourself")
         }
         (_, "rejected") => {

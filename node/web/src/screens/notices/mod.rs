@@ -15,6 +15,7 @@ use crate::{
     server::App,
     ui::{
         Language,
+        failure::failure,
         parts::{Field, field, note, request},
         time,
     },
@@ -190,7 +191,7 @@ fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
                 span class=(format!("tag {class}")) { (status) } " "
                 small.date { (time::moment(notice.waits_until.as_ref().or(notice.state_since.as_ref()), offset)) }
                 @if let Some(why) = labels::why(l, notice) { br; small { (why) } }
-                @if !notice.detail.is_empty() { br; small.detail { (notice.detail) } }
+                @if !notice.detail.is_empty() { div.detail { (failure(l, &notice.detail)) } }
             }
         }
     }

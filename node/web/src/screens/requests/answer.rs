@@ -88,8 +88,14 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
         section.panel data-outcome=(answer.outcome) {
             h2 { (title) @if request.state != "answered" { " " (tag(l, &request, offline_ms)) } }
             @if answer.test { (note(l, false, l.t("Ответ из тестовой среды: к делу он не относится.", "It comes from a test environment, and says nothing about the case."))) }
-            @if request.state != "refused" && !summary.is_empty() { p #summary { strong { (summary) } } }
+            @if request.state != "refused" && !summary.is_empty() {
+                @if request.state == "answered" && answer.outcome != "refused" { p #summary { strong { (summary) } } }
+                @else { div #summary { (crate::ui::failure::failure(l, summary)) } }
+            }
             @if !meaning.is_empty() { p #advice { (meaning) } }
+            @if !answer.details.is_empty() && !answer.test && !request.letter { p.unprinted {
+                a #fill href=(format!("/cases/{id}/answers/{}/fill", request.number)) { (l.t("Внести сведения в дело", "Enter the details in the case")) }
+            } }
             @if response.forgotten { p { (l.t("Срок хранения сообщений истёк.", "The messages are kept no longer.")) } }
             @if unreadable { p { (l.t("Ответ не удаётся показать: скачайте его ниже.", "The answer cannot be shown: download it below.")) } }
             @if answer.cut || answer.left_out > 0 { (note(l, false, l.t("Ответ очень велик и показан не весь. Целиком он в исходном сообщении.", "The answer is very large, and not all of it is shown. The message itself has all."))) }
@@ -100,6 +106,7 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
             @if !request.letter && !response.forgotten { div.onward.unprinted {
                 @if is_awaited(&request) {
                     (action_form(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Wait no longer"), "", "small", hidden("number", request.asking)))
+                    (super::restart::button(l, id, request.number))
                 } @else {
                     @if answer.more { (action_form(&again, l.t("Запросить следующую страницу", "Ask for the next page"), "", "", html! { (hidden("number", request.number)) (hidden("next_page", true)) })) }
                     (action_form(&again, l.t("Повторить запрос", "Send it again"), "", "small", hidden("number", request.number)))

@@ -153,7 +153,9 @@ fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, offline_m
                     }
                     td {
                         (tag(l, one, offline_ms)) " " small { (time::moment(one.ended_at.as_ref().or(one.asked_at.as_ref()), offset)) }
-                        @if one.state != "refused" && !one.summary.is_empty() { p { (one.summary) } }
+                        @if one.state != "refused" && !one.summary.is_empty() {
+                            @if one.state == "answered" { p { (one.summary) } } @else { (crate::ui::failure::failure(l, &one.summary)) }
+                        }
                         @if one.state != "sent" || !one.held.is_empty() || offline_ms.is_some() { p { small { (advice(l, one, offline_ms)) } } }
                     }
                 }

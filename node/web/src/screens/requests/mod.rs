@@ -12,6 +12,7 @@ mod case;
 mod confirm;
 mod form;
 mod money;
+mod restart;
 mod signed;
 
 pub use case::{Requests, load, section};
@@ -41,6 +42,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/asks", get(case::follow).post(send_needed))
         .route("/cases/{id}/asks/again", post(again))
         .route("/cases/{id}/asks/give-up", post(give_up))
+        .route("/cases/{id}/asks/restart", post(restart::post))
         .route("/cases/{id}/ask/{kind}/{applicant}", get(form::show).post(form::send))
         .route("/cases/{id}/ask/{kind}/{applicant}/check", get(form::check).post(form::check))
         .route("/files/asks/{id}/{kind}/{applicant}", super::files::upload_route(signed::send))

@@ -5,7 +5,7 @@ use super::cold::cold_file;
 use crate::{
     backend::Backend,
     failure::Failure,
-    features::{authority, channels},
+    features::{authority, channels, connectors},
     middleware::CallContext,
     node_backend::NodeBackend,
     platform::link_needed_for,
@@ -323,6 +323,20 @@ impl Backend {
             }
             _ => Err(denied()),
         }
+    }
+
+    /// Returns the metadata of a file of a parked inbound message that the calling connector checks again.
+    pub(crate) async fn parked_file(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: &str,
+        letter: &v1::ParkedLetterName,
+    ) -> Result<FileInfo, Failure> {
+        let id = connectors::parked::held_file(self, context, id, letter).await?;
+        let known =
+            self.file_info(&id.0).map_err(|error| self.storage_failure(error))?.ok_or_else(unknown)?;
+        context.audit.access_granted();
+        Ok(known)
     }
 
     /// Checks a file that the caller refers to in a command, and returns its reference with the given name.

@@ -1,75 +1,25 @@
-//! `make vectors DIR=…` checks Okno's messages against the public government schemas and samples, which may
-//! not be redistributed. `xmllint` validates the XML, so the check is independent of our own library. Run it
-//! from the repository root.
+//! Checks the envelopes of SMEV 3 against its schemas and against the messages of other programs.
 
-use anyhow::{Context as _, Result, bail, ensure};
-use okno_data_kinds::{Kinds, MessageInfo};
+use crate::{Outcomes, files, name, valid};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use okno_smev::{
     canonical, dsig,
     envelope::{Attached, Queue, Request, Response, Transport, Unsigned, Writer},
-    ids, xml,
+    fault::{Fault, Reaction},
+    ids,
+    received::{self, Signed},
+    xml, xop,
 };
-use okno_templates::payment::{self, Account};
-use std::{
-    io::Write,
-    path::{Path, PathBuf},
-    process::{Command, ExitCode, Stdio},
-};
+use std::{path::Path, process::Command};
 
 const CONTENT: &str = r#"<x:Asked xmlns:x="urn://example/1.0" Id="a">1</x:Asked>"#;
 
-type Outcomes = Vec<(String, Result<()>)>;
-
-fn main() -> Result<ExitCode> {
-    let folder = PathBuf::from(std::env::args_os().nth(1).context("usage: vectors FOLDER")?);
-    let groups = [
-        ("envelopes", envelopes(&folder)?),
-        ("requests of modules", modules(&folder)?),
-        ("sample requests", samples(&folder)?),
-        ("payment codes", codes(&folder)?),
-    ];
-    let (mut out, mut good, mut all) = (std::io::stdout(), 0, 0);
-    for (group, outcomes) in &groups {
-        ensure!(!outcomes.is_empty(), "{}: there is nothing for {group}", folder.display());
-        for (name, outcome) in outcomes {
-            match outcome {
-                Ok(()) => writeln!(out, "ok      {group}: {name}")?,
-                Err(error) => writeln!(out, "FAILED  {group}: {name}: {error:#}")?,
-            }
-            (good, all) = (good + usize::from(outcome.is_ok()), all + 1);
-        }
-    }
-    writeln!(out, "{good} of {all} vectors pass")?;
-    Ok(if good == all { ExitCode::SUCCESS } else { ExitCode::FAILURE })
-}
-
-/// All files below a folder, by name.
-fn files(folder: &Path) -> Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).with_context(|| folder.display().to_string())? {
-        let path = entry?.path();
-        if path.is_dir() { found.extend(files(&path)?) } else { found.push(path) }
-    }
-    found.sort();
-    Ok(found)
-}
-
-fn name(path: &Path) -> String {
-    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
-}
-
-fn valid(schema: &Path, text: &str) -> Result<()> {
-    let mut command = Command::new("xmllint");
-    command.args(["--noout", "--nonet", "--schema"]).arg(schema).arg("-");
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .context("xmllint (package libxml2-utils)")?;
-    child.stdin.take().context("xmllint")?.write_all(text.as_bytes())?;
-    let output = child.wait_with_output()?;
-    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    Ok(())
+pub fn groups(folder: &Path) -> Result<Vec<(&'static str, Outcomes)>> {
+    Ok(vec![
+        ("envelopes", envelopes(folder)?),
+        ("sample requests", samples(folder)?),
+        ("real messages", captures(folder)?),
+    ])
 }
 
 /// Returns the operation element of a sealed envelope. The signature is a dummy, because schemas do not check
@@ -129,39 +79,6 @@ fn envelopes(folder: &Path) -> Result<Outcomes> {
     Ok(outcomes)
 }
 
-/// Installs the schema of each shipped kind that has one in the folder, as a region would, and validates the
-/// kind's sample request.
-fn modules(folder: &Path) -> Result<Outcomes> {
-    let modules = PathBuf::from("ops/modules");
-    let installed = tempfile::tempdir()?;
-    let setup =
-        okno_data_kinds::Setup { modules, schemas: Some(installed.path().to_owned()), ..Default::default() };
-    let kinds = Kinds::open(&setup)?;
-    let travelling = || kinds.iter().filter(|kind| kind.can_request() && !kind.bundles_schema());
-    okno_data_kinds::schemas::install(
-        folder,
-        installed.path(),
-        &travelling().map(|kind| kind.namespace().to_owned()).collect(),
-    )?;
-    let now = jiff::Timestamp::now();
-    let (about, all, mut outcomes) =
-        (MessageInfo { id: ids::fresh(now, false), now, test: false }, files(folder)?, Outcomes::new());
-    for kind in travelling() {
-        let marks =
-            [format!("targetNamespace=\"{}\"", kind.namespace()), format!("name=\"{}\"", kind.root())];
-        let declares = |path: &&PathBuf| {
-            std::fs::read_to_string(path).is_ok_and(|text| marks.iter().all(|mark| text.contains(mark)))
-        };
-        let Some(schema) = all.iter().find(declares) else {
-            writeln!(std::io::stdout(), "no schema for {}: not counted", kind.code())?;
-            continue;
-        };
-        let request = kind.request(&kind.sample(), &about).map_err(Into::into);
-        outcomes.push((kind.code().to_owned(), request.and_then(|text| valid(schema, &text))));
-    }
-    Ok(outcomes)
-}
-
 /// Checks that Okno produces the same signed bytes as another client's sample requests with the same values.
 fn samples(folder: &Path) -> Result<Outcomes> {
     let same = |path: &Path| -> Result<()> {
@@ -208,23 +125,95 @@ fn samples(folder: &Path) -> Result<Outcomes> {
     Ok(files(&folder.join("smev3-requests"))?.iter().map(|path| (name(path), same(path))).collect())
 }
 
-/// Checks that Okno produces the same payment QR strings as another program for the same values.
-fn codes(folder: &Path) -> Result<Outcomes> {
-    let same = |expected: &str| -> Result<()> {
-        let mut pairs = expected.get("ST00012".len()..).context("no line")?.chars();
-        let separator = pairs.next().context("no separator")?;
-        let pairs: Vec<(&str, &str)> =
-            pairs.as_str().split(separator).filter_map(|pair| pair.split_once('=')).collect();
-        let [(_, name), (_, number), (_, bank), (_, bik), (_, correspondent), ref further @ ..] = pairs[..]
-        else {
-            bail!("no account")
+/// Reads every message that the real SMEV sent. A file without an expectation here fails.
+fn captures(folder: &Path) -> Result<Outcomes> {
+    let mut all = files(&folder.join("more/smev3-real"))?;
+    all.retain(|path| name(path) != "SOURCES");
+    Ok(all.iter().map(|path| (name(path), capture(path))).collect())
+}
+
+fn capture(path: &Path) -> Result<()> {
+    /// The id of the request that the two signed captures are about.
+    const ASKED: &str = "ac9fbf27-8b8c-11eb-9086-e2bf794ac2e9";
+    let bytes = std::fs::read(path)?;
+    // The captures have no HTTP headers, so the boundary comes from the first line.
+    let content_type =
+        match String::from_utf8_lossy(&bytes).lines().next().and_then(|line| line.strip_prefix("--")) {
+            Some(boundary) => {
+                format!("multipart/related; boundary=\"{boundary}\"; start=\"<root.message@cxf.apache.org>\"")
+            }
+            None => "text/xml".to_owned(),
         };
-        let ours = payment::line(Account { name, number, bank, bik, correspondent }, further);
-        ensure!(ours == expected, "ours is {ours}");
-        Ok(())
-    };
-    let samples: Vec<serde_json::Value> =
-        serde_json::from_slice(&std::fs::read(folder.join("qr/payment-qr.json"))?)?;
-    let text = |sample: &serde_json::Value, key: &str| sample[key].as_str().unwrap_or_default().to_owned();
-    Ok(samples.iter().map(|sample| (text(sample, "name"), same(&text(sample, "expected")))).collect())
+    let parts = xop::unpack(&content_type, &bytes::Bytes::from(bytes))?;
+    let document = xml::parse(&parts.envelope)?;
+    let answer =
+        |operation: &str| received::body(&document, operation)?.map_err(|fault| anyhow!(fault.describe()));
+    let fault =
+        |operation: &str| received::body(&document, operation)?.err().context("it is not read as a fault");
+    match name(path).as_str() {
+        "empty-queue.multipart" => {
+            ensure!(
+                Signed::of_queue(answer("GetResponse")?, Queue::Responses)?.is_none(),
+                "a message is found"
+            );
+        }
+        "2021-receipt.xml" => {
+            let signed = Signed::of_receipt(answer("SendRequest")?)?;
+            verify(&signed.claim_by_anyone()?)?;
+            let read = (xml::text_of(signed.element, "MessageId"), xml::text_of(signed.element, "Status"));
+            ensure!(read.0 == ASKED && read.1 == "requestIsQueued", "it is read as {read:?}");
+        }
+        "2021-invalid-content.xml" => {
+            let signed = Signed::of_queue(answer("GetResponse")?, Queue::Responses)?.context("no message")?;
+            verify(&signed.claim_by_anyone()?)?;
+            let holder = xml::only(signed.element, "SenderInformationSystemSignature")?;
+            verify(&dsig::claim(holder, signed.provided().context("no data of the sender")?)?)?;
+            let (id, original) = (signed.id(), signed.original());
+            ensure!(
+                id == "ad1d4183-8b8c-11eb-9ae4-fa163e6269f4" && original == ASKED,
+                "ids {id}, {original}"
+            );
+            expect(
+                &Fault::of_status(signed.status().context("no status")?),
+                "InvalidContent",
+                Reaction::Reject,
+            )?;
+        }
+        "fault-certificate-expired.xml" => {
+            expect(&fault("SendRequest")?, "CertificateIsExpired", Reaction::Anew)?
+        }
+        "fault-target-not-found.xml" => expect(&fault("Ack")?, "TargetMessageIsNotFound", Reaction::Ignore)?,
+        _ => bail!("transport.rs has no expectation for this file"),
+    }
+    Ok(())
+}
+
+fn expect(fault: &Fault, name: &str, reaction: Reaction) -> Result<()> {
+    ensure!(fault.name == name && fault.reaction() == Some(reaction), "it is read as {fault:?}");
+    Ok(())
+}
+
+/// Verifies the value of a signature, whose digest already matches, with the `openssl` program. The certificates
+/// have expired, so the signer would refuse them.
+fn verify(claim: &dsig::Claim) -> Result<()> {
+    const ENGINE: &str = "openssl_conf = a\n[a]\nengines = b\n[b]\ngost = c\n[c]\ndefault_algorithms = ALL\n";
+    let folder = tempfile::tempdir()?;
+    for (file, bytes) in [
+        ("openssl.cnf", ENGINE.as_bytes()),
+        ("certificate", claim.certificate.as_slice()),
+        ("value", claim.value.as_slice()),
+        ("signed", claim.signed_info.as_bytes()),
+    ] {
+        std::fs::write(folder.path().join(file), bytes)?;
+    }
+    for line in [
+        "x509 -inform DER -in certificate -pubkey -noout -out key",
+        "dgst -md_gost12_256 -verify key -signature value signed",
+    ] {
+        let mut openssl = Command::new("openssl");
+        openssl.args(line.split(' ')).current_dir(folder.path()).env("OPENSSL_CONF", "openssl.cnf");
+        let output = openssl.output().context("openssl (with the package libengine-gost-openssl)")?;
+        ensure!(output.status.success(), "openssl {line}: {}", String::from_utf8_lossy(&output.stderr));
+    }
+    Ok(())
 }

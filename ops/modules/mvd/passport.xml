@@ -1,0 +1,6 @@
+<request xmlns="{{ ns }}">
+  <requestInfo>
+    <passportRFSeries>{{ fields.series }}</passportRFSeries>
+    <passportRFNumber>{{ fields.number }}</passportRFNumber>
+  </requestInfo>
+</request>
