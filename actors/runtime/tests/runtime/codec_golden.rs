@@ -508,7 +508,7 @@ fn every_record_encoding_is_unchanged() {
                 crate::transfer_samples::office_records().into_iter().for_each(|record| written.add(record));
             }
             if level >= okno_domain::level::DELIVERY_REPORTS {
-                crate::notice_samples::add_reports(&mut written);
+                crate::notice_samples::report_records().into_iter().for_each(|record| written.add(record));
             }
             if level >= okno_domain::level::ACCESS {
                 crate::access_samples::records().into_iter().for_each(|record| written.add(record));

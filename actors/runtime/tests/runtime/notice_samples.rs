@@ -12,8 +12,11 @@ use okno_domain::{
     catalogue,
     entity::{EntityRef, Kind, Principal},
     exchange::{BodyRef, Content, Outcome},
+    level,
     notice::{Method, Occasion, Rules},
 };
+use okno_runtime::codec::{self, RecordKind};
+use okno_storage::commit::Record;
 use std::sync::Arc;
 
 const RULES: &str = "format = 1\n[mail]\nchannel = 'mail'\n[sms]\nchannel = 'sms'\nquiet = '21:00-09:00'\n\
@@ -77,10 +80,10 @@ pub fn add(to: &mut impl Samples) {
     to.add(Sample::CaseEvent, &Event::Noticed(Box::new(Noticed { notices, orders })));
 }
 
-/// Adds a notice with each delivery report.
-pub fn add_reports(to: &mut impl Samples) {
+/// Returns a notice with each delivery report.
+pub fn report_records() -> [Record; 4] {
     use DeliveryReport::{Delivered, Pending, Undelivered, Unknown};
-    for report in [Pending { passed: 2 }, Delivered, Undelivered, Unknown] {
+    [Pending { passed: 2 }, Delivered, Undelivered, Unknown].map(|report| {
         let notice = Notice {
             number: 1,
             occasion: Occasion::Ready,
@@ -99,6 +102,7 @@ pub fn add_reports(to: &mut impl Samples) {
             forgotten: false,
             report,
         };
-        to.add(Sample::CasePart, &Part::Notice(Arc::new(notice)));
-    }
+        let part = Part::Notice(Arc::new(notice));
+        codec::encode_at(RecordKind::Part(Kind::Case), level::DELIVERY_REPORTS, &part).expect("of this level")
+    })
 }
