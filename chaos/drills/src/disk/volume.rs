@@ -100,12 +100,20 @@ impl Volume {
 
     pub fn mount(&self) {
         let options = match self.journal {
-            Journal::Ordered => "loop",
+            Journal::Ordered => "defaults",
             // Without `noauto_da_alloc`, ext4 flushes data early for programs that rename unsynced files into
             // place.
-            Journal::Writeback => "loop,data=writeback,noauto_da_alloc",
+            Journal::Writeback => "data=writeback,noauto_da_alloc",
         };
-        tools::run("mount", [Path::new("-o"), Path::new(options), &self.image, &self.mounted_at]);
+        // `mount -o loop` would reuse the image's device. If a mount namespace was created meanwhile, it keeps the file
+        // system on that device as the power cut left it.
+        let device = tools::run("losetup", [Path::new("--find"), Path::new("--show"), &self.image]);
+        let device = Path::new(device.trim());
+        let mounted =
+            tools::try_run("mount", [Path::new("-o"), Path::new(options), device, &self.mounted_at]);
+        // The kernel detaches a device that is in use when its last user has gone.
+        tools::run("losetup", [Path::new("--detach"), device]);
+        mounted.unwrap_or_else(|why| no_fault(why));
     }
 
     /// Unmounts the volume, retrying until its last user has gone.
