@@ -7,7 +7,7 @@ export CARGO_TARGET_DIR ?= $(CACHE)/target
 export CARGO_TERM_COLOR ?= auto
 # RocksDB, compiled once per host by `make setup`; every profile links to it. A set ROCKSDB_LIB_DIR is honoured.
 ROCKSDB_VERSION := $(shell sed -n '/^name = "librocksdb-sys"$$/{n;s/^version = "\(.*\)"$$/\1/p;}' Cargo.lock)
-export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)
+export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)$(if $(ROCKSDB_OPT_LEVEL),-O$(ROCKSDB_OPT_LEVEL))
 export ROCKSDB_STATIC ?= 1
 BIN := $(CARGO_TARGET_DIR)/debug
 DIST := $(CARGO_TARGET_DIR)/dist
@@ -73,7 +73,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e test-extended check-sites check-deploy check-bucket check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
+	setup-test check e2e test-extended check-sites check-deploy check-bucket check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers chromium firefox
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
@@ -104,25 +104,33 @@ run: setup ## start three nodes on loopback, run a demo that kills the leader, a
 check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check ONLY=<part of a test's name>
 	$(NEXTEST) nextest run $(WORKSPACE) --lib --test integration -E 'not binary_id(=okno-sim::integration)' $(ONLY)
 
-e2e test firefox: export OKNO_AXE := $(AXE)
+e2e test chromium firefox: export OKNO_AXE := $(AXE)
 e2e test: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
 e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
 	$(NEXTEST) nextest run $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
 
+# The end-to-end tests leave the processors idle half of the time, so the other tests are compiled beside them at the lowest
+# priority. nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
 test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites, doctests, two minutes of new simulator seeds, and three drills
-	cargo build $(WORKSPACE) --bins --examples --test '*'
-	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not ($(SITE_TESTS))'
+	cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
+	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
+	nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
+		$(NEXTEST) nextest run --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not ($(SITE_TESTS))'; status=$$?; wait; exit $$status
+	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'
 	cargo test $(WORKSPACE) --doc
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
-test-extended: check-sites firefox check-bucket check-asterisk check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root, outside data or much time: check-sites, firefox, check-bucket, check-asterisk, check-packages, check-deploy, check-install, check-released, vectors, real-services
+test-extended: check-sites chromium firefox check-bucket check-asterisk check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root, outside data or much time: check-sites, chromium, firefox, check-bucket, check-asterisk, check-packages, check-deploy, check-install, check-released, vectors, real-services
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
 
 check-sites: setup-test build $(NEXTEST) ## the end-to-end tests that restore or move whole sites
 	$(NEXTEST) nextest run $(WORKSPACE) --test e2e -E '$(SITE_TESTS)'
+
+chromium: setup-test build $(NEXTEST) $(AXE) ## the browser tests in the whole Chromium instead of its headless shell
+	OKNO_BROWSER=chromium $(NEXTEST) nextest run $(WORKSPACE) --test e2e -E 'test(/^browser::/)'
 
 firefox: setup-test build $(NEXTEST) $(AXE) $(FIREFOX_VERSIONS:%=$(TOOLS)/firefox-%/installed) ## the main browser tests in old versions of Firefox (needs micromamba)
 	@sh scripts/setup.sh firefox
@@ -212,10 +220,12 @@ measure-lists: setup ## measure filtered lists over 1,000,000 cases: 3 minutes
 measure-office: dist-measure ## measure an office on a slow or broken link: 15 minutes on an idle host, as root
 	$(DIST)/measure office
 
-# Clippy has its own target folder, so that it neither waits for a build nor makes one wait.
+# Clippy has its own target folder, so that it neither waits for a build nor makes one wait. It links nothing, so an
+# empty file saves compiling jemalloc again.
 lint: setup deny unused python browsers contracts links packaging ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts, links and packaging
 	cargo fmt --all --check
-	cargo clippy $(WORKSPACE) --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
+	mkdir -p $(CARGO_TARGET_DIR)/lint && touch $(CARGO_TARGET_DIR)/lint/libjemalloc.a
+	JEMALLOC_OVERRIDE=$(CARGO_TARGET_DIR)/lint/libjemalloc.a cargo clippy $(WORKSPACE) --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
 
 unused: $(MACHETE) ## find unused dependencies
 	$(MACHETE)

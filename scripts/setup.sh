@@ -70,6 +70,7 @@ for_test() {
     for_node
     # Page tests run in a real browser and check accessibility with axe-core, which comes from npm (`make axe`).
     have chromium || missing="$missing chromium"
+    have chromium-headless-shell || missing="$missing chromium-headless-shell"
     have chromedriver || missing="$missing chromium-driver"
     # The shipped proxy configurations run in the real servers on loopback.
     [ -x /usr/sbin/nginx ] || [ -x $proxies/nginx ] || unpacked="$unpacked nginx"

@@ -1,5 +1,6 @@
-//! Starts the WebDriver server of a headless browser. `OKNO_BROWSER` chooses the browser: Debian's Chromium by
-//! default (`make setup-test`), or `firefox`, which must be in the `PATH` with geckodriver (`make firefox`).
+//! Starts the WebDriver server of a headless browser. `OKNO_BROWSER` chooses `chromium` (`make setup-test`) or `firefox`,
+//! which must be in the `PATH` with geckodriver (`make firefox`). The default is Chromium's headless shell, if it is
+//! installed: it has the same engine without the browser's own interface, and needs about half the processor time.
 
 use crate::process::Process;
 use fantoccini::wd::WebDriverCompatibleCommand;
@@ -7,7 +8,7 @@ use serde_json::{Map, Value, json};
 use std::{
     io::{self, BufRead, BufReader, Read},
     net::{Ipv4Addr, TcpListener},
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 use tempfile::TempDir;
@@ -16,6 +17,12 @@ use tempfile::TempDir;
 const LOCAL_ONLY: &str = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE *.localhost, EXCLUDE 127.0.0.1";
 /// Makes Chromium exit when its pipe to the driver closes, so that it does not outlive a killed test.
 const WITH_DRIVER: &str = "--remote-debugging-pipe";
+const HEADLESS_SHELL: &str = "/usr/bin/chromium-headless-shell";
+/// Keeps the headless shell from starting a renderer process for every page.
+const ONE_RENDERER: [&str; 2] = [
+    "--disable-features=BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,ProactivelySwapBrowsingInstance",
+    "--disable-site-isolation-trials",
+];
 /// How many free ports are offered to geckodriver, because another process may take one first.
 const PORT_TRIES: usize = 5;
 
@@ -25,6 +32,10 @@ pub fn is_firefox() -> bool {
         "firefox" => true,
         other => panic!("OKNO_BROWSER is {other:?}; expected chromium or firefox"),
     }
+}
+
+fn is_headless_shell() -> bool {
+    std::env::var("OKNO_BROWSER").unwrap_or_default().is_empty() && Path::new(HEADLESS_SHELL).exists()
 }
 
 pub struct Driver {
@@ -78,13 +89,17 @@ impl Driver {
         } else {
             let size = format!("--window-size={width},{height}");
             let folder = format!("--user-data-dir={}", self.profile.path().display());
-            let options = json!({
+            let mut options = json!({
                 "args": ["--headless=new", WITH_DRIVER, "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", LOCAL_ONLY, size, folder],
                 "prefs": {
                     "download.default_directory": self.downloads(),
                     "profile.default_content_setting_values.automatic_downloads": 1,
                 },
             });
+            if is_headless_shell() {
+                options["binary"] = json!(HEADLESS_SHELL);
+                options["args"].as_array_mut().expect("a list").extend(ONE_RENDERER.map(Value::from));
+            }
             ("goog:chromeOptions", options)
         };
         // Accept the prompt that appears when leaving a page with unsaved input.
