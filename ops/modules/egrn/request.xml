@@ -5,7 +5,7 @@
     <fileName>{{ name }}</fileName>
   </{{ element }}>
 {% endmacro %}
-{% set parts = fields.cadastral_number | replace(" ", "") | split(":") | list %}
+{% set parts = fields.cadastral_number | replace(" ", "") | replace("-", ":") | split(":") | list %}
 {% if parts | length != 4 or parts | map("digits") | select | list != parts %}
   {{ fail("кадастровый номер — это четыре числа через двоеточие, например 50:00:0000000:1") }}
 {% endif %}

@@ -20,7 +20,7 @@
       <extractDataAction>
         <object>
           <o:objectTypeCode>{{ settings.objects[fields.object] }}</o:objectTypeCode>
-          <o:cadastralNumber><o:cadastralNumber>{{ fields.cadastral_number | replace(" ", "") }}</o:cadastralNumber></o:cadastralNumber>
+          <o:cadastralNumber><o:cadastralNumber>{{ fields.cadastral_number | replace(" ", "") | replace("-", ":") }}</o:cadastralNumber></o:cadastralNumber>
         </object>
         <requestType>{{ fields.extract }}</requestType>
       </extractDataAction>

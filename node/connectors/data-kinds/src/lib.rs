@@ -120,6 +120,21 @@ impl Kinds {
         self.kinds.values().map(Arc::as_ref)
     }
 
+    /// Fails if a kind's sample request violates its schema with the installed settings, as every real request would.
+    pub fn check_settings(&self) -> Result<(), Error> {
+        let id = "00000000-0000-1000-8000-000000000001".to_owned();
+        let about = MessageInfo { id, now: jiff::Timestamp::now(), test: false };
+        for kind in self.iter() {
+            if let Err(Error::Invalid(why)) = kind.request(&kind.sample(), &about) {
+                let code = kind.code();
+                return Err(Error::Setup(format!(
+                    "the sample request of {code} violates its schema; check the module's settings: {why}"
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Fails if the messages of a kind cannot be sent, because its schema is broken, or is missing and required.
     pub fn check_schemas(&self) -> Result<(), Error> {
         let remote: Vec<&Kind> = self.iter().filter(|kind| !kind.is_local()).collect();

@@ -218,7 +218,13 @@ pub(crate) fn read_xml(path: &Path) -> Result<String, Error> {
         if opening.contains("windows-1251") { encoding_rs::WINDOWS_1251 } else { encoding_rs::UTF_8 };
     let (text, _, damaged) = encoding.decode(&bytes);
     if damaged {
-        return Err(Error::at(path, format!("it is not in {}", encoding.name())));
+        return Err(Error::at(
+            path,
+            format!(
+                "it is not in {}: save it as UTF-8, or name its encoding in the XML declaration",
+                encoding.name()
+            ),
+        ));
     }
     let text =
         text.strip_prefix("<?xml ").and_then(|rest| rest.split_once("?>")).map_or(&*text, |(_, rest)| rest);

@@ -113,10 +113,11 @@ impl Connector {
         })
     }
 
-    /// Checks that every kind has its schema, and that our key signs and its certificate is valid. Returns the
+    /// Checks that every kind has its schema and valid settings, and that our key signs and its certificate is valid. Returns the
     /// certificate's subject. Sends nothing to SMEV.
     pub async fn check(&self) -> anyhow::Result<String> {
         self.kinds.check_schemas()?;
+        self.kinds.current().check_settings()?;
         let probe = b"okno-smev --check";
         let certificate = self.signer.certificate(&self.key).await?;
         let signature = self.signer.sign_raw(&self.key, probe).await?;

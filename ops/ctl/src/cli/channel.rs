@@ -241,7 +241,7 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
             session.confirm(&format!("Letter {letter} will belong to nobody."))?;
             let request = DropLetterRequest { meta: session.meta(), channel, number: letter, reason };
             let response = session.call(request).await?;
-            output::print(session.format, &response, |_| "the letter is nobody's".to_owned());
+            output::print(session.format, &response, |_| format!("letter {letter} was dropped"));
         }
     }
     Ok(())

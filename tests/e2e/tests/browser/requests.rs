@@ -1,6 +1,6 @@
 //! Requests to authorities in a browser: proposed, confirmed, followed, read, and paid by a printed QR code.
 
-use super::{home, officer};
+use super::{home, officer, reception::find_service};
 use okno_client::v1;
 use okno_e2e::{
     accounts,
@@ -161,6 +161,14 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     clerk.go(&format!("{home}/cases/{case}/answers/1/fill")).await;
     clerk.see("#from-answer td", "совпадает").await;
 
+    // An answer for another passport is not entered.
+    clerk.go(&format!("{home}/cases/{case}/ask/inn.by-document/1")).await;
+    clerk.fill("f.number", "000777").await;
+    send(&clerk, "Отправить запрос", "000777").await;
+    clerk.click("#fill").await;
+    clerk.see("h1", "Внести сведения нельзя").await;
+    clerk.see("#back", "К делу").await;
+
     // ЕСИА rejects a document for a person's account, and the officer corrects it. Then the channel is
     // paused.
     let case = channel::accepted_case(&desk, 9999).await.expect("a case");
@@ -193,4 +201,44 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     clerk.press("Не ждать ответа").await;
     clerk.see("#ask-3", "отменён").await;
     clerk.see("#ask-4", "отменён").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_missing_snils_is_requested_during_the_reception() {
+    let (cluster, _rig) = Rig::start(1).await;
+    accounts::open(&cluster, people::OFFICER).await;
+    let clerk = officer(&cluster, 1, 1).await;
+    let reception = format!("{}/reception", home(&cluster, 1));
+    clerk.go(&reception).await;
+    find_service(&clerk, "внесудебное банкротство", "mfc.bankruptcy").await;
+    for (name, text) in [
+        ("document", "0000 000001"),
+        ("last_name", "Образцова"),
+        ("first_name", "Анна"),
+        ("middle_name", "Пробовна"),
+        ("birth_date", "02.01.1990"),
+        ("issued_on", "01.03.2010"),
+        ("issued_by", "Учебным отделом"),
+    ] {
+        clerk.fill(name, text).await;
+    }
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.fill("a.birth_place", "с. Вымышленное").await;
+    clerk.press("Запросить СНИЛС или ИНН").await;
+
+    clerk.click("#needed a[href*='/snils.by-passport/']").await;
+    clerk.click("[name='f.sex'] [value=Female]").await;
+    send(&clerk, "Отправить запрос", "Образцова").await;
+    clerk.see("#summary", "Найден СНИЛС").await;
+    let summary = clerk.text("#summary").await;
+    clerk.click("#fill").await;
+    clerk.see("#from-answer td", "пусто, заполнить").await;
+    clerk.click("#confirm").await;
+    clerk.see_not("#from-answer").await;
+
+    clerk.go(&reception).await;
+    clerk.see("#application", "").await;
+    let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
+    assert_eq!(digits(&clerk.value("a.snils").await), digits(&summary));
+    assert_eq!(clerk.value("a.birth_place").await, "с. Вымышленное");
 }

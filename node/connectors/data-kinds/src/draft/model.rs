@@ -163,7 +163,10 @@ impl<'a> Definitions<'a> {
     /// Expands the top-level element with this name.
     pub fn expand(&mut self, name: &str) -> Result<Item, String> {
         let root = self.find(self.namespace, name, &["element"]).ok_or_else(|| {
-            format!("the schema has no top-level element {name}; it has: {}", self.roots().join(", "))
+            match self.roots().join(", ").as_str() {
+                "" => "the schema has no top-level elements; name the kind's main schema".to_owned(),
+                roots => format!("the schema has no top-level element {name}; it has: {roots}"),
+            }
         })?;
         self.steps = 0;
         self.item(root)

@@ -13,7 +13,9 @@ const ROOT: &str = r#"<xs:import namespace="urn:types" schemaLocation="common/ty
   <xs:annotation><xs:documentation>Запрос "о лице" {{ 1 }}.</xs:documentation></xs:annotation>
   <xs:complexType><xs:sequence>
     <xs:element name="СведЮЛ"><xs:annotation><xs:documentation>Отправитель</xs:documentation></xs:annotation>
-      <xs:complexType><xs:attribute name="НаимОрг" type="xs:string" use="required"/></xs:complexType></xs:element>
+      <xs:complexType><xs:attribute name="НаимОрг" use="required"><xs:simpleType>
+        <xs:restriction base="xs:string"><xs:maxLength value="20"/></xs:restriction>
+      </xs:simpleType></xs:attribute></xs:complexType></xs:element>
     <xs:element name="СведФЛ" type="t:Лицо"/>
     <xs:choice><xs:element name="ИНН" type="t:ИНН"/><xs:element name="Запись" type="t:Код"/></xs:choice>
     <xs:group ref="t:Документы" minOccurs="0"/>
@@ -170,6 +172,10 @@ fn a_draft_has_the_fields_templates_and_test_of_its_schema_and_samples() {
     // The test does not depend on the region's settings, and notices a change of either template.
     edit(&folder.join("module.toml"), "Учебный центр", "Наш центр");
     assert_eq!(run_cli(&desk.setup, &["module", "test"]).1, Ok(()));
+    assert!(Kinds::open(&desk.setup).unwrap().check_settings().is_ok());
+    edit(&folder.join("module.toml"), "Наш центр", "Центр с именем длиннее схемы");
+    let error = Kinds::open(&desk.setup).unwrap().check_settings().unwrap_err().to_string();
+    assert!(error.contains("who.request violates its schema; check the module's settings"), "{error}");
     edit(&folder.join("request.xml"), "fields.number or", "fields.series or");
     edit(&folder.join("answer.j2"), "Дата открытия", "Дата");
     let (printed, ended) = run_cli(&desk.setup, &["module", "test", "who"]);

@@ -79,6 +79,9 @@ fn a_request_to_the_register_of_real_estate_names_the_documents_of_its_package()
         );
     }
     assert!(package[0].xml.contains(">50:00:0000000:1<") && request.contains("<region>50</region>"));
+    fields["cadastral_number"] = json!("50-00-0000000 - 1");
+    assert!(kind.request(&fields, &about()).unwrap().contains("<region>50</region>"));
+    assert!(kind.package(&fields, &about()).unwrap()[0].xml.contains(">50:00:0000000:1<"));
     fields["cadastral_number"] = json!("50:00:1");
     assert!(
         matches!(kind.request(&fields, &about()), Err(Error::Fields(why)) if why.contains("четыре числа"))

@@ -12,7 +12,7 @@ use crate::{
     server::App,
     ui::{
         labels, page,
-        parts::{empty_message, request},
+        parts::{empty_message, note, request},
     },
     visit::SignedIn,
 };
@@ -87,6 +87,15 @@ fn subject(proposals: &[v1::RequestProposal], kind: &str, sent: &BTreeMap<String
     usize::try_from(only.applicant).ok()?.checked_sub(1)
 }
 
+/// Returns the labels and values that the officer typed into the request. The case has nothing to compare them with.
+fn typed(proposal: &v1::RequestProposal, sent: &BTreeMap<String, String>) -> Vec<(String, String)> {
+    let fields = proposal.kind.iter().flat_map(|kind| &kind.fields);
+    let fields =
+        fields.filter(|field| field.choices.is_empty() && !proposal.values.contains_key(&field.name));
+    let values = fields.filter_map(|field| Some((field.label.clone(), sent.get(&field.name)?.clone())));
+    values.filter(|(_, value)| !value.is_empty()).collect()
+}
+
 /// What an answer offers to a case.
 struct Offer {
     case: v1::Case,
@@ -95,7 +104,11 @@ struct Offer {
     /// The index of the applicant that the answer is about.
     party: usize,
     details: BTreeMap<String, String>,
+    typed: Vec<(String, String)>,
 }
+
+/// The reason of the error for an answer that may be about somebody else.
+const OTHER_PERSON: &str = "ANSWER_ABOUT_OTHER_PERSON";
 
 impl Offer {
     async fn load(signed: &SignedIn, id: &str, number: u32) -> PageResult<Self> {
@@ -116,18 +129,35 @@ impl Offer {
         };
         let party = subject(&proposed.proposals, &request.kind, &response.values);
         let Some(party) = party.filter(|party| *party < case.applicants.len()) else {
-            return Err(PageError::new(l, l.t(
+            let error = PageError::new(l, l.t(
                 "Сведения не внести: дело завершено или данные в запросе отличаются от данных заявителя. Если ответ всё же о нём, нажмите в деле «Исправить сведения».",
                 "Nothing can be entered: the case is over, or the request's details differ from the applicant's. If the answer is about them, correct the details in the case.",
-            )));
+            ));
+            return Err(PageError { reason: OTHER_PERSON.to_owned(), ..error });
         };
-        Ok(Self { case, title: request.title, party, details: answer.details })
+        let own = proposed.proposals.iter().find(|proposal| {
+            proposal.applicant as usize == party + 1
+                && proposal.kind.as_ref().is_some_and(|kind| kind.code == request.kind)
+        });
+        let typed = own.map(|proposal| typed(proposal, &response.values)).unwrap_or_default();
+        Ok(Self { case, title: request.title, party, details: answer.details, typed })
     }
 }
 
 async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> PageResult<Markup> {
-    let Offer { mut case, title, party, details } = Offer::load(&signed, &id, number).await?;
     let l = signed.l;
+    let Offer { mut case, title, party, details, typed } = match Offer::load(&signed, &id, number).await {
+        Err(error) if error.is(OTHER_PERSON) => {
+            let heading = l.t("Внести сведения нельзя", "The details cannot be entered");
+            let content = html! {
+                h1 { (heading) }
+                (note(l, false, &error.text))
+                p.onward { a #back href=(format!("/cases/{id}")) { (l.t("К делу", "To the case")) } }
+            };
+            return Ok(page::full(&signed, heading, content));
+        }
+        offer => offer?,
+    };
     let lines = fill(&mut case.applicants[party], &details, &|_| false);
     let shown = |line: &Line, value: &str| applicant::display_value(l, line.detail, value);
     let heading = l.t("Внести сведения из ответа?", "Enter the details from the answer?");
@@ -136,6 +166,10 @@ async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> Page
         p.subject { (l.t("Дело", "Case")) " " (labels::number(&case.number)) " · " (applicant::title(l, &case.applicants[party])) " · " (title) }
         form #from-answer.panel method="post" action=(format!("/cases/{id}/answers/{number}/fill")) {
             (request())
+            @if !typed.is_empty() { div.note #typed {
+                p { (l.t("Эти сведения введены в запрос вручную. Убедитесь, что они относятся к заявителю:", "These details were typed into the request. Make sure that they are the applicant's:")) }
+                ul { @for (label, value) in &typed { li { (label) ": " (value) } } }
+            } }
             table {
                 thead { tr { th { (l.t("Поле", "Field")) } th { (l.t("В ответе", "In the answer")) } th { (l.t("В деле", "In the case")) } } }
                 tbody { @for line in &lines { tr {
@@ -173,7 +207,7 @@ async fn save(
     Path((id, number)): Path<(String, u32)>,
     Form(form): Form<BTreeMap<String, String>>,
 ) -> PageResult {
-    let Offer { mut case, title, party, mut details } = Offer::load(&signed, &id, number).await?;
+    let Offer { mut case, title, party, mut details, .. } = Offer::load(&signed, &id, number).await?;
     let form_id = form.get("request").map_or("", String::as_str);
     let lines = fill(&mut case.applicants[party], &details, &|detail| form.contains_key(detail));
     details.retain(|detail, _| {
@@ -269,6 +303,20 @@ mod tests {
         let Some(Kind::Person(person)) = principal else { panic!("another kind") };
         assert_eq!((person.snils.as_str(), person.inn.as_str()), ("112-233-445 95", "500100732259"));
         assert_eq!(person.contact, Some(v1::Contact::default()));
+    }
+
+    #[test]
+    fn values_that_the_case_did_not_supply_are_listed() {
+        let field =
+            |name: &str| v1::DataField { name: name.into(), label: name.into(), ..Default::default() };
+        let fields = ["last_name", "series_number", "remark"].map(field).into();
+        let proposal = v1::RequestProposal {
+            kind: Some(v1::DataKind { fields, ..Default::default() }),
+            values: map(&[("last_name", "Образцова")]),
+            ..Default::default()
+        };
+        let sent = map(&[("last_name", "Образцова"), ("series_number", "00 00 000001"), ("remark", "")]);
+        assert_eq!(typed(&proposal, &sent), [("series_number".to_owned(), "00 00 000001".to_owned())]);
     }
 
     #[test]

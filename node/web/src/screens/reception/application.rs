@@ -6,7 +6,7 @@
 
 use super::{
     draft::{Fields, Reception, StepForm},
-    people, service, visits,
+    lookup, people, service, visits,
 };
 use crate::{
     error::PageResult,
@@ -21,7 +21,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// Returns the answers that were typed for this service, if any.
-fn typed(draft: &Fields, service: &v1::Service) -> Option<Answers> {
+pub fn typed(draft: &Fields, service: &v1::Service) -> Option<Answers> {
     (draft.get("answers_of") == service.code)
         .then(|| serde_json::from_str(draft.get("answers")).unwrap_or_default())
 }
@@ -77,7 +77,7 @@ pub async fn changes(reception: &Reception, posted: &Fields) -> PageResult<(Fiel
     Ok((changes, pressed))
 }
 
-pub async fn show(reception: Reception) -> PageResult {
+pub async fn show(mut reception: Reception) -> PageResult {
     if let Some(elsewhere) = super::detour(&reception) {
         return Ok(elsewhere);
     }
@@ -85,6 +85,7 @@ pub async fn show(reception: Reception) -> PageResult {
     if !service.has_form {
         return Ok(reception.redirect("documents"));
     }
+    lookup::adopt(&mut reception, &service, &form).await?;
     page(&reception, &service, &form, false).await
 }
 
@@ -96,6 +97,7 @@ pub async fn next(mut reception: Reception, axum::Form(sent): axum::Form<StepFor
     draft.merge(changes.clone());
     let next = match valid(&draft, &service, &form) {
         _ if sent.go == "applicant" => "applicant",
+        _ if sent.go == "lookup" => "application",
         Some(_) if !pressed => "documents",
         _ => "application",
     };
@@ -104,6 +106,9 @@ pub async fn next(mut reception: Reception, axum::Form(sent): axum::Form<StepFor
         changes.set("left_out", "");
     }
     reception.save(&sent.base, &sent.request, changes).await?;
+    if sent.go == "lookup" {
+        return lookup::begin(&mut reception, &sent.request).await;
+    }
     if next == "application" && service.has_form {
         return page(&reception, &service, &form, !pressed).await;
     }
@@ -171,6 +176,9 @@ async fn page(
             p.onward {
                 button data-next { (l.t("Дальше: документы", "Next: documents")) " " kbd { "Ctrl+Enter" } }
                 button.second name="go" value="applicant" { (l.t("Назад", "Back")) }
+                @if lookup::is_needed(draft, form, &answers) {
+                    button.second name="go" value="lookup" { (l.t("Запросить СНИЛС или ИНН", "Request the SNILS or INN")) }
+                }
                 small { (l.t("* — обязательное поле", "* marks a required field")) }
             }
         }

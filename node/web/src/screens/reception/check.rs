@@ -66,7 +66,7 @@ pub async fn show(reception: Reception) -> PageResult {
         @if draft.has("sent_for_fee") {
             form.note method="post" action=(reception.path("fee")) {
                 (reception.hidden())
-                (l.t("Дело для оплаты начали заводить и не закончили. ", "The case for the fee was begun and not finished. "))
+                (l.t("Черновик дела начали заводить и не закончили. ", "The draft case was begun and not finished. "))
                 button.small { (l.t("Продолжить", "Go on")) }
             }
         } @else if reception.is_sealed() {

@@ -24,6 +24,7 @@ mod check;
 pub mod documents;
 pub mod draft;
 mod fee;
+mod lookup;
 mod opening;
 mod parking;
 mod parties;

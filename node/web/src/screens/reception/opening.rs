@@ -1,5 +1,5 @@
 //! Opens a reception's case, or brings the one that it opened earlier up to date. The case is opened by the
-//! final button, or before that if the fee needs it. Its id is then in the draft (`opened`).
+//! final button, or before that if the fee or a request needs it. Its id is then in the draft (`opened`).
 //!
 //! This takes several cluster calls, any of which may be interrupted, so the draft is sealed (made read-only)
 //! first. After that every attempt makes the same calls with the same request ids, so two tabs, a resubmitted

@@ -197,6 +197,10 @@ fn advice(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> &
             "Связи с ведомством сейчас нет. Запрос сохранён и уйдёт сам; повторять его не нужно.",
             "The authority cannot be reached now. The request is kept and leaves by itself: do not repeat it.",
         ),
+        ("sent", _, remark) if !remark.is_empty() => l.t(
+            "Ответ ещё может прийти. Если он не принят или его долго нет, нажмите «Запросить заново».",
+            "The answer may still come. If it was not accepted or takes too long, give up and ask again.",
+        ),
         ("sent", ..) => l.t(
             "Ответ появится здесь сам. Страницу можно закрыть: он сохранится в деле.",
             "The answer appears here by itself. You may close the page: the case keeps it.",
@@ -221,8 +225,8 @@ fn advice(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> &
             "The exchange with the authority is switched off. Tell an administrator; the request can go by another way.",
         ),
         ("withdrawn", ..) => l.t(
-            "Ответа не ждут: ожидание прекращено или не удался запрос перед этим.",
-            "Nobody waits for it: it was given up, or the request before it failed.",
+            "Ответа не ждут: ожидание прекращено, запрос отправлен заново или не удался запрос перед этим.",
+            "Nobody waits for it: it was given up or sent again, or the request before it failed.",
         ),
         _ => "",
     }
