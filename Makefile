@@ -7,7 +7,7 @@ export CARGO_TARGET_DIR ?= $(CACHE)/target
 export CARGO_TERM_COLOR ?= auto
 # RocksDB, compiled once per host by `make setup`; every profile links to it. A set ROCKSDB_LIB_DIR is honoured.
 ROCKSDB_VERSION := $(shell sed -n '/^name = "librocksdb-sys"$$/{n;s/^version = "\(.*\)"$$/\1/p;}' Cargo.lock)
-export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)$(if $(ROCKSDB_OPT_LEVEL),-O$(ROCKSDB_OPT_LEVEL))
+export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)
 export ROCKSDB_STATIC ?= 1
 BIN := $(CARGO_TARGET_DIR)/debug
 DIST := $(CARGO_TARGET_DIR)/dist
