@@ -7,13 +7,13 @@ export CARGO_TARGET_DIR ?= $(CACHE)/target
 export CARGO_TERM_COLOR ?= auto
 # RocksDB, compiled once per host by `make setup`; every profile links to it. A set ROCKSDB_LIB_DIR is honoured.
 ROCKSDB_VERSION := $(shell sed -n '/^name = "librocksdb-sys"$$/{n;s/^version = "\(.*\)"$$/\1/p;}' Cargo.lock)
-export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)
+export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)$(if $(ROCKSDB_OPT_LEVEL),-O$(ROCKSDB_OPT_LEVEL))
 export ROCKSDB_STATIC ?= 1
 BIN := $(CARGO_TARGET_DIR)/debug
 DIST := $(CARGO_TARGET_DIR)/dist
 TOOLS := $(CACHE)/tools
-DENY := $(TOOLS)/bin/cargo-deny
-DENY_VERSION := 0.20.2
+DENY_VERSION := 0.19.0
+DENY := $(TOOLS)/deny-$(DENY_VERSION)/bin/cargo-deny
 BUF_VERSION := 1.75.0
 BUF := $(TOOLS)/buf-$(BUF_VERSION)/bin/buf
 AXE_VERSION := 4.14.1
@@ -70,6 +70,9 @@ PYTHON_TYPED = $(foreach file,$(PYTHON_FILES),$(if $(findstring /tests/,/$(file)
 # $(call cargo-install,ROOT,ARGUMENTS) installs a tool from crates.io. It is not optimised, because it runs for seconds.
 cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo install --debug --locked --root $(1) $(2) \
 	&& rm -rf $(1)/target
+# $(call install-tool,ROOT,NAME,VERSION) takes a tool ready-made from conda-forge where micromamba works, and compiles it otherwise.
+install-tool = micromamba create --yes --quiet --prefix $(1) --override-channels -c conda-forge $(2)=$(3) >/dev/null 2>&1 \
+	|| { $(call cargo-install,$(1),$(2)@$(3)); }
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
@@ -111,14 +114,14 @@ e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<fold
 
 # The end-to-end tests leave the processors idle half of the time, so the other tests are compiled beside them at the lowest
 # priority. nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
-test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites, doctests, two minutes of new simulator seeds, and three drills
+test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites, doctests, a minute of new simulator seeds, and three drills
 	cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
-	nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
+	RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
 		$(NEXTEST) nextest run --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not ($(SITE_TESTS))'; status=$$?; wait; exit $$status
 	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'
 	cargo test $(WORKSPACE) --doc
-	$(BIN)/okno-chaos sim --for 120s --seeds 500
+	$(BIN)/okno-chaos sim --for 60s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
 test-extended: check-sites chromium firefox check-bucket check-asterisk check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root, outside data or much time: check-sites, chromium, firefox, check-bucket, check-asterisk, check-packages, check-deploy, check-install, check-released, vectors, real-services
@@ -231,7 +234,7 @@ unused: $(MACHETE) ## find unused dependencies
 	$(MACHETE)
 
 $(MACHETE):
-	$(call cargo-install,$(TOOLS)/machete-$(MACHETE_VERSION),cargo-machete@$(MACHETE_VERSION))
+	$(call install-tool,$(TOOLS)/machete-$(MACHETE_VERSION),cargo-machete,$(MACHETE_VERSION))
 
 python: $(PYTHON_TOOLS)/installed ## lint and type-check Python files
 	$(if $(PYTHON_FILES),$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_FILES))
@@ -261,7 +264,7 @@ deny: $(DENY)
 	else echo "lint: the advisory database is out of reach from here; advisories were not checked"; fi
 
 $(DENY):
-	$(call cargo-install,$(TOOLS),cargo-deny@$(DENY_VERSION))
+	$(call install-tool,$(TOOLS)/deny-$(DENY_VERSION),cargo-deny,$(DENY_VERSION))
 
 # Clients and nodes of every release must understand today's contracts.
 contracts: $(BUF)

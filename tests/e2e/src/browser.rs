@@ -4,7 +4,7 @@
 
 mod driver;
 
-pub use driver::is_firefox;
+pub use driver::{is_firefox, use_whole_browser};
 
 use self::driver::{DevTools, Driver, Mouse};
 use crate::{cluster::Cluster, eventually};

@@ -1,6 +1,6 @@
 //! Starts the WebDriver server of a headless browser. `OKNO_BROWSER` chooses `chromium` (`make setup-test`) or `firefox`,
 //! which must be in the `PATH` with geckodriver (`make firefox`). The default is Chromium's headless shell, if it is
-//! installed: it has the same engine without the browser's own interface, and needs about half the processor time.
+//! installed: it has the same engine without the browser's own interface, and needs a third less time.
 
 use crate::process::Process;
 use fantoccini::wd::WebDriverCompatibleCommand;
@@ -10,6 +10,7 @@ use std::{
     net::{Ipv4Addr, TcpListener},
     path::{Path, PathBuf},
     process::{Command, Stdio},
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
 };
 use tempfile::TempDir;
 
@@ -34,8 +35,17 @@ pub fn is_firefox() -> bool {
     }
 }
 
+static NEEDS_WHOLE_BROWSER: AtomicBool = AtomicBool::new(false);
+
+/// Keeps this process from using the headless shell, which saves no downloads.
+pub fn use_whole_browser() {
+    NEEDS_WHOLE_BROWSER.store(true, Relaxed);
+}
+
 fn is_headless_shell() -> bool {
-    std::env::var("OKNO_BROWSER").unwrap_or_default().is_empty() && Path::new(HEADLESS_SHELL).exists()
+    !NEEDS_WHOLE_BROWSER.load(Relaxed)
+        && std::env::var("OKNO_BROWSER").unwrap_or_default().is_empty()
+        && Path::new(HEADLESS_SHELL).exists()
 }
 
 pub struct Driver {
@@ -103,7 +113,10 @@ impl Driver {
             ("goog:chromeOptions", options)
         };
         // Accept the prompt that appears when leaving a page with unsaved input.
-        Map::from_iter([(name.to_owned(), options), ("unhandledPromptBehavior".to_owned(), json!("accept"))])
+        let prompts = ("unhandledPromptBehavior".to_owned(), json!("accept"));
+        // Without this name, chromedriver waits for a first page that the shell never opens.
+        let shell = is_headless_shell().then(|| ("browserName".to_owned(), json!("chrome-headless-shell")));
+        [(name.to_owned(), options), prompts].into_iter().chain(shell).collect()
     }
 }
 

@@ -7,7 +7,7 @@ use super::{
     scans::{choose, sample},
 };
 use okno_e2e::{
-    browser::{Browser, SOON, is_firefox, key},
+    browser::{Browser, SOON, is_firefox, key, use_whole_browser},
     cluster::Cluster,
     eventually, http, people,
     strangers::pages_of,
@@ -110,6 +110,7 @@ async fn the_form_follows_the_kind_and_the_button(clerk: &Browser, home: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn forms_downloads_and_the_board_work_in_every_supported_browser() {
+    use_whole_browser();
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("окно.wav"), two_seconds()).unwrap();
     let mut cluster =
