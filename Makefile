@@ -188,13 +188,12 @@ prove: setup-drills build ## all fault tests: every mutant, 20,000 seeds, every 
 	$(BIN)/okno-chaos sim --seeds 20000
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
 
-bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 6 minutes
+bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 8 minutes
 	@sh scripts/setup.sh bench
 	python3 scripts/bench.py $(DIST) versus
 
-bench-growth: dist ## measure p99 and memory with 100,000 and 1,000,000 cases on disk
-	@sh scripts/setup.sh python
-	python3 scripts/bench.py $(DIST) growth
+bench-growth: dist-measure ## measure writes, memory and background work with 100,000 and 1,000,000 cases on disk
+	$(DIST)/measure archive
 
 bench-day: dist ## replay a large region's day in 15 minutes
 	@sh scripts/setup.sh python

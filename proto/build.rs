@@ -63,6 +63,7 @@ fn calls(descriptors: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     type Response = v1::{response};
     const PATH: &'static str = {path:?};
     const EFFECT: Effect = Effect::{effect};
+    const SMALL_RESPONSE: bool = {small};
     fn request_meta(&mut self) -> Option<&mut RequestMeta> {{
         {meta}
     }}
@@ -72,6 +73,7 @@ fn calls(descriptors: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     }}
 }}",
                 request = request.name(),
+                small = !has_bytes(&messages, response, &mut Vec::new()),
                 response = response.name(),
             )?;
         }
@@ -86,6 +88,22 @@ pub fn with_call<W: WithCall>(path: &str, with: W) -> Option<W::Output> {{
 }}
 {calls}"
     ))
+}
+
+/// Returns true if a message has a field of bytes at any depth. `seen` ends the search in recursive types.
+fn has_bytes<'a>(
+    messages: &BTreeMap<String, &'a DescriptorProto>,
+    message: &'a DescriptorProto,
+    seen: &mut Vec<&'a str>,
+) -> bool {
+    message.nested_type.iter().any(|nested| has_bytes(messages, nested, seen))
+        || message.field.iter().any(|field| match messages.get(field.type_name()) {
+            Some(inner) if !seen.contains(&field.type_name()) => {
+                seen.push(field.type_name());
+                has_bytes(messages, inner, seen)
+            }
+            _ => field.r#type() == Type::Bytes,
+        })
 }
 
 /// Returns the Rust expression that reads the cluster hint `name` from a response: either its own field of

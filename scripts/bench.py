@@ -3,7 +3,6 @@
 
 versus  Okno and etcd in turns: durable writes and linearizable reads, with processor time for every process
 audit   reads on two clusters in turns, with and without their audit records
-growth  p99 and memory with ten times the cases on disk
 day     a large region's day; what follows `day` goes to `oknoctl bench day`
 """
 
@@ -112,9 +111,9 @@ def settle(pids):
             return
 
 
-def turn(system, op, clients, seconds):
+def turn(system, op, clients, seconds, more=()):
     """One run, with the microseconds of processor time that an operation cost each node (the busiest first) and the load."""
-    flags = ["--op", op, "--clients", str(clients), "--seconds", str(seconds), "--warm-up", "1", "-o", "json"]
+    flags = ["--op", op, "--clients", str(clients), "--seconds", str(seconds), "--warm-up", "1", "-o", "json", *more]
     load = subprocess.Popen([*system.bench, *flags], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     samples = []
     while load.poll() is None:
@@ -131,40 +130,48 @@ def turn(system, op, clients, seconds):
     return {**run, "processor_us": [*sorted(nodes, reverse=True), own]}
 
 
-def versus(stack, okno, folder, options):
+def versus(stack: contextlib.ExitStack, okno: Okno, folder: pathlib.Path, options: argparse.Namespace) -> list:
     etcd, runs = Etcd(stack, okno, folder), []
     lines = [
-        "| Operation | Clients | Okno /s | etcd /s | Ratio (least to most) | p99 ms, Okno; etcd | Okno µs: nodes; load | etcd µs: members; load |",
-        "|---|---|---|---|---|---|---|---|",
+        "| Operation | Clients | Okno's calls | Okno /s | etcd /s | Ratio (least to most) | p99 ms, Okno; etcd"
+        " | Okno µs: nodes; load | etcd µs: members; load |",
+        "|---|---|---|---|---|---|---|---|---|",
     ]
     for op in options.op.split(","):
+        # The library multiplexes only commands.
+        transports = ["unary", "library"] if op == "write" else ["unary"]
         for clients in map(int, options.clients.split(",")):
             print(f"{op} with {clients} clients: {options.rounds} turns each", file=sys.stderr)
-            ours, theirs = [], []
+            turns: dict[str, list] = {name: [] for name in [*transports, "etcd"]}
             for _ in range(options.rounds):
-                for system, into in ((okno, ours), (etcd, theirs)):
+                for name, into in turns.items():
                     settle(okno.pids + etcd.pids)
-                    into.append(turn(system, op, clients, options.seconds))
-            runs.append({"okno": ours, "etcd": theirs})
-            ratios = [a["ops_per_s"] / max(b["ops_per_s"], 1) for a, b in zip(ours, theirs)]
-
-            def both(key):
-                return [statistics.median(run[key] for run in own) for own in (ours, theirs)]
-
-            def cost(own):
-                *nodes, load = [f"{statistics.median(us):.0f}" for us in zip(*(run["processor_us"] for run in own))]
-                return f"{', '.join(nodes)}; {load}"
-
-            lines.append(
-                "| {} | {} | {:,.0f} | {:,.0f} | {:.2f} ({:.2f} to {:.2f}) | {:.1f}; {:.1f} | {} | {} |".format(
-                    op, clients, *both("ops_per_s"), statistics.median(ratios), min(ratios), max(ratios),
-                    *both("p99_ms"), cost(ours), cost(theirs),
-                )
-            )
-    failed = {name: sum(sum(run["errors"].values()) for pair in runs for run in pair[name]) for name in ("okno", "etcd")}
+                    system, flags = (etcd, []) if name == "etcd" else (okno, ["--transport", name])
+                    into.append(turn(system, op, clients, options.seconds, flags))
+            runs.append(turns)
+            lines += [row(op, clients, name, turns[name], turns["etcd"]) for name in transports]
+    failed = {"Okno": 0, "etcd": 0}
+    for name, own in (item for turns in runs for item in turns.items()):
+        failed["etcd" if name == "etcd" else "Okno"] += sum(sum(run["errors"].values()) for run in own)
     print("\n".join(lines))
-    print(f"\nMedians of {options.rounds} turns of {options.seconds} s. Failed operations: Okno {failed['okno']}, etcd {failed['etcd']}.")
+    print(f"\nMedians of {options.rounds} turns of {options.seconds} s. Failed operations: Okno {failed['Okno']}, etcd {failed['etcd']}.")
     return runs
+
+
+def row(op: str, clients: int, transport: str, ours: list, theirs: list) -> str:
+    ratios = [a["ops_per_s"] / max(b["ops_per_s"], 1) for a, b in zip(ours, theirs)]
+
+    def both(key: str) -> list[float]:
+        return [statistics.median(run[key] for run in own) for own in (ours, theirs)]
+
+    def cost(own: list) -> str:
+        *nodes, load = [f"{statistics.median(us):.0f}" for us in zip(*(run["processor_us"] for run in own))]
+        return f"{', '.join(nodes)}; {load}"
+
+    return "| {} | {} | {} | {:,.0f} | {:,.0f} | {:.2f} ({:.2f} to {:.2f}) | {:.1f}; {:.1f} | {} | {} |".format(
+        op, clients, transport, *both("ops_per_s"), statistics.median(ratios), min(ratios), max(ratios),
+        *both("p99_ms"), cost(ours), cost(theirs),
+    )
 
 
 def audit(stack: contextlib.ExitStack, okno: Okno, folder: pathlib.Path, options: argparse.Namespace) -> list:
@@ -178,20 +185,6 @@ def audit(stack: contextlib.ExitStack, okno: Okno, folder: pathlib.Path, options
         ratios = [audited["ops_per_s"] / max(plain["ops_per_s"], 1) for audited, plain in pairs]
         print(f"{clients} clients, audited to unaudited reads: {statistics.median(ratios):.3f} ({min(ratios):.3f} to {max(ratios):.3f})")
         runs += pairs
-    return runs
-
-
-def growth(okno, options):
-    print("| Cases on disk | Writes /s | p99 ms | Reads /s | p99 ms | MiB of each node |\n|---|---|---|---|---|---|")
-    runs, there = [], 0
-    for cases in map(int, options.cases.split(",")):
-        flags = ["--cases", str(cases - there), "--clients", "64", "--seconds", str(options.seconds * 2), "-o", "json"]
-        said = subprocess.run([*okno.bench, *flags], stdout=subprocess.PIPE, check=True).stdout
-        (write, read), there = json.loads(said)["runs"], cases
-        memory = sorted(map(resident_mib, okno.pids), reverse=True)
-        figures = " | ".join(f"{run['ops_per_s']:,.0f} | {run['p99_ms']:.1f}" for run in (write, read))
-        print(f"| {cases:,} | {figures} | {', '.join(map(str, memory))} |", flush=True)
-        runs.append({"cases": cases, "write": write, "read": read, "resident_mib": memory})
     return runs
 
 
@@ -210,9 +203,8 @@ def main():
     parser.add_argument("--clients", default=os.environ.get("CLIENTS", "1,16,64,256"))
     parser.add_argument("--seconds", type=int, default=int(os.environ.get("SECONDS_PER_RUN", 5)), help="of a turn, 2 at least")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--cases", default="100000,1000000", help="the sizes of `growth`")
     parser.add_argument("--json", type=pathlib.Path, help="write every run into this file")
-    parser.add_argument("what", choices=["versus", "audit", "growth", "day"])
+    parser.add_argument("what", choices=["versus", "audit", "day"])
     parser.add_argument("flags", nargs=argparse.REMAINDER)
     options = parser.parse_args()
     if options.seconds < 2 or options.rounds < 1 or (options.flags and options.what != "day"):
@@ -223,8 +215,7 @@ def main():
         okno = Okno(stack, options.binaries, folder)
         if options.what == "day":
             day(okno, options.flags)
-        compare = {"versus": versus, "audit": audit}.get(options.what)
-        runs = compare(stack, okno, folder, options) if compare else growth(okno, options)
+        runs = {"versus": versus, "audit": audit}[options.what](stack, okno, folder, options)
     if options.json:
         options.json.write_text(json.dumps(runs, indent=1))
 

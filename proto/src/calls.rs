@@ -28,6 +28,8 @@ pub trait Call: prost::Message + Clone + 'static {
     /// The method's gRPC path, `/package.Service/Method`.
     const PATH: &'static str;
     const EFFECT: Effect;
+    /// True if the response has no field of bytes, and so holds no file or message body.
+    const SMALL_RESPONSE: bool = false;
     /// Returns the request's [`RequestMeta`] so that the request id can be filled in, or `None` for reads.
     fn request_meta(&mut self) -> Option<&mut RequestMeta>;
     fn hints(response: &Self::Response) -> Hints;
@@ -52,6 +54,17 @@ mod tests {
         assert_eq!(request.request_meta().is_some(), C::EFFECT == Effect::Mutates);
         assert!(PATHS.contains(&(C::PATH, C::EFFECT)));
         (C::PATH, C::EFFECT)
+    }
+
+    #[test]
+    fn a_response_with_a_file_or_a_body_is_not_small() {
+        let small = [
+            v1::AddDocumentRequest::SMALL_RESPONSE,
+            v1::OpenCaseRequest::SMALL_RESPONSE,
+            v1::PrintCaseFormRequest::SMALL_RESPONSE,
+            v1::PullMessagesRequest::SMALL_RESPONSE,
+        ];
+        assert_eq!(small, [true, true, false, false]);
     }
 
     #[test]

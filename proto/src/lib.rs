@@ -9,6 +9,16 @@ pub mod okno {
     pub mod v1 {
         tonic::include_proto!("okno.v1");
     }
+    /// The stream that carries concurrent calls of the public API.
+    pub mod multiplex {
+        /// The path of the stream's method.
+        pub const PATH: &str = "/okno.multiplex.v1.MultiplexService/Call";
+
+        #[allow(clippy::doc_lazy_continuation, clippy::large_enum_variant, clippy::result_large_err)]
+        pub mod v1 {
+            tonic::include_proto!("okno.multiplex.v1");
+        }
+    }
     /// The internal protocol between nodes.
     pub mod peer {
         #[allow(clippy::doc_lazy_continuation, clippy::large_enum_variant, clippy::result_large_err)]
@@ -21,7 +31,7 @@ pub mod okno {
 pub mod address;
 pub mod calls;
 
-pub use okno::{peer, v1};
+pub use okno::{multiplex, peer, v1};
 
 /// The encoded descriptors of all contracts, including comments. Used for server reflection and for
 /// converting messages to and from JSON.
@@ -45,6 +55,8 @@ pub mod metadata {
     /// Response metadata of a promoted standby: the id of the cluster that it replaces. A client repeats it in its
     /// requests, and that cluster then refuses them.
     pub const REPLACES: &str = "okno-replaces";
+    /// Response metadata: present if the node offers this caller the stream of `okno.multiplex.v1`.
+    pub const MULTIPLEX: &str = "okno-multiplex";
     /// Domain of `google.rpc.ErrorInfo`.
     pub const ERROR_DOMAIN: &str = "okno";
     /// The reason code of an error after which the call may or may not have taken effect.

@@ -7,6 +7,7 @@
 
 use crate::{
     attempts::{self, Destination, RetryState, Step, WireIn},
+    budget::{self, Budget, Priority},
     call::{self, Answer, Call, CallResult, Cause, SystemCall, SystemResult},
     codec,
     shell::{Clock, Inboxes},
@@ -74,6 +75,7 @@ struct Inner {
     /// Provides the replicated feature level.
     reader: StateReader,
     clock: Clock,
+    budget: Arc<Budget>,
     counters: Counters,
 }
 
@@ -89,8 +91,22 @@ impl Gateway {
         forwarder: Arc<dyn Forwarder>,
         reader: StateReader,
         clock: Clock,
+        budget: Arc<Budget>,
     ) -> Self {
-        Self(Arc::new(Inner { inboxes, proposer, forwarder, reader, clock, counters: Counters::default() }))
+        Self(Arc::new(Inner {
+            inboxes,
+            proposer,
+            forwarder,
+            reader,
+            clock,
+            budget,
+            counters: Counters::default(),
+        }))
+    }
+
+    /// Returns the budget for background work. It limits nothing unless this node leads.
+    pub fn budget(&self) -> &Budget {
+        &self.0.budget
     }
 
     /// Executes a command on its entity and returns the result no later than `call.deadline`.
@@ -209,7 +225,40 @@ impl Gateway {
         let _changed_or_not = timeout_at(until.into(), roles.changed()).await;
     }
 
+    /// Admits work by its priority, and passes it to its shard.
     async fn local(&self, work: &Arc<Work>, attempt: u32, deadline: Instant) -> Answer {
+        let priority = Priority::of(work);
+        if let Priority::Background(units) = priority {
+            let Some(wait) = self.admit_background(work, units, deadline) else {
+                self.0.budget.count_shed();
+                return Answer::NotApplied(Cause::Overloaded);
+            };
+            if !wait.is_zero() {
+                tokio::time::sleep(wait).await;
+            }
+        }
+        let began = Instant::now();
+        let answer = self.submit(work, attempt, deadline).await;
+        match answer {
+            Answer::NotApplied(Cause::Overloaded) => self.0.budget.overloaded(),
+            Answer::Done { .. } if priority == Priority::Interactive => self.0.budget.observe(began),
+            _ => {}
+        }
+        answer
+    }
+
+    /// Returns how long background work must wait, or `None` if it is refused.
+    fn admit_background(&self, work: &Work, units: f64, deadline: Instant) -> Option<Duration> {
+        if self.0.inboxes.of(work.entity()).is_crowded() {
+            self.0.budget.overloaded();
+            return None;
+        }
+        // Half of the time is left for the work itself, so that its outcome does not become unknown.
+        let left = deadline.saturating_duration_since(Instant::now());
+        self.0.budget.reserve(units, budget::WAIT_MAX.min(left / 2))
+    }
+
+    async fn submit(&self, work: &Arc<Work>, attempt: u32, deadline: Instant) -> Answer {
         self.0.counters.local.fetch_add(1, Ordering::Relaxed);
         let Ok(receiver) = self.0.inboxes.call(Arc::clone(work), attempt) else {
             return Answer::NotApplied(Cause::Overloaded);

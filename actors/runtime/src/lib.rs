@@ -10,7 +10,7 @@
 //!   and panics.
 //! - `courier`, `timers`: the cores of message delivery and of the timer scanner. `depth`: limits on message
 //!   backlogs.
-//! - `intake`: admission control. `fatal`: fatal errors.
+//! - `intake`: admission control. `budget`: the pace of background work. `fatal`: fatal errors.
 //! - `world`: the applied catalogue and directory.
 //! - `attendance`: workstation presence. `channels`: delivery leases and attached connectors.
 //! - `office`: an office server's replica, journal and link, and the cluster's side of that link.
@@ -31,6 +31,7 @@ pub mod accounts;
 pub mod attempts;
 pub mod attendance;
 mod authority_sets;
+pub mod budget;
 pub mod call;
 pub mod cell;
 pub mod channels;
@@ -79,3 +80,4 @@ pub use query::{
 pub use runtime::{Fatal, Runtime, RuntimeError, RuntimeHandle, RuntimeMetrics, RuntimeSettings};
 pub use settings::ActorsSection;
 pub use shard::ShardSettings;
+pub use shell::Residency;

@@ -224,6 +224,13 @@ impl Query {
         Snapshot::of(self.reader.view())
     }
 
+    /// Returns true if the account with this entity id was closed and not opened again. It reads one row.
+    pub fn is_account_closed(&self, id: &str) -> Result<bool, StorageError> {
+        let this = EntityRef { kind: Kind::Account, id: id.to_owned() };
+        let loaded = load_partial::<Account>(&self.reader.latest(), &this, |_| Vec::new())?;
+        Ok(loaded.is_some_and(|(account, _)| account.head().closed))
+    }
+
     pub fn case(&self, id: &str) -> Result<Option<Read<Case>>, StorageError> {
         self.snapshot()?.entity(id)
     }
@@ -353,13 +360,6 @@ impl Snapshot {
             head_index,
             applied_index: self.applied_index,
         }))
-    }
-
-    /// Returns true if the account with this entity id was closed and not opened again. It reads one row.
-    pub fn is_account_closed(&self, id: &str) -> Result<bool, StorageError> {
-        let this = EntityRef { kind: Kind::Account, id: id.to_owned() };
-        let loaded = load_partial::<Account>(&self.view, &this, |_| Vec::new())?;
-        Ok(loaded.is_some_and(|(account, _)| account.head().closed))
     }
 
     /// Loads an office's queue with only the parts that `share` selects.

@@ -2,6 +2,7 @@
 //! and queries.
 
 use crate::{
+    budget::{Budget, BudgetMetrics},
     call::Answer,
     cell::{CellEnv, CommitCounter, Generation},
     channels::{
@@ -17,8 +18,8 @@ use crate::{
     settings::ActorsSection,
     shard::{Input, ShardMetrics, ShardSettings},
     shell::{
-        Clock, Inbox, Inboxes, ShardSinks, Shards, ShardsStart, courier::CourierTask, supervise::supervise,
-        timers::ScannerTask,
+        Clock, Inbox, Inboxes, Residency, ShardSinks, Shards, ShardsStart, courier::CourierTask,
+        loaders::Loaders, supervise::supervise, timers::ScannerTask,
     },
     sys,
     timers::{self, TimerMetrics},
@@ -110,6 +111,7 @@ impl SystemClient {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RuntimeMetrics {
     pub gateway: GatewayMetrics,
+    pub budget: BudgetMetrics,
     pub shards: Vec<ShardMetrics>,
     pub courier: CourierMetrics,
     pub timers: TimerMetrics,
@@ -173,6 +175,7 @@ impl Runtime {
         let (courier_events, courier_queue) = mpsc::unbounded_channel();
         let (scanner_events, scanner_queue) = mpsc::unbounded_channel();
         let (watchers, _) = broadcast::channel(WATCH_SLICES);
+        let (budget, loaders) = (Arc::new(Budget::default()), Arc::new(Loaders::default()));
 
         let shards = Shards::start(ShardsStart {
             settings: shard_settings,
@@ -181,6 +184,7 @@ impl Runtime {
             proposer: Arc::clone(&proposer),
             reader: reader.clone(),
             cells,
+            loaders: Arc::clone(&loaders),
             env: Arc::new(CellEnv {
                 worlds: Arc::clone(&worlds),
                 depths: Arc::clone(&depths),
@@ -213,6 +217,7 @@ impl Runtime {
             inboxes: inboxes.clone(),
             system_client: system_client.clone(),
             clock,
+            budget: Arc::clone(&budget),
             marker_every_ms: actors.marker_every_ms(),
             feed: Feed::new(scanner_events.clone()),
             queue: tokio::sync::Mutex::new(scanner_queue),
@@ -232,6 +237,7 @@ impl Runtime {
             Arc::clone(&forwarder),
             reader.clone(),
             clock,
+            budget,
         );
         let query = Query::new(reader, worlds, watchers);
         let channels = ChannelTracker::new(TrackerParts {
@@ -261,6 +267,7 @@ impl Runtime {
             scanner_events,
             stop.clone(),
         ));
+        tasks.spawn(watch_loaders(loaders, stop.clone(), Arc::clone(&settings.fatal)));
         tasks.spawn(watch_shards(inboxes.clone(), stop.clone(), settings.fatal));
         tasks.close();
 
@@ -296,8 +303,13 @@ impl RuntimeHandle {
         Arc::new(ForwardRouter { tracker: self.channels.clone(), gateway: self.gateway.clone() })
     }
 
+    pub fn residency(&self) -> Residency {
+        self.shards.lock().residency.clone()
+    }
+
     pub fn metrics(&self) -> RuntimeMetrics {
         RuntimeMetrics {
+            budget: self.gateway.budget().metrics(),
             gateway: self.gateway.metrics(),
             shards: self.shards.lock().metrics(),
             courier: *self.courier.metrics.lock(),
@@ -506,6 +518,20 @@ async fn watch_shards(inboxes: Inboxes, stop: CancellationToken, fatal: Fatal) {
                 fatal(FatalError::Failed(format!("shard {place} made no turn in {STUCK_AFTER} s")));
             }
             inbox.push(Input::Tick);
+        }
+    }
+}
+
+/// Ends the process if a load never returns, as happens on a hung disk. It counts checks, like [`watch_shards`].
+async fn watch_loaders(loaders: Arc<Loaders>, stop: CancellationToken, fatal: Fatal) {
+    let mut seen = loaders.running().map(|load| (load, 0));
+    while stop.run_until_cancelled(tokio::time::sleep(Duration::from_secs(1))).await.is_some() {
+        loaders.nudge();
+        for (load, seen) in loaders.running().into_iter().zip(&mut seen) {
+            *seen = (load, if load.is_some() && load == seen.0 { seen.1 + 1 } else { 0 });
+            if seen.1 == STUCK_AFTER {
+                fatal(FatalError::Failed(format!("an entity was not loaded in {STUCK_AFTER} s")));
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ use crate::{
     settings::{Settings, warnings::warnings},
     stores::{LockedDirectory, Started},
     tasks::{
-        access_alarm, backups, case_migration, cluster_key, connectors, disk, encryption, feeds,
+        access_alarm, backups, case_migration, cluster_key, connectors, disk, encryption, feeds, memory,
         office_alarms, office_leases, power, power_notes, purge, report_mail, retention, scrub,
         site::while_open, watchdog,
     },
@@ -45,7 +45,9 @@ use okno_api::{
             attendance::{self, Attendance},
         },
     },
-    middleware::{MiddlewareLayer, MiddlewareState, office_proxy::OfficeProxyLayer},
+    middleware::{
+        MiddlewareLayer, MiddlewareState, multiplex::MultiplexLayer, office_proxy::OfficeProxyLayer,
+    },
     node_backend::{Member, NodeBackend},
     rpc::{self, Routes},
     sessions::Sessions,
@@ -341,9 +343,18 @@ impl Node {
         self.serve_peers(sockets.peers, peer_service, &backend, peers_state, &peers_metrics);
         let listeners = [("clients", Arc::clone(&clients_metrics)), ("peers", peers_metrics)];
         self.start_data_tasks(&mut metrics, &backend, clients_phase.clone());
+        let multiplex = MultiplexLayer::new(self.stop.clone());
+        let source = multiplex.clone();
+        metrics.add("multiplex", Box::new(move || vec![("calls_total", source.calls() as f64)]));
         let ops = self.ops(metrics, &backend, listeners, clients_phase.clone());
         let services = self
-            .serve_clients(sockets.clients, &backend, &ops, clients_state.clone(), &clients_metrics)
+            .serve_clients(
+                sockets.clients,
+                &backend,
+                &ops,
+                (multiplex, clients_state.clone()),
+                &clients_metrics,
+            )
             .await?;
         let stop = pages::StopTokens { pages: self.stop.clone(), services: self.stop_peers.clone() };
         *self.pages.lock() =
@@ -366,6 +377,8 @@ impl Node {
         self.tasks.spawn(access_alarm::run(backend.shared(), self.cluster.clone(), self.alarms.clone()));
         self.tasks.spawn(office_alarms::run(backend.shared(), self.offices.clone(), self.alarms.clone()));
         self.tasks.spawn(case_migration::run(backend.clone()));
+        let residency = self.runtime.lock().as_ref().expect("taken only when the node stops").residency();
+        self.tasks.spawn(memory::run(memory::limit(&self.settings), residency, self.stop.clone()));
         self.tasks.spawn(retention::run(backend.clone()));
         self.tasks.spawn(cluster_key::run(backend.clone()));
         self.tasks.spawn(purge::run(
@@ -559,7 +572,7 @@ impl Node {
         socket: TcpListener,
         backend: &Arc<NodeBackend>,
         ops: &Arc<Ops>,
-        middleware: Arc<MiddlewareState>,
+        (multiplex, middleware): (MultiplexLayer, Arc<MiddlewareState>),
         stats: &Arc<ListenerMetrics>,
     ) -> Result<rpc::Router> {
         let clients = &self.settings.clients;
@@ -598,6 +611,7 @@ impl Node {
             tonic::service::Routes::new(health).add_service(reflection_v1).add_service(reflection_v1alpha),
         );
         let server = Server::builder()
+            .layer(multiplex)
             .layer(OfficeProxyLayer { middleware: middleware.clone(), servers: self.offices.clone() })
             .layer(MiddlewareLayer(middleware))
             .initial_stream_window_size(STREAM_WINDOW_BYTES)

@@ -5,25 +5,30 @@
 use crate::{
     connect::{CONNECT_TIMEOUT, Connector, TlsFiles},
     error::{CallError, Class, Problem, SetupError, classify},
+    multiplex::{Multiplexer, SentCall},
     retry::{Attempt, Course, Endpoints, Limits, Next, Route},
 };
 use http::{Uri, uri::PathAndQuery};
 use okno_proto::{
     calls::{Call, Effect, Hints},
     metadata,
+    multiplex::v1::CallRequest,
     v1::{
         AttachConnectorRequest, AttachConnectorResponse, AttachRequest, AttachResponse, CreateBackupRequest,
         CreateBackupResponse, GetStatusRequest, GetSupportDataRequest, GetSupportDataResponse,
         WatchNoticesRequest, WatchNoticesResponse, WatchQueueRequest, WatchQueueResponse,
     },
 };
+use prost::Message as _;
 use std::{
     error::Error as _,
     sync::{Arc, PoisonError, RwLock},
     time::{Duration, Instant},
 };
 use tonic::{
-    Code, Request, Response, Status, Streaming, TimeoutExpired, client::Grpc, metadata::MetadataMap,
+    Code, Request, Response, Status, Streaming, TimeoutExpired,
+    client::Grpc,
+    metadata::{AsciiMetadataValue, MetadataMap},
     transport::Channel,
 };
 use tonic_prost::ProstCodec;
@@ -108,6 +113,7 @@ struct Endpoint {
     address: String,
     origin: Uri,
     channel: Channel,
+    multiplexer: Arc<Multiplexer>,
 }
 
 struct Inner {
@@ -172,7 +178,12 @@ impl Client {
                     .keep_alive_while_idle(true)
                     .http2_max_header_list_size(MAX_HEADERS)
                     .connect_with_connector_lazy(connector);
-                Ok(Endpoint { address: address.clone(), origin: uri("https")?, channel })
+                Ok(Endpoint {
+                    address: address.clone(),
+                    origin: uri("https")?,
+                    channel,
+                    multiplexer: Arc::default(),
+                })
             })
             .collect::<Result<Vec<_>, SetupError>>()?;
         Ok(Self::of(settings, endpoints))
@@ -185,6 +196,7 @@ impl Client {
             address: "in-process".to_owned(),
             origin: Uri::from_static("https://in-process"),
             channel,
+            multiplexer: Arc::default(),
         };
         Self::of(settings, vec![endpoint])
     }
@@ -288,7 +300,8 @@ impl Client {
             once: options.once,
         };
         let mut retry = Course::new(limits, first_attempt, None);
-        if C::EFFECT == Effect::Mutates && transfer_time < SMALL_WITHIN {
+        let small_command = C::EFFECT == Effect::Mutates && transfer_time < SMALL_WITHIN;
+        if small_command {
             retry = retry.of_change();
         }
         while let Some(attempt) = retry.begin(health, self.now()) {
@@ -296,7 +309,12 @@ impl Client {
             if let Some(meta) = request.request_meta() {
                 meta.attempt = attempt.number;
             }
-            let status = match self.attempt(attempt, &request).await {
+            // A large request or response would delay the other calls of a stream.
+            let result = match small_command && C::SMALL_RESPONSE {
+                true => self.multiplexed_attempt(attempt, &request).await,
+                false => self.attempt(attempt, &request).await,
+            };
+            let status = match result {
                 Ok(response) => return Ok(Answer { response, attempts: retry.attempts(), endpoint: index }),
                 Err(status) => status,
             };
@@ -318,6 +336,40 @@ impl Client {
         }
         let id = request.request_meta().and_then(|meta| Uuid::parse_str(&meta.request_id).ok());
         Err(retry.error(id))
+    }
+
+    /// Makes an attempt on the endpoint's stream of calls if that is open, and as a unary call otherwise.
+    async fn multiplexed_attempt<C: Call>(
+        &self,
+        attempt: Attempt,
+        request: &C,
+    ) -> Result<C::Response, Status> {
+        let endpoint = &self.inner.endpoints[attempt.endpoint];
+        let open = endpoint.multiplexer.is_open();
+        let Some(sent) = open.then(|| self.multiplex(attempt, C::PATH, request.encode_to_vec())).flatten()
+        else {
+            let _counted = endpoint.multiplexer.count_unary(|| self.grpc(endpoint));
+            return self.attempt(attempt, request).await;
+        };
+        let within = attempt.patience.min(attempt.whole);
+        let message = tokio::time::timeout(within, sent.response()).await.map_err(|_| timed_out())??;
+        let response = C::Response::decode(message).map_err(|error| Status::internal(error.to_string()))?;
+        let hints = C::hints(&response);
+        self.inner.health.learn(attempt.endpoint, hints.served_by, hints.leader);
+        Ok(response)
+    }
+
+    fn multiplex(&self, attempt: Attempt, method: &str, message: Vec<u8>) -> Option<SentCall> {
+        let mut call = CallRequest {
+            method: method.to_owned(),
+            message: message.into(),
+            timeout_ms: u32::try_from(attempt.timeout.as_millis()).unwrap_or(u32::MAX).max(1),
+            ..CallRequest::default()
+        };
+        self.each_metadata(|name, value| {
+            call.metadata.insert(name.to_owned(), value.to_str().unwrap_or_default().to_owned());
+        });
+        self.inner.endpoints[attempt.endpoint].multiplexer.send(call)
     }
 
     async fn attempt<C: Call>(&self, attempt: Attempt, request: &C) -> Result<C::Response, Status> {
@@ -348,6 +400,7 @@ impl Client {
         };
         let message = tokio::time::timeout_at(over, whole).await.map_err(|_| timed_out())??;
         self.learn(attempt.endpoint, &metadata, C::hints(&message));
+        endpoint.multiplexer.set_offered(metadata.contains_key(metadata::MULTIPLEX));
         Ok(message)
     }
 
@@ -358,11 +411,16 @@ impl Client {
     }
 
     fn add_metadata(&self, metadata: &mut MetadataMap) {
+        self.each_metadata(|name, value| drop(metadata.insert(name, value)));
+    }
+
+    /// Passes each entry of a call's metadata to `insert`. A later entry replaces an earlier one of its name.
+    fn each_metadata(&self, mut insert: impl FnMut(&'static str, AsciiMetadataValue)) {
         let mut put = |name: &'static str, value: &str| {
             if let Some(value) =
                 Some(value).filter(|value| !value.is_empty()).and_then(|value| value.parse().ok())
             {
-                metadata.insert(name, value);
+                insert(name, value);
             }
         };
         put("accept-language", self.inner.settings.language.as_deref().unwrap_or_default());

@@ -21,6 +21,8 @@ mod files;
 pub mod letters;
 #[doc(hidden)]
 pub mod money;
+#[doc(hidden)]
+pub mod multiplex;
 mod resumable;
 pub mod retry;
 pub mod state;

@@ -9,6 +9,9 @@ use std::{io, sync::Once};
 /// saturated host would delay compactions until writes stall, and a backup gets only 1.4 % of a core beside a
 /// busy node.
 const NICE: libc::c_int = 10;
+/// The time slice of background threads, in nanoseconds. Since Linux 6.12, a waking thread preempts a running one only
+/// if its own slice is shorter, whatever their nice values (`PREEMPT_SHORT`). Earlier kernels ignore it.
+const SLICE_NS: u64 = 10_000_000;
 
 /// Lowers a thread of this process to nice 10; Linux has a nice value per thread. `thread` 0 is the calling
 /// thread. Returns true if its priority is now at most that.
@@ -22,7 +25,27 @@ pub fn lower(thread: libc::id_t) -> bool {
         }
         libc::setpriority(libc::PRIO_PROCESS, thread, NICE)
     };
-    succeeded(outcome.into())
+    let lowered = succeeded(outcome.into());
+    if lowered {
+        lengthen_slice(thread);
+    }
+    lowered
+}
+
+#[allow(unsafe_code)]
+fn lengthen_slice(thread: libc::id_t) {
+    let attributes = libc::sched_attr {
+        size: size_of::<libc::sched_attr>() as u32,
+        sched_policy: libc::SCHED_OTHER as u32,
+        sched_flags: 0,
+        sched_nice: NICE,
+        sched_priority: 0,
+        sched_runtime: SLICE_NS,
+        sched_deadline: 0,
+        sched_period: 0,
+    };
+    // SAFETY: the call only reads the struct, which outlives it. If it fails, the thread keeps its slice.
+    unsafe { libc::syscall(libc::SYS_sched_setattr, thread, &raw const attributes, 0) };
 }
 
 /// Moves the calling thread to the idle I/O scheduling class. Returns true on success.

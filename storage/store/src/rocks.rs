@@ -20,8 +20,8 @@ use bytes::Bytes;
 use okno_settings::{ByteSize, section};
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB,
-    DBCompressionType, DBRecoveryMode, ErrorKind, LogLevel, Options, ReadOptions, Snapshot, WriteBatch,
-    WriteOptions, checkpoint::Checkpoint, properties,
+    DBCompressionType, DBRecoveryMode, ErrorKind, LogLevel, Options, ReadOptions, SliceTransform, Snapshot,
+    WriteBatch, WriteOptions, checkpoint::Checkpoint, properties,
 };
 use std::{
     fs::File,
@@ -43,6 +43,9 @@ const MIB: usize = 1024 * 1024;
 /// Bloom filter bits per key. At about 1 % false positives, looking up a new entity or request rarely reads a
 /// table.
 const BLOOM_BITS: f64 = 10.0;
+/// The length of the key prefix in the Bloom filters of `entity`, which is that of `case/<UUID>`. Loading a case is a
+/// range scan, for which a filter of whole keys cannot skip a table.
+const ENTITY_PREFIX_BYTES: usize = 41;
 /// The number of level 0 tables that triggers a compaction. It is far below RocksDB's slowdown trigger of 20.
 const L0_TABLES: i32 = 8;
 /// Tables are written back to the device in steps of this size, so that finishing one does not delay a WAL
@@ -121,6 +124,9 @@ fn family_options(cf: Cf, cache: &Cache) -> Options {
     }
     let mut options = Options::default();
     options.set_block_based_table_factory(&table);
+    if cf == Cf::Entity {
+        options.set_prefix_extractor(SliceTransform::create_fixed_prefix(ENTITY_PREFIX_BYTES));
+    }
     options.set_write_buffer_size(write_buffer(cf));
     options.set_max_write_buffer_number(3);
     options.set_level_compaction_dynamic_level_bytes(true);
@@ -415,8 +421,14 @@ fn open_existing(path: &Path, options: &Options, cache: &Cache) -> Result<DB, ro
     DB::open_cf_descriptors_read_only(options, path, descriptors(cache), false)
 }
 
-fn bounded(from: &[u8], to: &[u8]) -> ReadOptions {
+/// Returns the options of a scan of `[from, to)`. Only a forward scan within one prefix may use the prefix filters; any
+/// other would miss the keys of later prefixes.
+fn bounded(cf: Cf, from: &[u8], to: &[u8], back: bool) -> ReadOptions {
+    let prefix = from.get(..ENTITY_PREFIX_BYTES).filter(|_| cf == Cf::Entity && !back);
+    let filtered = prefix.is_some_and(|prefix| to.starts_with(prefix));
     let mut options = ReadOptions::default();
+    options.set_total_order_seek(!filtered);
+    options.set_prefix_same_as_start(filtered);
     options.set_iterate_lower_bound(from);
     options.set_iterate_upper_bound(to);
     options
@@ -455,13 +467,13 @@ impl Read for RocksEngine {
         if from >= to {
             return Ok(());
         }
-        walk(self.0.db.raw_iterator_cf_opt(self.0.family(cf), bounded(from, to)), false, visit)
+        walk(self.0.db.raw_iterator_cf_opt(self.0.family(cf), bounded(cf, from, to, false)), false, visit)
     }
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
         if from >= to {
             return Ok(());
         }
-        walk(self.0.db.raw_iterator_cf_opt(self.0.family(cf), bounded(from, to)), true, visit)
+        walk(self.0.db.raw_iterator_cf_opt(self.0.family(cf), bounded(cf, from, to, true)), true, visit)
     }
 }
 
@@ -574,12 +586,20 @@ impl Read for RocksView {
         if from >= to {
             return Ok(());
         }
-        walk(self.snapshot.raw_iterator_cf_opt(self.shared.family(cf), bounded(from, to)), false, visit)
+        walk(
+            self.snapshot.raw_iterator_cf_opt(self.shared.family(cf), bounded(cf, from, to, false)),
+            false,
+            visit,
+        )
     }
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
         if from >= to {
             return Ok(());
         }
-        walk(self.snapshot.raw_iterator_cf_opt(self.shared.family(cf), bounded(from, to)), true, visit)
+        walk(
+            self.snapshot.raw_iterator_cf_opt(self.shared.family(cf), bounded(cf, from, to, true)),
+            true,
+            visit,
+        )
     }
 }

@@ -384,6 +384,11 @@ impl StateReader {
     pub fn view(&self) -> StateView {
         StateView::new(self.shared.engine.view(), self.shared.clone())
     }
+    /// Returns a view that sees each write at once. It is cheaper than [`StateReader::view`], but consistent only for
+    /// a single row.
+    pub fn latest(&self) -> StateView {
+        StateView::new(self.shared.engine.clone(), self.shared.clone())
+    }
     /// Returns the applied index and replicated time without locking. The time belongs to that index or a
     /// later one.
     pub fn applied(&self) -> (u64, i64) {

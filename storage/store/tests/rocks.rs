@@ -460,3 +460,42 @@ fn a_row_is_found_in_a_large_table_without_reading_all_of_its_filter() {
     }
     set_perf_stats(PerfStatsLevel::Disable);
 }
+
+/// The prefix filters of `entity` hide no key from any scan, whether the keys are in a memtable or in tables.
+#[test]
+fn scans_of_entities_see_every_key_whatever_their_bounds() {
+    let dir = tempfile::tempdir().expect("temporary directory");
+    let (engine, expected) = (rocks(dir.path()), MemoryEngine::new());
+    let case = |n: u128| format!("case/{}", uuid::Uuid::from_u128(n));
+    let names =
+        [case(1), case(2), case(4), "case/1".into(), format!("draft/{}", "x".repeat(60)), "queue/a".into()];
+    for (round, suffix) in ["\0\x01", "\0\x02a", "\0\x02b"].into_iter().enumerate() {
+        for name in names.iter().skip(round) {
+            let mut batch = Batch::default();
+            batch.put(Cf::Entity, format!("{name}{suffix}").into_bytes(), Vec::new());
+            expected.write(batch.clone(), Sync::No).expect("writes");
+            engine.write(batch, Sync::No).expect("writes");
+        }
+        if round < 2 {
+            engine.flush().expect("flushes");
+        }
+    }
+    let named = names.into_iter().chain([case(0), case(3), String::new(), "z".into()]);
+    let bounds: Vec<_> =
+        named.flat_map(|name| ["", "\0\x02", "\0\x03"].map(|end| format!("{name}{end}"))).collect();
+    let keys = |read: &dyn Read, from: &str, to: &str| {
+        let mut found = Vec::new();
+        let mut visit = |key: &[u8], _: &[u8]| {
+            found.push(key.to_vec());
+            ControlFlow::Continue(())
+        };
+        read.scan(Cf::Entity, from.as_bytes(), to.as_bytes(), &mut visit).expect("reads");
+        read.scan_back(Cf::Entity, from.as_bytes(), to.as_bytes(), &mut visit).expect("reads");
+        found
+    };
+    assert_eq!(keys(&expected, "", "z").len(), 2 * 15);
+    for (from, to) in bounds.iter().flat_map(|from| bounds.iter().map(move |to| (from, to))) {
+        assert_eq!(keys(&engine, from, to), keys(&expected, from, to), "{from:?} to {to:?}");
+        assert_eq!(keys(&*engine.view(), from, to), keys(&expected, from, to), "{from:?} to {to:?}");
+    }
+}

@@ -130,7 +130,7 @@ impl Default for CommitCounter {
 }
 
 /// A type-erased cell of any entity kind.
-pub trait AnyCell {
+pub trait AnyCell: Send {
     fn handle(&mut self, input: &CellInput, env: &CellEnv) -> CellOutput;
 }
 

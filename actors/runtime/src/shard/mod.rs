@@ -420,6 +420,11 @@ impl<H> Shard<H> {
         ShardMetrics { residents: self.entities.len(), callers: self.callers, ..self.metrics }
     }
 
+    /// Replaces [`ShardSettings::resident_max`]. Entities above it are evicted in the following turns.
+    pub const fn set_resident_max(&mut self, entities: usize) {
+        self.settings.resident_max = entities;
+    }
+
     /// Processes one input. A turn is any number of inputs followed by [`Shard::end_turn`].
     pub fn on(&mut self, input: Input<H>, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         match input {

@@ -5,6 +5,7 @@
 //! apply never wait. The senders bound the queue's length: calls by the caller slots of [`Inboxes`], notices
 //! by proposals and tickets, completions by their senders' in-flight limits, and outputs by deliveries.
 
+use super::loaders::FinishedLoad;
 use crate::{call::Answer, shard::Input};
 use futures::{Stream, task::AtomicWaker};
 use okno_cluster::api::{ShardNotice, ShardPort};
@@ -53,6 +54,7 @@ impl Drop for CallerSlot {
 /// A shard's queue of inputs.
 pub struct Inbox {
     queue: Mutex<Vec<Input<Caller>>>,
+    loaded: Mutex<Vec<FinishedLoad>>,
     waker: AtomicWaker,
     closed: AtomicBool,
     callers: Arc<AtomicUsize>,
@@ -67,6 +69,7 @@ impl Inbox {
     pub fn new(callers_max: usize) -> Arc<Self> {
         Arc::new(Self {
             queue: Mutex::new(Vec::new()),
+            loaded: Mutex::new(Vec::new()),
             waker: AtomicWaker::new(),
             closed: AtomicBool::new(false),
             callers: Arc::new(AtomicUsize::new(0)),
@@ -89,6 +92,21 @@ impl Inbox {
         if first {
             self.waker.wake();
         }
+    }
+
+    /// Queues a loader's result, and wakes the shard to collect it with [`Inbox::take_loaded`].
+    pub fn push_loaded(&self, load: FinishedLoad) {
+        self.loaded.lock().push(load);
+        self.push(Input::Tick);
+    }
+
+    pub fn take_loaded(&self) -> Vec<FinishedLoad> {
+        std::mem::take(&mut self.loaded.lock())
+    }
+
+    /// Returns true if half of the caller slots are taken. The other half is reserved for interactive work.
+    pub fn is_crowded(&self) -> bool {
+        self.callers.load(Ordering::Relaxed) * 2 >= self.callers_max
     }
 
     /// Ends the stream of batches once what is queued has been taken.

@@ -5,12 +5,13 @@
 pub mod courier;
 mod entity;
 mod inbox;
+pub mod loaders;
 mod shard;
 pub mod supervise;
 pub mod timers;
 
 pub use inbox::{Inbox, Inboxes};
-pub use shard::{ShardSinks, Shards, ShardsStart};
+pub use shard::{Residency, ShardSinks, Shards, ShardsStart};
 
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;

@@ -4,6 +4,7 @@ use super::{
     Clock,
     entity::{Decide, EntityActor, Halt},
     inbox::{Batches, Caller, Inbox, Inboxes},
+    loaders::{FinishedLoad, Load, Loaders},
 };
 use crate::{
     call::Answer,
@@ -14,16 +15,19 @@ use crate::{
     shard::{self, Effect, Host, Input, LoadedAs, Shard, ShardEnv, ShardMetrics, ShardSettings},
 };
 use actix::{Actor, ActorContext, Addr, AsyncContext, Context, SpawnHandle, StreamHandler};
-use ahash::AHashMap;
+use ahash::{AHashMap, AHashSet};
 use okno_cluster::api::{Proposer, StampError};
 use okno_storage::{
-    commit::{EntityKey, MessageKey, RequestKey, SystemOp, TimerKey},
+    commit::{MessageKey, RequestKey, SystemOp, TimerKey},
     error::StorageError,
     state::{RememberedRequest, StateReader},
 };
 use parking_lot::Mutex;
 use std::{
-    sync::{Arc, atomic::Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
     thread::JoinHandle,
     time::Duration,
 };
@@ -44,18 +48,38 @@ pub struct ShardsStart {
     pub proposer: Arc<dyn Proposer>,
     pub reader: StateReader,
     pub cells: Arc<dyn CellFactory>,
+    pub loaders: Arc<Loaders>,
     pub env: Arc<CellEnv>,
     pub sinks: Arc<dyn ShardSinks>,
     pub clock: Clock,
     pub fatal: Fatal,
 }
 
+/// The number of entities in memory, and a limit on it below `actors.resident_max`. Clones share them.
+#[derive(Clone)]
+pub struct Residency {
+    metrics: Arc<[Mutex<ShardMetrics>]>,
+    limit_per_shard: Arc<AtomicUsize>,
+}
+
+impl Residency {
+    pub fn entities(&self) -> usize {
+        self.metrics.iter().map(|shard| shard.lock().residents).sum()
+    }
+
+    pub fn limit(&self, entities: usize) {
+        self.limit_per_shard.store(entities.div_ceil(self.metrics.len()), Ordering::Relaxed);
+    }
+}
+
 /// A handle to the running actor system and its shards' metrics.
 pub struct Shards {
     system: actix::System,
-    thread: Option<JoinHandle<()>>,
+    /// The threads of the actor system and of the loaders.
+    threads: Vec<JoinHandle<()>>,
     inboxes: Inboxes,
-    metrics: Arc<[Mutex<ShardMetrics>]>,
+    loaders: Arc<Loaders>,
+    pub residency: Residency,
 }
 
 impl Shards {
@@ -66,21 +90,24 @@ impl Shards {
             let port: Arc<dyn okno_cluster::api::ShardPort> = Arc::clone(inbox) as _;
             start.proposer.register(u16::try_from(id).unwrap_or(u16::MAX), port);
         }
-        let metrics: Arc<[Mutex<ShardMetrics>]> =
-            inboxes.iter().map(|_| Mutex::new(ShardMetrics::default())).collect();
+        let residency = Residency {
+            metrics: inboxes.iter().map(|_| Mutex::new(ShardMetrics::default())).collect(),
+            limit_per_shard: Arc::new(AtomicUsize::new(usize::MAX)),
+        };
+        let loaders = Arc::clone(&start.loaders);
+        let mut threads = loaders.start(&start.cells)?;
         let (started, ready) = std::sync::mpsc::channel();
-        let shared_metrics = Arc::clone(&metrics);
+        let shared = residency.clone();
         let thread = std::thread::Builder::new().name("okno-actors".into()).spawn(move || {
             let runner = actix::System::new();
             runner.block_on(async {
                 let arbiters: Vec<_> = (0..start.arbiters.max(1)).map(|_| actix::Arbiter::new()).collect();
                 let start = Arc::new(start);
                 for (id, inbox) in start.inboxes.iter().enumerate() {
-                    let (start, inbox, shared_metrics) =
-                        (Arc::clone(&start), Arc::clone(inbox), Arc::clone(&shared_metrics));
+                    let (start, inbox, residency) = (Arc::clone(&start), Arc::clone(inbox), shared.clone());
                     let arbiter = arbiters[id % arbiters.len()].handle();
                     ShardActor::start_in_arbiter(&arbiter, move |context| {
-                        ShardActor::new(id, inbox, start, shared_metrics, context)
+                        ShardActor::new(id, inbox, start, residency, context)
                     });
                 }
             });
@@ -91,11 +118,12 @@ impl Shards {
             }
         })?;
         let system = ready.recv().map_err(|_| std::io::Error::other("the actor system did not start"))?;
-        Ok(Self { system, thread: Some(thread), inboxes, metrics })
+        threads.push(thread);
+        Ok(Self { system, threads, inboxes, loaders, residency })
     }
 
     pub fn metrics(&self) -> Vec<ShardMetrics> {
-        self.metrics.iter().map(|one| *one.lock()).collect()
+        self.residency.metrics.iter().map(|one| *one.lock()).collect()
     }
 
     /// Stops the shards and arbiters. Callers that still wait get an unknown outcome.
@@ -104,10 +132,11 @@ impl Shards {
             inbox.close();
         }
         self.system.stop();
-        if let Some(thread) = self.thread.take()
-            && thread.join().is_err()
-        {
-            tracing::error!("the actor thread panicked");
+        self.loaders.stop();
+        for thread in self.threads.drain(..) {
+            if thread.join().is_err() {
+                tracing::error!("a thread of the shards panicked");
+            }
         }
     }
 }
@@ -139,8 +168,12 @@ struct ShardActor {
     id: usize,
     inbox: Arc<Inbox>,
     start: Arc<ShardsStart>,
-    shared_metrics: Arc<[Mutex<ShardMetrics>]>,
+    residency: Residency,
     actors: AHashMap<u64, Addr<EntityActor>>,
+    /// The activations whose entity is being loaded. The result for one that has been stopped is discarded.
+    loading: AHashSet<u64>,
+    /// The loads of this turn, which go to the loaders together.
+    loads: Vec<Load>,
     /// The due time and handle of the timer that wakes an idle shard.
     wake: Option<(u64, SpawnHandle)>,
     /// True if the actor was stopped on request rather than by a panic.
@@ -165,7 +198,7 @@ impl ShardActor {
         id: usize,
         inbox: Arc<Inbox>,
         start: Arc<ShardsStart>,
-        shared_metrics: Arc<[Mutex<ShardMetrics>]>,
+        residency: Residency,
         context: &mut Context<Self>,
     ) -> Self {
         context.add_stream(Batches(Arc::clone(&inbox)));
@@ -174,33 +207,39 @@ impl ShardActor {
             id,
             inbox,
             start,
-            shared_metrics,
+            residency,
             actors: AHashMap::new(),
+            loading: AHashSet::new(),
+            loads: Vec::new(),
             wake: None,
             closed: false,
         }
     }
 
     /// Runs one turn of the core, publishes its metrics and schedules the next wake-up.
-    fn turn(&mut self, inputs: Vec<Input<Caller>>, context: &mut Context<Self>) {
+    fn turn(&mut self, mut inputs: Vec<Input<Caller>>, context: &mut Context<Self>) {
         let start = Arc::clone(&self.start);
         let env = Env(&start);
         let now = start.clock.now_ms();
         self.inbox.last_turn_ms.store(now, Ordering::Release);
         self.inbox.turns.fetch_add(1, Ordering::Relaxed);
+        let limit = self.residency.limit_per_shard.load(Ordering::Relaxed);
+        self.core.set_resident_max(start.settings.resident_max.min(limit));
+        for load in self.inbox.take_loaded() {
+            let activation = load.activation;
+            if self.loading.remove(&activation) {
+                inputs.push(Input::Loaded { activation, result: self.launch(load) });
+            }
+        }
         shard::turn(self, start.proposer.role(), inputs, now, &env);
-        *self.shared_metrics[self.id].lock() = self.core.metrics();
+        start.loaders.submit(&mut self.loads);
+        *self.residency.metrics[self.id].lock() = self.core.metrics();
         self.schedule(now, context);
     }
 
-    fn load(
-        &mut self,
-        activation: u64,
-        entity: &EntityKey,
-        term: u64,
-        fx: &mut Vec<Effect<Caller>>,
-    ) -> LoadedAs {
-        match self.start.cells.load(entity, term) {
+    /// Starts the actor of an entity that has been loaded.
+    fn launch(&mut self, FinishedLoad { activation, entity, result }: FinishedLoad) -> LoadedAs {
+        match result {
             Ok(Loaded::Cell(cell)) => {
                 let (env, inbox) = (Arc::clone(&self.start.env), Arc::clone(&self.inbox));
                 let actor = EntityActor { activation, cell, env, inbox };
@@ -210,7 +249,7 @@ impl ShardActor {
             Ok(Loaded::Quarantined(reason)) => LoadedAs::Quarantined(reason),
             Ok(Loaded::Unusable(reason)) => LoadedAs::Unusable(reason),
             Err(error) => {
-                fx.push(Effect::Fatal(FatalError::of(format_args!("loading {entity}"), &error)));
+                (self.start.fatal)(FatalError::of(format_args!("loading {entity}"), &error));
                 LoadedAs::Unusable(error.to_string())
             }
         }
@@ -265,15 +304,18 @@ impl Host<Caller> for ShardActor {
                 self.start.proposer.confirm_leadership(u16::try_from(self.id).unwrap_or(u16::MAX), ticket);
             }
             Effect::Load { activation, entity, term } => {
-                let result = self.load(activation, &entity, term, fx);
-                self.core.on(Input::Loaded { activation, result }, now, env, fx);
+                self.loading.insert(activation);
+                self.loads.push(Load { activation, entity, term, inbox: Arc::clone(&self.inbox) });
             }
             Effect::Stop { activation } => match self.actors.remove(&activation) {
                 // A closed mailbox means that the actor is gone, which it reports itself.
                 Some(actor) => {
                     let _closed = actor.try_send(Halt);
                 }
-                None => self.core.on(Input::Gone { activation }, now, env, fx),
+                None => {
+                    self.loading.remove(&activation);
+                    self.core.on(Input::Gone { activation }, now, env, fx);
+                }
             },
             Effect::CloseLane(lane) => self.start.proposer.close_lane(lane),
             Effect::Delivered(key, answer) => self.start.sinks.delivered(key, answer),

@@ -2,6 +2,7 @@
 
 use super::{Clock, inbox::Inboxes, next_event};
 use crate::{
+    budget::{Budget, Priority},
     call::Answer,
     fatal::FatalError,
     runtime::{Feed, SystemClient},
@@ -16,7 +17,7 @@ use okno_storage::{
     state::StateReader,
 };
 use parking_lot::Mutex;
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 use tokio::sync::mpsc;
 
 struct Reads<'a>(&'a ScannerTask);
@@ -51,6 +52,7 @@ pub struct ScannerTask {
     pub inboxes: Inboxes,
     pub system_client: SystemClient,
     pub clock: Clock,
+    pub budget: Arc<Budget>,
     pub marker_every_ms: i64,
     pub feed: Feed<Event>,
     /// The event queue. The in-flight limit bounds its results, and `feed` bounds its new timers.
@@ -93,7 +95,18 @@ impl ScannerTask {
         match effect {
             Effect::Fire(key) => {
                 let inbox = Arc::clone(self.inboxes.of(&key.entity));
-                inbox.push(Input::Timer(key));
+                // The limit on timers in flight bounds their wait and the number of these tasks.
+                let wait = match Priority::of_timer(&key) {
+                    Priority::Background(units) => self.budget.reserve(units, Duration::MAX),
+                    Priority::Interactive | Priority::Exempt => None,
+                };
+                match wait.filter(|wait| !wait.is_zero()) {
+                    None => inbox.push(Input::Timer(key)),
+                    Some(wait) => drop(tokio::spawn(async move {
+                        tokio::time::sleep(wait).await;
+                        inbox.push(Input::Timer(key));
+                    })),
+                }
             }
             Effect::Time => self.submit(SystemOp::Time, |_| Event::TimeDone),
             Effect::Purge { before_ms } => self.submit(SystemOp::PurgeRequests { before_ms }, |answer| {

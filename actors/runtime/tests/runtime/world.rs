@@ -121,6 +121,10 @@ impl World {
 
     pub fn on(log: Running, settings: RuntimeSettings) -> Self {
         let runtime = start(&log, settings, Arc::clone(&log), Arc::new(Nowhere));
+        Self::of(log, runtime)
+    }
+
+    pub fn of(log: Running, runtime: RuntimeHandle) -> Self {
         Self { log, runtime, requests: AtomicU64::new(0) }
     }
 

@@ -411,7 +411,10 @@ mod tests {
     fn table_is_exactly_the_methods_served() {
         let table: BTreeSet<String> = RULES.iter().map(|rule| rule.method.to_owned()).collect();
         assert_eq!(table.len(), RULES.len(), "a method stands twice");
-        assert_eq!(table, served());
+        // The stream of calls has no rule of its own, because each of its calls passes one.
+        let mut served = served();
+        assert!(served.remove(okno_proto::multiplex::PATH));
+        assert_eq!(table, served);
     }
 
     #[test]

@@ -12,6 +12,7 @@
 //! - Run the handler under its deadline, and catch panics.
 
 pub(crate) mod bounded;
+pub mod multiplex;
 pub mod office_proxy;
 mod rights;
 pub mod site;

@@ -38,7 +38,7 @@ pub fn expect_employed(query: &Query, id: &str) -> Result<(), Failure> {
     if query.world().directory.person(id).is_none() {
         return Err(Failure::Refused(refuse(PERSON_UNKNOWN).with("person", id)));
     }
-    let closed = query.snapshot().and_then(|view| view.is_account_closed(&account_id(Holder::Operator, id)));
+    let closed = query.is_account_closed(&account_id(Holder::Operator, id));
     if closed.map_err(unreadable)? { Err(Failure::Refused(refuse(ACCOUNT_CLOSED))) } else { Ok(()) }
 }
 

@@ -31,6 +31,10 @@ type Outcome = BoxFuture<'static, Result<Response<Box<dyn AnyMessage>>, Failure>
 type Responses<T> = BoxStream<'static, Result<T, Status>>;
 type ErasedHandler = dyn Fn(CallContext, Bytes) -> Result<Outcome, prost::DecodeError> + Send + Sync;
 
+/// The message of a multiplexed unary call. It is an extension of the request and of the response, in place of a body.
+#[derive(Clone)]
+pub(crate) struct Unframed(pub Bytes);
+
 /// The settings that an adapter applies to each call of its method.
 #[derive(Clone, Copy)]
 pub struct Adapter {
@@ -118,22 +122,43 @@ impl Adapter {
     }
 
     fn erased_unary(self, handler: Arc<ErasedHandler>) -> Endpoint {
-        Box::new(move |request| {
+        Box::new(move |mut request| {
             let handler = handler.clone();
-            let service = service_fn(move |request: Request<Bytes>| {
-                let started = self.begin(request).and_then(|(call, context, bytes)| {
-                    // tonic's own codec reports a malformed message in this way, and the middleware recognizes it.
-                    let outcome =
-                        handler(context, bytes).map_err(|error| Status::internal(error.to_string()));
-                    Ok((call, outcome?))
-                });
-                async move {
-                    let (call, outcome) = started?;
-                    call.finish(outcome.await)
-                }
-            });
+            if let Some(Unframed(message)) = request.extensions_mut().remove() {
+                let request = Request::from_http(request.map(|_| message));
+                return self
+                    .unframed(handler, request)
+                    .map(|result| result.unwrap_or_else(Status::into_http))
+                    .boxed();
+            }
+            let service = service_fn(move |request| self.handle(handler.clone(), request));
             async move { self.grpc(ErasedCodec).unary(service, request).await }.boxed()
         })
+    }
+
+    async fn handle(
+        self,
+        handler: Arc<ErasedHandler>,
+        request: Request<Bytes>,
+    ) -> Result<Response<Box<dyn AnyMessage>>, Status> {
+        let (call, context, bytes) = self.begin(request)?;
+        // tonic's own codec reports a malformed message in this way, and the middleware recognizes it.
+        let outcome = handler(context, bytes).map_err(|error| Status::internal(error.to_string()))?;
+        call.finish(outcome.await)
+    }
+
+    async fn unframed(
+        self,
+        handler: Arc<ErasedHandler>,
+        request: Request<Bytes>,
+    ) -> Result<http::Response<Body>, Status> {
+        if request.get_ref().len() > self.request_bytes_max {
+            return Err(Status::out_of_range("the message is too large"));
+        }
+        let message = self.handle(handler, request).await?.get_ref().to_bytes();
+        let mut response = http::Response::new(Body::empty());
+        response.extensions_mut().insert(Unframed(message));
+        Ok(response)
     }
 
     pub fn server_stream<M, S, F>(

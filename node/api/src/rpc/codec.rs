@@ -9,11 +9,16 @@ use tonic::{
 /// A response message of any type.
 pub trait AnyMessage: Send {
     fn encode_into(&self, buffer: &mut EncodeBuf<'_>) -> Result<(), prost::EncodeError>;
+    fn to_bytes(&self) -> Bytes;
 }
 
 impl<M: prost::Message> AnyMessage for M {
     fn encode_into(&self, buffer: &mut EncodeBuf<'_>) -> Result<(), prost::EncodeError> {
         self.encode(buffer)
+    }
+
+    fn to_bytes(&self) -> Bytes {
+        self.encode_to_vec().into()
     }
 }
 

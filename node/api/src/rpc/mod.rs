@@ -12,6 +12,8 @@ mod adapter;
 mod codec;
 pub mod methods;
 
+pub(crate) use adapter::Unframed;
+
 use self::{
     adapter::{Adapter, Endpoint},
     methods::{Duplex, PATHS, Rpc, ServerStream, Unary, Write},

@@ -6,8 +6,8 @@ use okno_client::{
     Class, Client,
     v1::{self, message_note::Said},
 };
-use std::collections::VecDeque;
-use tokio::sync::{mpsc, oneshot};
+use std::{collections::VecDeque, time::Duration};
+use tokio::sync::{mpsc, oneshot, watch};
 
 /// Limit on the notes in one call. `CALL_BYTES_MAX` limits the total size of their bodies.
 const ITEMS_MAX: usize = 64;
@@ -25,14 +25,21 @@ type Waiting = (Said, oneshot::Sender<Outcome>);
 
 /// A handle for sending notes. Its background task ends when the last clone is dropped.
 #[derive(Debug, Clone)]
-pub struct Notes(mpsc::Sender<Waiting>);
+pub struct Notes(mpsc::Sender<Waiting>, watch::Receiver<Duration>);
 
 impl Notes {
     /// Spawns the batching task; call it within a tokio runtime.
     pub fn new(client: Client, channel: String) -> Self {
         let (sender, waiting) = mpsc::channel(WAITING_MAX);
-        tokio::spawn(run_batches(client, channel, waiting));
-        Self(sender)
+        let (advised, interval) = watch::channel(Duration::ZERO);
+        tokio::spawn(run_batches(client, channel, waiting, advised));
+        Self(sender, interval)
+    }
+
+    /// Returns the interval between inbound messages that the cluster has last asked for. A connector that fetches
+    /// them faster only makes them wait in batches, and causes bursts of work.
+    pub fn inbound_interval(&self) -> Duration {
+        *self.1.borrow()
     }
 
     /// Sends a note and waits until it is committed. After an error it may still have been committed;
@@ -54,7 +61,12 @@ fn bytes(note: &Said) -> usize {
     }
 }
 
-async fn run_batches(client: Client, channel: String, mut waiting: mpsc::Receiver<Waiting>) {
+async fn run_batches(
+    client: Client,
+    channel: String,
+    mut waiting: mpsc::Receiver<Waiting>,
+    advised: watch::Sender<Duration>,
+) {
     let mut next = VecDeque::new();
     // The number of notes to send singly, to isolate one that made a whole call fail.
     let mut singles = 0_usize;
@@ -79,6 +91,7 @@ async fn run_batches(client: Client, channel: String, mut waiting: mpsc::Receive
         let notes = said.iter().map(|(note, _)| v1::MessageNote { said: Some(note.clone()) }).collect();
         match client.call(v1::NoteMessagesRequest { meta: None, channel: channel.clone(), notes }).await {
             Ok(answer) => {
+                advised.send_replace(Duration::from_micros(answer.response.inbound_interval_us.into()));
                 for (place, (one, result)) in said.into_iter().zip(answer.response.results).enumerate().rev()
                 {
                     match result.reason.as_str() {

@@ -124,11 +124,12 @@ async fn hold(connector: &Connector, request: &mut v1::HoldPolling, granted: &wa
 }
 
 impl QueuePoller {
-    /// Reserves the next time slot under the rate limit.
+    /// Reserves the next time slot under the rate limit and the cluster's budget for background work.
     fn moment(&self) -> Instant {
         let mut paced = self.paced.lock().unwrap_or_else(PoisonError::into_inner);
         let moment = Instant::now().max(*paced);
-        *paced = moment + Duration::from_secs(1) / self.connector.smev.answers_a_second;
+        let own = Duration::from_secs(1) / self.connector.smev.answers_a_second;
+        *paced = moment + own.max(self.connector.notes.inbound_interval());
         moment
     }
 

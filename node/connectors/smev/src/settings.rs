@@ -75,7 +75,7 @@ pub struct Smev {
     pub statuses: Option<bool>,
     /// Number of concurrent polls of the answer queue.
     pub pollers: u64,
-    /// Rate limit per queue, in messages per second, so that a backlog leaves capacity for officers.
+    /// Rate limit per queue, in messages per second. The cluster's budget for background work may be lower.
     pub answers_a_second: u32,
     /// Rate limit of all calls of this process, including polls and acknowledgements.
     pub calls_a_second: u32,

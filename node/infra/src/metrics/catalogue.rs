@@ -178,6 +178,7 @@ described! {
     Gauge "okno_files_unfinished_bytes" "Size of incomplete uploads and replicas on this disk, as of the last count";
     Counter "okno_files_uploaded_bytes_total" "Bytes of the uploads completed on this node";
     Counter "okno_files_uploaded_total" "Uploads completed on this node";
+    Counter "okno_multiplex_calls_total" "Calls that arrived on streams of concurrent calls";
     Gauge "okno_outpost_alone_seconds" "Time that an office has been offline, as seen by the cluster; 0 if it is online";
     Gauge "okno_outpost_numbers" "Case numbers in the blocks reserved for an office server, as of the last sync";
     Gauge "okno_outpost_oldest_task_seconds" "Age of an office's oldest open task; 0 if there is none";
@@ -199,6 +200,9 @@ described! {
     Gauge "okno_queue_tickets" "Tickets of each office's latest day, by state";
     Gauge "okno_queue_windows" "Windows that are open, on a break or unattended, across all offices";
     Counter "okno_runtime_activations_total" "Entities loaded into memory";
+    Gauge "okno_runtime_background_budget" "Units of background work that the leader admits each second: 50 to 100,000";
+    Counter "okno_runtime_background_shed_total" "Background commands refused to leave room for interactive ones";
+    Counter "okno_runtime_background_wait_seconds_total" "Time that background work has waited for the budget";
     Counter "okno_runtime_call_retries_total" "Calls retried within the node";
     Gauge "okno_runtime_callers_waiting" "Calls waiting for their outcome";
     Counter "okno_runtime_calls_done_total" "Changes acknowledged to callers of this node";

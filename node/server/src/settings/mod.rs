@@ -35,7 +35,7 @@ use okno_infra::{
 };
 use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection, standby::StandbySection};
 use okno_runtime::ActorsSection;
-use okno_settings::{InvalidSetting, between, section};
+use okno_settings::{ByteSize, InvalidSetting, between, section};
 use okno_storage::{files::KEY_NAME, rocks::StorageSection};
 use std::{
     collections::BTreeMap,
@@ -90,6 +90,7 @@ fn check_sections(settings: &Settings) -> Result<(), InvalidSetting> {
         ));
     }
     crate::standby::check_settings(settings)?;
+    crate::tasks::memory::check_settings(settings)?;
     crate::tasks::encryption::check_backups(settings)?;
     crate::tasks::connectors::check_names(settings.connectors.keys())
 }
@@ -132,6 +133,10 @@ section! {
         data_dir: PathBuf = PathBuf::from("/var/lib/okno");
         /// The number of network threads. Raft, apply and the shards have their own threads.
         worker_threads: usize = 2, between(1, 64);
+        /// The resident memory that the node's process keeps to. Near it, the leader evicts the least recently used
+        /// entities. It must exceed `storage.block_cache` and `storage.write_buffers` together by 256 MiB. `0B` means
+        /// that sum and 768 MiB, which is 1 GiB by default.
+        memory_max: ByteSize = ByteSize(0);
         /// How long a shutdown (SIGTERM) waits for calls in flight after leadership has been transferred.
         drain_timeout: Duration = Duration::from_secs(5);
     }

@@ -13,6 +13,7 @@ pub mod encryption;
 pub mod erasure_ledger;
 pub mod feeds;
 pub mod host_alarms;
+pub mod memory;
 pub mod office_alarms;
 pub mod office_leases;
 pub mod power;

@@ -6,7 +6,8 @@
 //!
 //! The load generator shares the host with the cluster it measures, so it runs on one thread with lightweight
 //! connections. It never retries; a failed operation is counted by error class. Like the client library, it
-//! sends writes to the leader and reads to all nodes.
+//! sends writes to the leader and reads to all nodes. With `--transport library` it calls through the library
+//! itself, which carries concurrent commands on one stream.
 
 mod day;
 mod etcd;
@@ -24,7 +25,7 @@ use futures::{StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
 use link::{Link, Server};
 use okno_client::{
-    Class, Client, Connector,
+    Call, CallOptions, Class, Client, Connector, Settings,
     v1::{
         AddDocumentRequest, DocumentForm, GetCaseRequest, ListOfficesRequest, ListServicesRequest,
         OpenCaseRequest, ReadOptions, ReceiverKind, RequestMeta, Service,
@@ -74,7 +75,10 @@ pub struct BenchArgs {
     /// Operations to measure
     #[arg(long, value_enum, value_delimiter = ',', default_value = "write,read")]
     pub op: Vec<Op>,
-    /// Maximum number of connections; additional clients share them
+    /// How the clients call the cluster
+    #[arg(long, value_enum, default_value = "unary", conflicts_with = "etcd")]
+    pub transport: Transport,
+    /// Maximum number of connections for unary calls; additional clients share them
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub connections: u32,
     /// Send reads as well as writes to the leader only
@@ -103,6 +107,14 @@ pub enum Workload {
     /// Simulate a region's working day at high speed, to size hosts; its fictional offices and cases are
     /// never removed, so use a trial cluster
     Day(day::DayArgs),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Transport {
+    /// Plain unary gRPC calls, as a client in any language makes them
+    Unary,
+    /// One shared instance of the client library, which carries concurrent commands on one stream
+    Library,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -245,13 +257,10 @@ impl Measurements {
 impl Bench<'_> {
     async fn measure(&self, op: Op, clients: u32, servers: &[Server]) -> Result<Run, Failure> {
         let count = clients as usize;
-        let links: Vec<Rc<Link>> = (0..count.min(self.args.connections as usize))
-            .map(|n| Link::new(servers[n % servers.len()].clone()).map(Rc::new))
-            .collect::<Result<_, _>>()
-            .map_err(|error| Failure::Usage(error.to_string()))?;
-        for link in &links {
-            link.connect().await.map_err(|error| Failure::Broken(format!("{}: {error}", link.address())))?;
-        }
+        let callers = match self.args.transport {
+            Transport::Unary => Caller::links(servers, count.min(self.args.connections as usize)).await?,
+            Transport::Library => Caller::library(servers, self.client.settings())?,
+        };
         let own = count * CASES_PER_CLIENT;
         let cases = match &self.place {
             // Read in reverse order, because the preceding writes left the first cases in memory.
@@ -260,7 +269,7 @@ impl Bench<'_> {
             }
             Some(_) if self.shared_cases.len() >= own => self.shared_cases.clone(),
             Some(_) => self.open_cases(own, op == Op::Read).await?,
-            None => create_etcd_keys(&links[0], own).await?,
+            None => create_etcd_keys(&callers[0], own).await?,
         };
         let from = Instant::now() + Duration::from_secs(self.args.warm_up.into());
         let until = from + Duration::from_secs(self.args.seconds.into());
@@ -271,7 +280,7 @@ impl Bench<'_> {
         let local = LocalSet::new();
         for (n, own) in cases.chunks_exact(cases.len() / count).take(count).enumerate() {
             let worker = Worker {
-                link: Rc::clone(&links[n % links.len()]),
+                caller: callers[n % callers.len()].clone(),
                 measurements: Rc::clone(&measurements),
                 cases: own.iter().map(|id| Target { case_id: id.clone(), documents: 0 }).collect(),
                 document: document(),
@@ -323,10 +332,10 @@ impl Bench<'_> {
 }
 
 /// Creates the etcd equivalent of cases: `count` keys as long as a case id, each with a value.
-async fn create_etcd_keys(link: &Link, count: usize) -> Result<Vec<String>, Failure> {
+async fn create_etcd_keys(caller: &Caller, count: usize) -> Result<Vec<String>, Failure> {
     futures::stream::iter((0..count).map(|_| async move {
         let key = okno_client::new_request_id().to_string();
-        let put = etcd::put(link, &key).await;
+        let put = caller.etcd(Op::Write, &key).await;
         put.map(|()| key).map_err(|class| Failure::Broken(format!("etcd takes no key: {}", class.name())))
     }))
     .buffered(SETUP_CONCURRENCY)
@@ -356,6 +365,57 @@ fn rounded(value: f64, digits: i32) -> f64 {
     (value * scale).round() / scale
 }
 
+/// The way from a client to one server.
+#[derive(Clone)]
+enum Caller {
+    Link(Rc<Link>),
+    Library { client: Client, endpoint: usize },
+}
+
+impl Caller {
+    /// Opens `count` connections, spread over the servers.
+    async fn links(servers: &[Server], count: usize) -> Result<Vec<Self>, Failure> {
+        let mut links = Vec::new();
+        for server in servers.iter().cycle().take(count) {
+            let link = Link::new(server.clone()).map_err(|error| Failure::Usage(error.to_string()))?;
+            link.connect().await.map_err(|error| Failure::Broken(format!("{}: {error}", link.address())))?;
+            links.push(Self::Link(Rc::new(link)));
+        }
+        Ok(links)
+    }
+
+    /// Creates one instance of the client library, and returns a caller for each server.
+    fn library(servers: &[Server], settings: &Settings) -> Result<Vec<Self>, Failure> {
+        let client = Client::new(Settings {
+            endpoints: servers.iter().map(|server| server.address().to_owned()).collect(),
+            deadline: OPERATION_TIMEOUT,
+            attempt_timeout: OPERATION_TIMEOUT,
+            ..settings.clone()
+        })?;
+        Ok((0..servers.len()).map(|endpoint| Self::Library { client: client.clone(), endpoint }).collect())
+    }
+
+    /// Calls an Okno method once, without retries.
+    async fn call<C: Call>(&self, request: C) -> Result<C::Response, Class> {
+        match self {
+            Self::Link(link) => link.call(request, OPERATION_TIMEOUT).await,
+            Self::Library { client, endpoint } => {
+                let options = CallOptions { endpoint: Some(*endpoint), once: true, ..CallOptions::default() };
+                let answer = client.call_with(request, options).await;
+                answer.map(|answer| answer.response).map_err(|error| error.class())
+            }
+        }
+    }
+
+    async fn etcd(&self, op: Op, key: &str) -> Result<(), Class> {
+        match (self, op) {
+            (Self::Link(link), Op::Write) => etcd::put(link, key).await,
+            (Self::Link(link), Op::Read) => etcd::get(link, key).await,
+            (Self::Library { .. }, _) => unreachable!("--transport conflicts with --etcd"),
+        }
+    }
+}
+
 /// A case a client writes to or reads.
 struct Target {
     case_id: String,
@@ -364,7 +424,7 @@ struct Target {
 
 /// One client of the closed loop.
 struct Worker {
-    link: Rc<Link>,
+    caller: Caller,
     measurements: Rc<RefCell<Measurements>>,
     cases: Vec<Target>,
     document: AddDocumentRequest,
@@ -379,8 +439,7 @@ impl Worker {
             index = (index + 1) % self.cases.len();
             let began = Instant::now();
             let result = match op {
-                Op::Write if self.open.is_none() => etcd::put(&self.link, &self.cases[index].case_id).await,
-                Op::Read if self.open.is_none() => etcd::get(&self.link, &self.cases[index].case_id).await,
+                _ if self.open.is_none() => self.caller.etcd(op, &self.cases[index].case_id).await,
                 Op::Write => self.write(index).await,
                 Op::Read => self.read(index).await,
             };
@@ -402,7 +461,7 @@ impl Worker {
         let mut request = self.document.clone();
         request.meta = meta();
         request.case_id.clone_from(&target.case_id);
-        let response = self.link.call(request, OPERATION_TIMEOUT).await?;
+        let response = self.caller.call(request).await?;
         target.documents = response.document_number;
         Ok(())
     }
@@ -410,14 +469,14 @@ impl Worker {
     async fn read(&self, index: usize) -> Result<(), Class> {
         let request =
             GetCaseRequest { read: Some(ReadOptions::default()), case_id: self.cases[index].case_id.clone() };
-        self.link.call(request, OPERATION_TIMEOUT).await.map(drop)
+        self.caller.call(request).await.map(drop)
     }
 
     /// Replaces a full case with a new one. On failure, it is retried the next time the case comes up.
     async fn replace(&mut self, index: usize) {
         let Some(mut request) = self.open.clone() else { return };
         request.meta = meta();
-        if let Ok(response) = self.link.call(request, OPERATION_TIMEOUT).await {
+        if let Ok(response) = self.caller.call(request).await {
             self.cases[index] = Target { case_id: response.case_id, documents: 0 };
         }
     }

@@ -65,7 +65,9 @@ impl NodeBackend {
                     kind: noted.kind,
                     ended: noted.ended,
                 });
-                Ok(v1::NoteMessagesResponse { results: results.collect(), meta })
+                let interval = self.gateway.budget().inbound_interval().as_micros();
+                let inbound_interval_us = u32::try_from(interval).unwrap_or(u32::MAX);
+                Ok(v1::NoteMessagesResponse { results: results.collect(), meta, inbound_interval_us })
             }
             _ => Err(unexpected_reply()),
         }

@@ -30,7 +30,7 @@ const TARGET: Duration = Duration::from_secs(600);
 const WITHIN: Duration = Duration::from_secs(3_600);
 const ROUNDS: u32 = 6;
 
-fn bytes(path: &Path) -> u64 {
+pub fn bytes(path: &Path) -> u64 {
     match std::fs::read_dir(path) {
         Ok(entries) => entries.flatten().map(|entry| bytes(&entry.path())).sum(),
         Err(_) => path.metadata().map_or(0, |file| file.len()),

@@ -1,7 +1,7 @@
 //! Measures `oknoctl import cases`: its time, and its effect on running work.
 
 use crate::{
-    stats::{paced, summary},
+    stats::{paced, percentile, ratio, summary},
     timers::officers,
 };
 use okno_e2e::{
@@ -56,7 +56,7 @@ pub async fn import(cases: u32) -> Value {
     std::fs::write(cluster.scratch().join("cases.csv"), table(cases)).expect("a scratch folder");
     let leader = cluster.wait_ready().await.0;
     let mut workers = officers(&cluster, leader, 0);
-    let (without, mut with) = (paced(&mut workers, RATE, 2 * SECONDS).await, Vec::new());
+    let (without, mut with) = (paced(&mut workers, RATE, 4 * SECONDS).await, Vec::new());
     let importing = oknoctl(&cluster, ["import", "cases", "cases.csv"]);
     while !importing.is_finished() {
         with.extend(paced(&mut workers, RATE, SECONDS).await);
@@ -76,5 +76,6 @@ pub async fn import(cases: u32) -> Value {
         "commands_a_second_wanted": RATE,
         "without": summary(&without),
         "with": summary(&with),
+        "p99_ratio": ratio(percentile(&with, 99), percentile(&without, 99)),
     })
 }

@@ -11,6 +11,8 @@
 //!   old member.
 //! - `measure residency [CASES]`: memory of idle resident case actors (100,000).
 //! - `measure restart [CASES]`: time until a node with this many cases on disk is ready (1,000,000).
+//! - `measure archive [CASES] [MIB]`: writes with a tenth of the cases (1,000,000) and with all, a command on a case that
+//!   is not in memory, memory under `node.memory_max` (1,024), and commands beside a backup and a report rebuild.
 //! - `measure boards [WATCHERS]`: 500 commits per second in one office, without and with boards on one node
 //!   (1,000).
 //! - `measure pages [PAGES]`: commits without and with open officers' pages (1,000), and their memory.
@@ -36,6 +38,7 @@
 //! `residency`, `restart` and `timers` load their data through the public API, which takes a while: see
 //! `docs/operator/performance.md`.
 
+mod archive;
 mod boards;
 mod calendar;
 mod erasure;
@@ -109,6 +112,10 @@ fn main() -> ExitCode {
         "intake" => runtime.block_on(erasure::intake(u32::try_from(small(number, 5_000)).unwrap_or(5_000))),
         "reports" => runtime.block_on(reports::reports(u32::try_from(small(number, 15)).unwrap_or(15))),
         "scans" => runtime.block_on(scans::scans(u32::try_from(small(number, 50)).unwrap_or(50))),
+        "archive" => match std::env::args().nth(3).map_or(Ok(1_024), |text| text.parse()) {
+            Ok(mib) => runtime.block_on(archive::archive(number.unwrap_or(1_000_000), mib)),
+            Err(error) => return usage(&format!("MIB: {error}")),
+        },
         "smev" => match std::env::args().nth(3).map_or(Ok(100_000), |text| text.parse()) {
             Ok(backlog) => runtime.block_on(smev::smev(number.unwrap_or(6_000), backlog)),
             Err(error) => return usage(&format!("BACKLOG: {error}")),
@@ -129,7 +136,7 @@ fn usage(problem: &str) -> ExitCode {
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
          calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG] | \
          erasure [CASES] | import [CASES] | intake [CASES] | \
-         strangers [CONNECTIONS] | office [all|break|first|day|pages|days] [PERCENT]"
+         archive [CASES] [MIB] | strangers [CONNECTIONS] | office [all|break|first|day|pages|days] [PERCENT]"
     );
     ExitCode::from(2)
 }
@@ -303,8 +310,13 @@ async fn write<C: Call>(client: &Client, request: C) -> C::Response {
 
 /// Resident memory of a process.
 fn resident_kib(pid: u32) -> u64 {
+    status_kib(pid, "VmRSS:")
+}
+
+/// Returns a size from the kernel's status of a process.
+fn status_kib(pid: u32, field: &str) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("the process runs");
-    let line = status.lines().find(|line| line.starts_with("VmRSS:")).expect("Linux tells the resident size");
+    let line = status.lines().find(|line| line.starts_with(field)).expect("Linux tells the resident size");
     line.split_whitespace().nth(1).and_then(|kib| kib.parse().ok()).expect("a number of KiB")
 }
 

@@ -27,6 +27,8 @@ const SENDERS: usize = 16;
 const RATE: u32 = 100;
 const WARM_UP_SECONDS: u32 = 3;
 const USUAL_SECONDS: u32 = 15;
+/// The longest time for which officers work beside the backlog. The rest is taken in without them.
+const BESIDE_MAX: Duration = Duration::from_secs(90);
 /// Timeout for a run that makes no progress.
 const WITHIN: Duration = Duration::from_secs(3_600);
 
@@ -108,10 +110,18 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     let usual = paced(&mut workers, RATE, USUAL_SECONDS).await;
     rig.order(json!({"do": "release"})).await;
     let (begun, mut beside) = (Instant::now(), Vec::new());
-    while stats(&admin).await.live > 0 {
-        assert!(begun.elapsed() < WITHIN, "the backlog is not taken in");
+    let mut left = backlog;
+    while left > 0 && begun.elapsed() < BESIDE_MAX {
         beside.extend(paced(&mut workers, RATE, 1).await);
+        left = stats(&admin).await.live.into();
     }
+    let (beside_seconds, taken_beside) = (begun.elapsed().as_secs_f64(), backlog - left);
+    eprintln!(
+        "{taken_beside} answers in {beside_seconds:.0} s beside {}; usual {}",
+        summary(&beside),
+        summary(&usual)
+    );
+    until(&admin, "the backlog is taken in", |figures| figures.live == 0).await;
     let taking = begun.elapsed().as_secs_f64();
     rig.drained().await;
     answered(&cluster, &cases).await;
@@ -127,6 +137,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
         "leader_mib_while_all_wait": leader_mib,
         "taken_in_seconds": taking.round(),
         "taken_in_a_second": rate(backlog, taking),
+        "taken_in_a_second_beside_officers": rate(taken_beside, beside_seconds),
         "commands_a_second_wanted": RATE,
         "usual": summary(&usual),
         "beside_the_backlog": summary(&beside),

@@ -1,0 +1,134 @@
+//! Keeps the node within `node.memory_max`. The database's caches have fixed sizes, so the task limits the one large
+//! consumer that grows, the leader's entities in memory. It steers by the resident size that the kernel reports, which
+//! also covers large entities and fragmentation.
+
+use crate::settings::Settings;
+use okno_runtime::Residency;
+use okno_settings::{ByteSize, InvalidSetting};
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The memory that a node needs beside the database's caches: by default, and at least.
+const REST_DEFAULT: ByteSize = ByteSize::mib(768);
+const REST_MIN: ByteSize = ByteSize::mib(256);
+/// The shares of the limit above which the number of entities stops growing, and above which it is reduced.
+const HOLD_PERCENT: u64 = 85;
+const SHRINK_PERCENT: u64 = 97;
+/// The number of polls after which a reduction is repeated although the size has not grown. The allocator returns
+/// freed memory to the kernel over ten seconds.
+const SHRINK_AGAIN_AFTER: u32 = 20;
+/// The number of entities that may always stay in memory. A node cannot work without its queues and channels.
+const ENTITIES_MIN: usize = 2_048;
+
+fn caches(settings: &Settings) -> u64 {
+    settings.storage.block_cache.as_u64().saturating_add(settings.storage.write_buffers.as_u64())
+}
+
+/// Returns the limit in bytes, resolving 0 to the default.
+pub fn limit(settings: &Settings) -> u64 {
+    match settings.node.memory_max.as_u64() {
+        0 => caches(settings).saturating_add(REST_DEFAULT.as_u64()),
+        bytes => bytes,
+    }
+}
+
+pub fn check_settings(settings: &Settings) -> Result<(), InvalidSetting> {
+    let least = caches(settings).saturating_add(REST_MIN.as_u64());
+    if limit(settings) >= least {
+        return Ok(());
+    }
+    let detail = format!(
+        "expected 0B or at least {}MiB: storage.block_cache, storage.write_buffers and {}MiB for the rest",
+        least.div_ceil(1 << 20),
+        REST_MIN.as_u64() >> 20
+    );
+    Err(InvalidSetting::new("node.memory_max", detail))
+}
+
+/// Decides how many entities may stay in memory.
+struct Governor {
+    limit: u64,
+    allowed: usize,
+    /// The size at the last reduction, and the number of polls since.
+    shrunk: Option<(u64, u32)>,
+}
+
+impl Governor {
+    const fn new(limit: u64) -> Self {
+        Self { limit, allowed: usize::MAX, shrunk: None }
+    }
+
+    fn step(&mut self, size: u64, entities: usize) -> usize {
+        let percent = size / (self.limit / 100);
+        if percent < HOLD_PERCENT {
+            *self = Self::new(self.limit);
+            return self.allowed;
+        }
+        self.allowed = self.allowed.min(entities);
+        let waits = |(at, polls): (u64, u32)| size < at + self.limit / 100 && polls < SHRINK_AGAIN_AFTER;
+        if percent >= SHRINK_PERCENT && !self.shrunk.is_some_and(waits) {
+            self.allowed -= self.allowed / 5;
+            self.shrunk = Some((size, 0));
+        } else if let Some((_, polls)) = &mut self.shrunk {
+            *polls = polls.saturating_add(1);
+        }
+        self.allowed = self.allowed.max(ENTITIES_MIN);
+        self.allowed
+    }
+}
+
+/// Returns the resident size of this process in bytes.
+fn resident_size() -> Option<u64> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    Some(line.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+}
+
+pub async fn run(limit: u64, residency: Residency, stop: CancellationToken) {
+    let mut governor = Governor::new(limit);
+    while stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL)).await.is_some() {
+        if let Some(size) = resident_size() {
+            residency.limit(governor.step(size, residency.entities()));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+
+    #[test]
+    fn entities_stop_growing_near_the_limit_and_are_evicted_at_it() {
+        let mut governor = Governor::new(1_000 * MIB);
+        assert_eq!(governor.step(840 * MIB, 100_000), usize::MAX);
+        assert_eq!(governor.step(860 * MIB, 100_000), 100_000);
+        assert_eq!(governor.step(900 * MIB, 100_500), 100_000);
+        assert_eq!(governor.step(980 * MIB, 100_000), 80_000);
+        assert_eq!(governor.step(981 * MIB, 80_000), 80_000, "freed memory is not returned at once");
+        assert_eq!(governor.step(995 * MIB, 80_000), 64_000, "the size is still growing");
+        let later = (0..1_000).map(|_| governor.step(995 * MIB, 64_000));
+        assert_eq!(later.last(), Some(ENTITIES_MIN));
+        assert_eq!(governor.step(500 * MIB, ENTITIES_MIN), usize::MAX);
+    }
+
+    #[test]
+    fn the_limit_leaves_room_beside_the_caches() {
+        let mut settings = Settings::default();
+        assert_eq!(limit(&settings), 1_024 * MIB);
+        settings.storage.block_cache = ByteSize::gib(4);
+        assert!(check_settings(&settings).is_ok(), "the default follows the caches");
+        settings.node.memory_max = ByteSize::gib(4);
+        assert!(check_settings(&settings).is_err());
+    }
+
+    #[test]
+    fn the_kernel_reports_the_resident_size() {
+        let before = resident_size().unwrap();
+        let held = std::hint::black_box(vec![1_u8; 64 << 20]);
+        assert!(resident_size().unwrap() > before + 32 * MIB);
+        drop(held);
+    }
+}

@@ -1,0 +1,211 @@
+//! Measures what the size of the archive costs: writes to an equal working set with a tenth of the cases and with all of
+//! them, a command on a case that is not in memory, the nodes' memory, and commands beside a backup and a report rebuild.
+
+use crate::{
+    clients, open_cases,
+    stats::{millis, paced, percentile, ratio, summary},
+    timers::officers,
+};
+use okno_client::{Client, v1 as proto};
+use okno_e2e::{cluster::Cluster, desk, members::oknoctl, people, queue};
+use serde_json::{Value, json};
+use std::{
+    cell::Cell,
+    time::{Duration, Instant},
+};
+
+/// The number of cases in the working set, and the clients that write to it.
+const WORKING_SET: usize = 10_000;
+const WRITERS: usize = 64;
+/// The number of runs at each size, and the documents that each run adds to each case of the working set.
+const RUNS: usize = 5;
+const DOCUMENTS_PER_RUN: usize = 4;
+/// The length of a document's note, which makes the command about 1 KB.
+const NOTE_BYTES: usize = 860;
+/// The number of cases whose first and second commands are compared.
+const COLD_CASES: usize = 2_000;
+/// Commands per second of the officers' load, and the seconds for which it runs alone.
+const RATE: u32 = 100;
+const USUAL_SECONDS: u32 = 15;
+/// The nodes count as idle when they use less processor time than this in a second.
+const IDLE_BELOW: Duration = Duration::from_millis(100);
+const IDLE_WITHIN: Duration = Duration::from_secs(600);
+
+pub async fn archive(cases: u64, memory_mib: u64) -> Value {
+    let mut cluster = Cluster::prepare(3);
+    let target = cluster.scratch().join("target").display().to_string();
+    cluster.set("backup", "target", target.as_str());
+    cluster.set("backup", "same_medium", true);
+    cluster.set("node", "memory_max", format!("{memory_mib}MiB"));
+    oknoctl(&cluster, &["backup", "init", "--target", &target]).await.done();
+    cluster.start_all();
+    cluster.wait_ready().await;
+    queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    let clients = clients(&cluster);
+
+    let mut opened = open_cases(&clients, cases / 10, 0).await;
+    let small = writes(&cluster, &clients[0], &spread(&opened, 0, WORKING_SET)).await;
+    eprintln!("{} cases: {small}", opened.len());
+    let first = u32::try_from(opened.len()).unwrap_or(u32::MAX);
+    // The second working set has no documents yet either, and lies among all the cases on disk.
+    opened = open_cases(&clients, cases - cases / 10, first).await;
+    let large = writes(&cluster, &clients[0], &spread(&opened, 0, WORKING_SET)).await;
+    eprintln!("{cases} cases: {large}");
+    let peak_mib: Vec<u64> = cluster.ids().into_iter().map(|node| peak_kib(&cluster, node) >> 10).collect();
+    let data_bytes = crate::erasure::bytes(&cluster.entry(1).data);
+    let cold = cold_and_warm(&mut cluster, &spread(&opened, 1, COLD_CASES)).await;
+    eprintln!("{cold}; memory {peak_mib:?}");
+    let per_second = |size: &Value| size["writes_a_second"][1].as_f64().unwrap_or(0.0);
+    json!({
+        "measurement": "archive",
+        "cases": cases,
+        "data_bytes_of_a_node": data_bytes,
+        "writes_ratio": (per_second(&large) / per_second(&small) * 100.0).round() / 100.0,
+        "with_a_tenth": small,
+        "with_all": large,
+        "memory_max_mib": memory_mib,
+        "memory_peak_mib": peak_mib,
+        "cold": cold,
+        "background": backup_and_rebuild(&mut cluster).await,
+    })
+}
+
+/// Picks up to `count` cases at even distances, beginning with the one at `from`.
+fn spread(cases: &[String], from: usize, count: usize) -> Vec<String> {
+    cases.iter().skip(from).step_by((cases.len() / count).max(2)).take(count).cloned().collect()
+}
+
+fn document(case: &str) -> proto::AddDocumentRequest {
+    proto::AddDocumentRequest { note: "x".repeat(NOTE_BYTES), ..desk::document(case, "0000 000000") }
+}
+
+/// Returns the processor time that all nodes have used.
+fn processor_time(cluster: &Cluster) -> Duration {
+    let ticks = |node| {
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", cluster.pid(node)?)).ok()?;
+        // proc(5): `utime` and `stime` are fields 14 and 15, in hundredths of a second. The name is field 2.
+        let fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
+        fields.map(|field| field.parse::<u64>().ok()).sum::<Option<u64>>()
+    };
+    Duration::from_millis(
+        10 * cluster.ids().into_iter().map(|node| ticks(node).expect("it runs")).sum::<u64>(),
+    )
+}
+
+/// Returns the largest resident size that a node has had.
+fn peak_kib(cluster: &Cluster, node: u64) -> u64 {
+    crate::status_kib(cluster.pid(node).expect("it runs"), "VmHWM:")
+}
+
+/// Waits until compactions and reports have caught up.
+async fn wait_idle(cluster: &Cluster) {
+    let began = Instant::now();
+    loop {
+        let before = processor_time(cluster);
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        if processor_time(cluster) - before < IDLE_BELOW {
+            return;
+        }
+        assert!(began.elapsed() < IDLE_WITHIN, "the nodes do not become idle");
+    }
+}
+
+/// Returns the least, median and greatest rate of writes to the cases, and the nodes' processor time for each.
+async fn writes(cluster: &Cluster, client: &Client, cases: &[String]) -> Value {
+    let run = async |count: usize| {
+        let (next, began) = (Cell::new(0), Instant::now());
+        let writers = (0..WRITERS).map(async |_| {
+            while next.get() < count {
+                let case = &cases[next.replace(next.get() + 1) % cases.len()];
+                crate::write(client, document(case)).await;
+            }
+        });
+        futures::future::join_all(writers).await;
+        (count as f64 / began.elapsed().as_secs_f64()).round()
+    };
+    // The first pass loads the working set.
+    run(cases.len()).await;
+    wait_idle(cluster).await;
+    let (before, count, mut rates) = (processor_time(cluster), cases.len() * DOCUMENTS_PER_RUN, Vec::new());
+    for _ in 0..RUNS {
+        rates.push(run(count).await);
+    }
+    wait_idle(cluster).await;
+    rates.sort_by(f64::total_cmp);
+    json!({
+        "writes_a_second": [rates[0], rates[RUNS / 2], rates[RUNS - 1]],
+        "processor_us_a_write": (processor_time(cluster) - before).as_micros() / (RUNS * count) as u128,
+    })
+}
+
+/// Times two commands on each case from one client. A new leader has no case in memory, so the first one loads it.
+async fn cold_and_warm(cluster: &mut Cluster, cases: &[String]) -> Value {
+    cluster.admin().call(proto::TransferLeaderRequest::default()).await.expect("another node leads");
+    let leader = cluster.wait_ready().await.0;
+    wait_idle(cluster).await;
+    let officer = cluster.desk_at(leader, "operator", &people::writer(0));
+    let activations =
+        async || cluster.metric(leader, "okno_runtime_activations_total").await.expect("a metric");
+    let (before, mut times) = (activations().await, [Vec::new(), Vec::new()]);
+    for case in cases {
+        for times in &mut times {
+            let began = Instant::now();
+            crate::write(&officer.client, document(case)).await;
+            times.push(began.elapsed());
+        }
+    }
+    assert!(activations().await - before >= cases.len() as f64, "every case was loaded");
+    let [cold, warm] = times.map(|times| percentile(&times, 50));
+    json!({ "cold_p50_ms": cold.map(millis), "warm_p50_ms": warm.map(millis), "ratio": ratio(cold, warm) })
+}
+
+/// Runs the officers' load until `job` ends, and then alone. Returns both latencies.
+async fn beside(cluster: &Cluster, leader: u64, job: impl Future<Output = ()>) -> Value {
+    let (mut workers, done, began) = (officers(cluster, leader, 0), Cell::new(false), Instant::now());
+    let load = async {
+        let mut times = Vec::new();
+        while !done.get() {
+            times.extend(paced(&mut workers, RATE, 1).await);
+        }
+        times
+    };
+    let (with, ()) = tokio::join!(load, async {
+        job.await;
+        done.set(true);
+    });
+    let seconds = began.elapsed().as_secs();
+    wait_idle(cluster).await;
+    let without = paced(&mut workers, RATE, USUAL_SECONDS).await;
+    json!({
+        "seconds": seconds,
+        "with": summary(&with),
+        "without": summary(&without),
+        "p99_ratio": ratio(percentile(&with, 99), percentile(&without, 99)),
+    })
+}
+
+async fn backup_and_rebuild(cluster: &mut Cluster) -> Value {
+    let leader = cluster.wait_ready().await.0;
+    let backup =
+        beside(cluster, leader, async { drop(oknoctl(cluster, &["backup", "now"]).await.done()) }).await;
+    eprintln!("backup: {backup}");
+    // All nodes rebuild their reports at once, as they do after a restore.
+    for node in cluster.ids() {
+        cluster.terminate(node).await;
+        std::fs::remove_dir_all(cluster.entry(node).data.join("figures")).expect("the node had reports");
+    }
+    cluster.start_all();
+    let leader = cluster.wait_ready().await.0;
+    let (admin, today) = (cluster.desk_at(leader, "admin", "dev"), jiff::Zoned::now().date().to_string());
+    let query =
+        proto::ReportQuery { report: "cases".into(), from: today.clone(), to: today, ..Default::default() };
+    let rebuilt = async {
+        while let Err(error) =
+            admin.call(proto::GetReportRequest { read: None, query: Some(query.clone()) }).await
+        {
+            assert_ne!(error.class(), okno_client::Class::Refused, "{error}");
+        }
+    };
+    json!({ "backup": backup, "report_rebuild": beside(cluster, leader, rebuilt).await })
+}
