@@ -1,4 +1,4 @@
-//! Lowers the CPU and disk priority of background work: compactions and backups.
+//! Lowers the CPU and disk priority of background work, such as compactions and backups.
 //!
 //! If the kernel refuses, the work continues at normal priority. That is logged once per process, because it
 //! can slow down requests for no visible reason.
@@ -13,7 +13,7 @@ const NICE: libc::c_int = 10;
 /// if its own slice is shorter, whatever their nice values (`PREEMPT_SHORT`). Earlier kernels ignore it.
 const SLICE_NS: u64 = 10_000_000;
 
-/// Lowers a thread of this process to nice 10; Linux has a nice value per thread. `thread` 0 is the calling
+/// Lowers a thread to nice 10; Linux has a nice value per thread. `thread` 0 is the calling
 /// thread. Returns true if its priority is now at most that.
 #[allow(unsafe_code)]
 pub fn lower(thread: libc::id_t) -> bool {

@@ -1,9 +1,9 @@
 //! The pure core of the budget. It spaces background work evenly at a rate, and steers that rate by the latency of
 //! interactive commands.
 //!
-//! The reference is the p99 of the commands that ran beside little background work, so no host needs tuning. Each
-//! command within the reference raises the rate slightly, and each slower one lowers it. The factors balance when about
-//! one command in a hundred takes over 1.7 times the reference.
+//! The reference is the p99 of the commands that ran beside little background work, so no host needs tuning. A command
+//! that takes over 1.6 times the reference is slow and lowers the rate; any other raises it slightly. The factors balance
+//! when 0.7 % of the commands are slow, which keeps their p99 below twice the reference.
 
 use super::BudgetMetrics;
 use std::{collections::VecDeque, time::Duration};
@@ -15,22 +15,24 @@ const RATE_MAX: f64 = 100_000.0;
 const RATE_START: f64 = 200.0;
 /// The time over which spending is averaged, in seconds.
 const AVERAGED_OVER: f64 = 0.25;
-/// Commands count towards the reference while less than this is spent. It is above the minimum rate, so a reference that
-/// has become too low corrects itself.
-const QUIET_SPENDING: f64 = 1.2 * RATE_MIN;
+/// All commands count towards the reference while less than this is spent.
+const QUIET_SPENDING: f64 = 0.5 * RATE_MIN;
+/// While about the minimum is spent, one command in [`LOW_SAMPLING`] counts, so that a reference that has become too low
+/// corrects itself slowly.
+const LOW_SPENDING: f64 = 1.2 * RATE_MIN;
+const LOW_SAMPLING: u64 = 8;
 /// The rate doubles at this interval once no interactive command has ended for [`IDLE_AFTER`].
 const DOUBLING_SECONDS: f64 = 0.25;
 const IDLE_AFTER: Duration = Duration::from_secs(1);
-/// The growth of the rate for each command within the reference. Rare commands count once for each [`GROWTH_INTERVAL`].
-const GROWTH: f64 = 0.004;
+/// The growth of the rate for each command that is not slow. Rare commands count once for each [`GROWTH_INTERVAL`].
+const GROWTH: f64 = 0.003;
 const GROWTH_INTERVAL: Duration = Duration::from_millis(100);
-/// The factors for a command that exceeds the reference, and for one that exceeds it [`FAR_ABOVE`] times.
-const CUT_ABOVE: f64 = 0.9;
-const CUT_FAR_ABOVE: f64 = 0.74;
-const FAR_ABOVE: f64 = 1.7;
-/// The number of latencies behind the reference, and the number of new ones after which it is computed again.
-const SAMPLES_MAX: usize = 1_024;
-const SAMPLES_STEP: usize = 64;
+/// A command that takes this many times the reference multiplies the rate by [`CUT`].
+const SLOW: f64 = 1.6;
+const CUT: f64 = 0.65;
+/// The reference is the median of the p99s of the last blocks of commands, so one stall of the disk does not set it.
+const BLOCK: usize = 200;
+const BLOCKS: usize = 7;
 /// The reference until enough commands have been measured, and its minimum.
 const REFERENCE_START: Duration = Duration::from_millis(25);
 const REFERENCE_MIN: Duration = Duration::from_micros(1_500);
@@ -47,10 +49,11 @@ pub(super) struct Controller {
     spent_until: Duration,
     updated: Duration,
     last_command: Option<Duration>,
-    last_cut: Duration,
+    commands: u64,
     reference: Duration,
-    samples: VecDeque<Duration>,
-    new_samples: usize,
+    /// The latencies of the incomplete block, and the p99s of the last complete ones.
+    block: Vec<Duration>,
+    p99s: VecDeque<Duration>,
     pub metrics: BudgetMetrics,
 }
 
@@ -62,10 +65,10 @@ impl Default for Controller {
             spent_until: Duration::ZERO,
             updated: Duration::ZERO,
             last_command: None,
-            last_cut: Duration::ZERO,
+            commands: 0,
             reference: REFERENCE_START,
-            samples: VecDeque::new(),
-            new_samples: 0,
+            block: Vec::new(),
+            p99s: VecDeque::new(),
             metrics: BudgetMetrics::default(),
         }
     }
@@ -94,16 +97,15 @@ impl Controller {
         self.advance(now);
         let gap = self.last_command.replace(now).map_or(Duration::ZERO, |last| now.saturating_sub(last));
         let (latency, quiet) = (now.saturating_sub(began), self.spending < QUIET_SPENDING);
-        if quiet {
+        self.commands += 1;
+        if quiet || (self.spending < LOW_SPENDING && self.commands.is_multiple_of(LOW_SAMPLING)) {
             self.add_sample(latency);
         }
-        if quiet || latency <= self.reference {
+        if quiet || latency <= self.reference.mul_f64(SLOW) {
             let steps = gap.min(IDLE_AFTER).div_duration_f64(GROWTH_INTERVAL).max(1.0);
             self.rate = (self.rate * (1.0 + GROWTH * steps)).min(RATE_START.max(2.0 * self.spending));
-        } else if began >= self.last_cut {
-            // The commands that one stall has delayed count once.
-            let cut = if latency > self.reference.mul_f64(FAR_ABOVE) { CUT_FAR_ABOVE } else { CUT_ABOVE };
-            (self.rate, self.last_cut) = (self.rate.min(self.spending) * cut, now);
+        } else {
+            self.rate = self.rate.min(self.spending) * CUT;
         }
         self.rate = self.rate.clamp(RATE_MIN, RATE_MAX);
     }
@@ -127,17 +129,17 @@ impl Controller {
     }
 
     fn add_sample(&mut self, latency: Duration) {
-        if self.samples.len() == SAMPLES_MAX {
-            self.samples.pop_front();
+        self.block.push(latency);
+        if self.block.len() < BLOCK {
+            return;
         }
-        self.samples.push_back(latency);
-        self.new_samples += 1;
-        if self.new_samples == SAMPLES_STEP {
-            let mut samples = Vec::from(self.samples.clone());
-            let place = samples.len() * 99 / 100;
-            (self.reference, self.new_samples) =
-                (REFERENCE_MIN.max(*samples.select_nth_unstable(place).1), 0);
+        if self.p99s.len() == BLOCKS {
+            self.p99s.pop_front();
         }
+        self.p99s.push_back(*self.block.select_nth_unstable(BLOCK * 99 / 100).1);
+        self.block.clear();
+        let mut p99s = Vec::from(self.p99s.clone());
+        self.reference = REFERENCE_MIN.max(*p99s.select_nth_unstable((self.p99s.len() - 1) / 2).1);
     }
 }
 
@@ -195,6 +197,14 @@ mod tests {
     }
 
     #[test]
+    fn one_stall_does_not_raise_the_reference() {
+        let mut host = Host::calibrated();
+        host.run(1, false, |_| Some(10));
+        host.run(2, false, |_| Some(2));
+        assert_eq!(host.controller.reference, 2 * MS);
+    }
+
+    #[test]
     fn a_new_backlog_starts_gently_while_people_work() {
         assert!(Host::calibrated().run(1, true, |_| Some(2)) < 300);
     }
@@ -208,7 +218,7 @@ mod tests {
 
     #[test]
     fn a_host_that_has_become_slower_gets_a_new_reference() {
-        assert!(Host::calibrated().run(60, true, |_| Some(9)) > 1_000);
+        assert!(Host::calibrated().run(120, true, |_| Some(9)) > 1_000);
     }
 
     #[test]

@@ -53,7 +53,7 @@ pub struct Rig {
     pub settings: toml::Table,
     connector: Option<Process>,
     signer: Option<Process>,
-    _emulator: Process,
+    emulator: Process,
 }
 
 impl Rig {
@@ -100,7 +100,7 @@ impl Rig {
             plan::edit(node, |table| drop(table.insert("signer".into(), section.into())));
         }
         let settings = settings(cluster, http, ftp);
-        let mut rig = Self { keys, http, ftp, settings, connector: None, signer: None, _emulator: emulator };
+        let mut rig = Self { keys, http, ftp, settings, connector: None, signer: None, emulator };
         rig.start_signer().await;
         rig
     }
@@ -140,6 +140,11 @@ impl Rig {
     /// Returns the connector's process if it is running.
     pub fn connector(&mut self) -> Option<&mut Process> {
         self.connector.as_mut().and_then(|process| process.try_wait().is_none().then_some(process))
+    }
+
+    /// Returns the process ids of the emulator and, if it was started, of the connector.
+    pub fn exchange_pids(&self) -> Vec<u32> {
+        self.connector.iter().chain([&self.emulator]).map(Process::id).collect()
     }
 
     /// Starts the signer and waits until it accepts connections.

@@ -24,7 +24,7 @@ const ONE_RENDERER: [&str; 2] = [
     "--disable-features=BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,ProactivelySwapBrowsingInstance",
     "--disable-site-isolation-trials",
 ];
-/// How many free ports are offered to geckodriver, because another process may take one first.
+/// How many free ports are offered to a driver, because another process may take one first.
 const PORT_TRIES: usize = 5;
 
 pub fn is_firefox() -> bool {
@@ -59,17 +59,18 @@ impl Driver {
     /// Returns the driver, and the capabilities of a browser with a window of this size.
     pub fn start(width: u32, height: u32) -> (Self, Map<String, Value>) {
         let profile = tempfile::Builder::new().prefix("okno-browser-").tempdir().expect("a temporary folder");
-        let started = if is_firefox() {
-            // geckodriver 0.33 refuses all requests if it has chosen the port itself.
-            (0..PORT_TRIES).find_map(|_| {
-                let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| socket.local_addr());
-                let port = format!("--port={}", free.expect("a free port").port());
+        // Neither driver can choose its port. geckodriver 0.33 then refuses all requests. chromedriver takes a port that is
+        // free for IPv6, and exits if it is not free for IPv4.
+        let started = (0..PORT_TRIES).find_map(|_| {
+            let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| socket.local_addr());
+            let port = format!("--port={}", free.expect("a free port").port());
+            if is_firefox() {
                 let root = format!("--profile-root={}", profile.path().display());
                 launch("geckodriver", &[&port, &root], "Listening on 127.0.0.1:")
-            })
-        } else {
-            launch("chromedriver", &["--port=0"], "started successfully on port ")
-        };
+            } else {
+                launch("chromedriver", &[&port], "started successfully on port ")
+            }
+        });
         let (process, port) = started.expect("the driver says where it listens");
         let driver = Self { port, _process: process, profile };
         std::fs::create_dir(driver.downloads()).expect("a folder for downloads");
@@ -134,6 +135,7 @@ fn launch(program: &str, arguments: &[&str], marker: &str) -> Option<(Process, u
         .by_ref()
         .lines()
         .map_while(Result::ok)
+        .inspect(|line| eprintln!("{program}: {line}"))
         .find_map(|line| line.split_once(marker)?.1.trim_end_matches('.').parse().ok())?;
     discard(stdout);
     discard(errors);

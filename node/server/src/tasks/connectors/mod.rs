@@ -217,6 +217,8 @@ impl Spawner {
         let runtime = tokio::runtime::Handle::current();
         std::thread::Builder::new().name("connector".to_owned()).spawn(move || {
             let _within = runtime.enter();
+            // Connectors do background work, and inherit this priority (ADR 0029).
+            okno_storage::priority::lower(0);
             // The loop ends when the supervising task drops the sender. The task has waited for its last
             // child by then.
             for (command, reply) in receiver {
@@ -371,6 +373,14 @@ mod tests {
             assert!(began.elapsed() < Duration::from_secs(30), "{what}");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_connector_runs_at_background_priority() {
+        let spawner = Spawner::start().expect("a thread");
+        let child = spawner.start_one(&["nice".to_owned()]).await.expect("it starts");
+        let output = child.wait_with_output().await.expect("it ends").stdout;
+        assert!(String::from_utf8_lossy(&output).trim().parse::<i32>().expect("a nice value") >= 10);
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,7 @@
 //! Measures round trips of signed messages through one SMEV connector (R-I1), and the effect of a backlog of
 //! answers on other commands. Three nodes, the connector, the signer and the emulator share the host. Each
-//! message takes three signed calls and two signature checks.
+//! message takes three signed calls and two signature checks. The connector has the priority that a node gives
+//! it, and so has the emulator, which stands for another host.
 
 use crate::{
     stats::{paced, percentile, ratio, resident_mib, summary},
@@ -79,6 +80,16 @@ async fn answered(cluster: &Cluster, cases: &[String]) {
     }
 }
 
+/// Gives all threads of a process the background priority. Later threads inherit it.
+fn lower_priority(process: u32) {
+    // The main thread goes first, because it may be starting the others.
+    assert!(okno_storage::priority::lower(process), "the priority cannot be lowered");
+    let threads = std::fs::read_dir(format!("/proc/{process}/task")).expect("it runs");
+    for thread in threads.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()) {
+        okno_storage::priority::lower(thread);
+    }
+}
+
 pub async fn smev(messages: u64, backlog: u64) -> Value {
     let mut cluster = Cluster::prepare(3);
     // Use the redelivery time that the real SMEV is believed to have.
@@ -88,6 +99,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     let leader = cluster.wait_ready().await.0;
     cluster.fill().await;
     rig.connect(&cluster).await;
+    rig.exchange_pids().into_iter().for_each(lower_priority);
     let (admin, clients) = (cluster.admin(), crate::clients(&cluster));
     let cases = crate::open_cases(&clients, messages.div_ceil(CLICK), 0).await;
     let begun = Instant::now();
