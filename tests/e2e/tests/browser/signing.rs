@@ -227,7 +227,13 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     rig::install(&cluster).await;
     browser.go(&format!("{home}/cases/{case}/ask/gmp.charges-by-uin/1")).await;
     browser.client.execute(PLUG_IN_STUB, Vec::new()).await.expect("the stand-in");
+    // The field's validation result arrives late, and must not move the buttons under the pointer.
+    let buttons =
+        "return Math.round(document.querySelector('#ask .onward').getBoundingClientRect().top + scrollY)";
+    let before = browser.client.execute(buttons, Vec::new()).await.expect("a position");
     browser.fill("f.uin", "1881 0000 0000 0000 0001").await;
+    browser.see("#ask .right", "ошибок не видно").await;
+    assert_eq!(browser.client.execute(buttons, Vec::new()).await.expect("a position"), before);
     browser.press("Подписать и отправить").await;
     browser.see("#statement", "УИН: 18810000000000000001").await;
     check_page(&browser, "unsent").await;
