@@ -20,6 +20,6 @@ pub struct ProcessExit;
 impl Fatal for ProcessExit {
     fn exit(&self, code: i32, reason: &str) {
         tracing::error!(code, reason, "the process ends");
-        std::process::exit(code);
+        okno_storage::exit::at_once(code);
     }
 }

@@ -108,7 +108,7 @@ pub fn runtime_settings(
         FatalError::Corruption(reason) => closed.quarantine(&reason, REMEDY_REBUILD),
         FatalError::Failed(reason) => {
             tracing::error!(reason, "the process ends");
-            std::process::exit(EXIT_PANIC);
+            okno_storage::exit::at_once(EXIT_PANIC);
         }
     });
     let mut runtime = RuntimeSettings::new(settings.node.id, fatal);

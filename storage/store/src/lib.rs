@@ -23,6 +23,7 @@ pub mod codec;
 pub mod commit;
 pub mod engine;
 pub mod error;
+pub mod exit;
 pub mod files;
 pub mod identity;
 pub mod keys;
