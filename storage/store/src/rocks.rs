@@ -48,6 +48,10 @@ const BLOOM_BITS: f64 = 10.0;
 const ENTITY_PREFIX_BYTES: usize = 41;
 /// The number of level 0 tables that triggers a compaction. It is far below RocksDB's slowdown trigger of 20.
 const L0_TABLES: i32 = 8;
+/// The number of level 0 tables at which RocksDB stops all writes until a compaction ends. A saturated host reaches the
+/// default of 36, and its nodes then exit as if their disks hung. This value is out of reach, because RocksDB lowers the
+/// write rate with every table after the twentieth.
+const L0_TABLES_STOP: i32 = 1_000;
 /// Tables are written back to the device in steps of this size, so that finishing one does not delay a WAL
 /// sync.
 const BYTES_PER_SYNC: u64 = MIB as u64;
@@ -129,6 +133,7 @@ fn family_options(cf: Cf, cache: &Cache) -> Options {
     }
     options.set_write_buffer_size(write_buffer(cf));
     options.set_max_write_buffer_number(3);
+    options.set_level_zero_stop_writes_trigger(L0_TABLES_STOP);
     options.set_level_compaction_dynamic_level_bytes(true);
     match cf {
         // These are written in ascending order, so their tables do not overlap and move down unchanged if all

@@ -27,7 +27,37 @@ fn lower(task: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rocks::{RocksEngine, RocksOptions};
+    use crate::{
+        engine::{Batch, Cf, Engine, Sync},
+        rocks::{RocksEngine, RocksOptions},
+    };
+    use std::{sync::mpsc, time::Duration};
+
+    #[test]
+    fn writes_go_on_while_compactions_get_no_processor_time() {
+        let root = tempfile::tempdir().expect("directory");
+        let engine = RocksEngine::open(root.path().join("db"), &RocksOptions::default()).expect("opened");
+        let small = [("write_buffer_size", "65536")];
+        engine.0.db.set_options_cf(engine.0.family(Cf::Row), &small).expect("a mutable option");
+        let mut pools = rocksdb::Env::new().expect("the default environment");
+        pools.set_low_priority_background_threads(0);
+        let (done, ended) = mpsc::channel();
+        let writer = std::thread::spawn(move || {
+            let tables = rocksdb::properties::num_files_at_level(0);
+            let count = || engine.0.db.property_int_value_cf(engine.0.family(Cf::Row), &*tables);
+            // By default, RocksDB stops writes at 36 tables, and only two more memtables are flushed.
+            while count().expect("a property") < Some(42) {
+                let mut batch = Batch::default();
+                batch.put(Cf::Row, b"key".to_vec(), vec![0; 4096]);
+                engine.write(batch, Sync::No).expect("written");
+            }
+            done.send(()).expect("the test waits");
+        });
+        let outcome = ended.recv_timeout(Duration::from_secs(120));
+        pools.set_low_priority_background_threads(1);
+        assert_eq!(outcome, Ok(()), "writes have stopped");
+        writer.join().expect("it ends");
+    }
 
     #[test]
     fn compactions_run_at_low_priority_and_flushes_do_not() {
