@@ -29,6 +29,9 @@ use okno_proto::v1::{self, message_note::Said};
 
 /// The maximum number of channels that are searched for another poller. A region has about a dozen.
 const CHANNELS_MAX: usize = 1_000;
+/// Connectors are advised to poll this many times slower than the budget allows. At exactly its rate, the messages
+/// that wait for admission never become fewer, and each batch of them is processed in a burst.
+const POLLING_SLACK: f64 = 1.25;
 
 impl NodeBackend {
     pub(crate) async fn note_messages(
@@ -65,8 +68,8 @@ impl NodeBackend {
                     kind: noted.kind,
                     ended: noted.ended,
                 });
-                let interval = self.gateway.budget().inbound_interval().as_micros();
-                let inbound_interval_us = u32::try_from(interval).unwrap_or(u32::MAX);
+                let interval = self.gateway.budget().inbound_interval().mul_f64(POLLING_SLACK);
+                let inbound_interval_us = u32::try_from(interval.as_micros()).unwrap_or(u32::MAX);
                 Ok(v1::NoteMessagesResponse { results: results.collect(), meta, inbound_interval_us })
             }
             _ => Err(unexpected_reply()),
