@@ -8,6 +8,7 @@
 //!
 //! A new leader restarts from the first case. Cases that were already migrated are only read.
 
+use crate::low_priority;
 use futures::{StreamExt, stream};
 use okno_api::node_backend::NodeBackend;
 use okno_backoff::Backoff;
@@ -143,8 +144,8 @@ async fn migrate_cases(backend: &NodeBackend, migration: &Migration) -> Result<u
     let (mut found, mut cursor) = (0, None);
     loop {
         let began = Instant::now();
-        let (cases, next) =
-            tokio::task::block_in_place(|| (migration.find)(&backend.query, cursor.as_ref()))?;
+        let find = || (migration.find)(&backend.query, cursor.as_ref());
+        let (cases, next) = tokio::task::block_in_place(|| low_priority::run(find))?;
         let pause = began.elapsed() * PAUSE_FACTOR;
         found += cases.len();
         let commands = cases.into_iter().map(|id| {

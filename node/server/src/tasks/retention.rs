@@ -4,6 +4,7 @@
 //! The task keeps no state. An erased record leaves the indexes, so a new leader's scan finds exactly what remains.
 //! Each record checks its term and its restrictions again when it decides.
 
+use crate::low_priority;
 use futures::{StreamExt, stream};
 use okno_api::node_backend::NodeBackend;
 use okno_cluster::api::Proposer;
@@ -98,10 +99,11 @@ async fn scan(backend: &NodeBackend) -> Result<Scanned, StorageError> {
     let mut scanned = Scanned::default();
     while !scan.is_done() && may_erase(backend) {
         let (began, world) = (Instant::now(), backend.query.world());
-        let mut due = tokio::task::block_in_place(|| {
+        let step = || {
             let snapshot = backend.query.snapshot()?;
             scan.step(&snapshot, world.directory.privacy(), snapshot.time_ms)
-        })?;
+        };
+        let mut due = tokio::task::block_in_place(|| low_priority::run(step))?;
         let reading = began.elapsed();
         scanned.reading += reading;
         due.retain(|record| !record.suspended);
