@@ -29,7 +29,7 @@ const RATE: u32 = 100;
 const USUAL_SECONDS: u32 = 15;
 /// The nodes count as idle when they use less processor time than this in a second.
 const IDLE_BELOW: Duration = Duration::from_millis(100);
-const IDLE_WITHIN: Duration = Duration::from_secs(600);
+const IDLE_WITHIN: Duration = Duration::from_secs(1_800);
 
 pub async fn archive(cases: u64, memory_mib: u64) -> Value {
     let mut cluster = Cluster::prepare(3);
@@ -42,6 +42,7 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
     cluster.wait_ready().await;
     queue::wait_level(&cluster).await;
     cluster.fill().await;
+    crate::wait_migrated(&cluster).await;
     let clients = clients(&cluster);
 
     let mut opened = open_cases(&clients, cases / 10, 0).await;

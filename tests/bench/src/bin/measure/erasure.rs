@@ -118,6 +118,7 @@ async fn wait_erased(cluster: &Cluster) {
 async fn start(page: &[u8]) -> Cluster {
     let cluster = Cluster::start(3).await;
     queue::wait_level(&cluster).await;
+    crate::wait_migrated(&cluster).await;
     finish_cases(&cluster, 1..2, page).await;
     set_term(&cluster, "0d").await;
     wait_erased(&cluster).await;

@@ -52,6 +52,7 @@ fn oknoctl(cluster: &Cluster, arguments: [&str; 3]) -> tokio::task::JoinHandle<(
 
 pub async fn import(cases: u32) -> Value {
     let mut cluster = Cluster::start(3).await;
+    crate::wait_migrated(&cluster).await;
     queue::wait_level(&cluster).await;
     std::fs::write(cluster.scratch().join("cases.csv"), table(cases)).expect("a scratch folder");
     let leader = cluster.wait_ready().await.0;

@@ -36,7 +36,7 @@
 //!   PERCENT scales their size (100).
 //!
 //! `residency`, `restart` and `timers` load their data through the public API, which takes a while: see
-//! `docs/operator/performance.md`.
+//! `docs/operator/measurements.md`.
 
 mod archive;
 mod boards;
@@ -253,6 +253,17 @@ fn clients(cluster: &Cluster) -> Vec<Client> {
 /// Opens cases with many calls under way; returns their ids.
 async fn open_cases(clients: &[Client], count: u64, from: u32) -> Vec<String> {
     open_cases_of(clients, count, from, |_| people::SERVICE.to_owned()).await
+}
+
+/// Waits until a new cluster has recorded that no case needs a migration. Under a saturating load each scan would find
+/// cases that wait for their numbers, so the leader would scan the archive again and again.
+async fn wait_migrated(cluster: &Cluster) {
+    let migrated =
+        |node| cluster.log(node).contains("every case has it what=\"what came with the feature level");
+    okno_e2e::eventually("the first migration", Duration::from_secs(60), async || {
+        if cluster.ids().into_iter().any(migrated) { Ok(()) } else { Err("no node has logged its end") }
+    })
+    .await;
 }
 
 /// Like [`open_cases`], but `service` chooses each case's service from the visitor's number.
