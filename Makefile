@@ -28,6 +28,10 @@ GECKODRIVER_VERSION := 0.33
 FIREFOX_TESTS := test(/^browser::(day|kiosk|compatibility)::/)
 # These end-to-end tests restore or move whole sites. They do not fit into the hour of continuous integration.
 SITE_TESTS := binary(=e2e) & test(/^(operations::standby|operations::live::a_rehearsal|failures::recovery_kit|documents::bucket)/)
+# Neither do these journeys in a browser. `make e2e` and `make chromium` run them.
+JOURNEYS := blanks booking complex corrections documents editor foreigners forms handover import journeys officers offline \
+	pictures ratings region registers reports roles scanner scans site work
+JOURNEY_TESTS := $(foreach module,$(JOURNEYS),| test(/^browser::$(module)::/))
 PORTABLE := $(CARGO_TARGET_DIR)/portable
 newest = $$(ls -t $(CARGO_TARGET_DIR)/$(1) | head -n 1)
 NODE_DEB = $(call newest,debian/okno_*.deb)
@@ -114,11 +118,11 @@ e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<fold
 
 # The end-to-end tests leave the processors idle half of the time, so the other tests are compiled beside them at the lowest
 # priority. nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
-test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites, doctests, a minute of new simulator seeds, and three drills
+test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites and the long browser journeys, doctests, a minute of new simulator seeds, and three drills
 	cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
 	RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
-		$(NEXTEST) nextest run --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not ($(SITE_TESTS))'; status=$$?; wait; exit $$status
+		$(NEXTEST) nextest run --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not (($(SITE_TESTS)) $(JOURNEY_TESTS))'; status=$$?; wait; exit $$status
 	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'
 	cargo test $(WORKSPACE) --doc
 	$(BIN)/okno-chaos sim --for 60s --seeds 500
