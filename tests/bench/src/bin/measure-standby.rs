@@ -53,6 +53,7 @@ async fn fill(cluster: &mut Cluster, cases: usize) -> Site {
     cluster.start_site(&standby);
     let openers = Openers::start(&cluster.officer(), OPENERS, Duration::ZERO);
     while openers.count() < cases {
+        cluster.assert_running();
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     drop(openers);
