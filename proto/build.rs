@@ -73,7 +73,7 @@ fn calls(descriptors: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     }}
 }}",
                 request = request.name(),
-                small = !has_bytes(&messages, response, &mut Vec::new()),
+                small = !has_large(&messages, response, &mut Vec::new()),
                 response = response.name(),
             )?;
         }
@@ -90,19 +90,20 @@ pub fn with_call<W: WithCall>(path: &str, with: W) -> Option<W::Output> {{
     ))
 }
 
-/// Returns true if a message has a field of bytes at any depth. `seen` ends the search in recursive types.
-fn has_bytes<'a>(
+/// Returns true if a message has a field of bytes or a printed sheet at any depth. `seen` ends the search in
+/// recursive types.
+fn has_large<'a>(
     messages: &BTreeMap<String, &'a DescriptorProto>,
     message: &'a DescriptorProto,
     seen: &mut Vec<&'a str>,
 ) -> bool {
-    message.nested_type.iter().any(|nested| has_bytes(messages, nested, seen))
+    message.nested_type.iter().any(|nested| has_large(messages, nested, seen))
         || message.field.iter().any(|field| match messages.get(field.type_name()) {
             Some(inner) if !seen.contains(&field.type_name()) => {
                 seen.push(field.type_name());
-                has_bytes(messages, inner, seen)
+                has_large(messages, inner, seen)
             }
-            _ => field.r#type() == Type::Bytes,
+            _ => field.r#type() == Type::Bytes || field.name() == "sheet",
         })
 }
 

@@ -28,7 +28,7 @@ pub trait Call: prost::Message + Clone + 'static {
     /// The method's gRPC path, `/package.Service/Method`.
     const PATH: &'static str;
     const EFFECT: Effect;
-    /// True if the response has no field of bytes, and so holds no file or message body.
+    /// True if the response holds no file, message body or printed sheet.
     const SMALL_RESPONSE: bool = false;
     /// Returns the request's [`RequestMeta`] so that the request id can be filled in, or `None` for reads.
     fn request_meta(&mut self) -> Option<&mut RequestMeta>;
