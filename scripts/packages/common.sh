@@ -34,7 +34,7 @@ apt_install() {
 }
 
 install_gost_engine() {
-    if inside apt-cache show libengine-gost-openssl >/dev/null 2>&1; then
+    if inside apt-get install --simulate libengine-gost-openssl >/dev/null 2>&1; then
         apt_install libengine-gost-openssl
     else
         apt_install libengine-gost-openssl1.1
@@ -127,6 +127,9 @@ check_office() {
 
 # systemd only warns about an unknown key, so its output is checked. Old versions ignore Landlock's system calls.
 check_units() {
-    said=$(inside systemd-analyze verify --man=no "$@" 2>&1) || fail "the units: $said"
+    # Debian 11's systemd-analyze needs a cgroup file system, which it only reads.
+    # shellcheck disable=SC2016 # the inner shell expands it
+    said=$(inside unshare --cgroup sh -c 'mkdir -p /sys/fs/cgroup && mount -t cgroup2 -o ro none /sys/fs/cgroup &&
+        systemd-analyze verify --man=no "$@"' sh "$@" 2>&1) || fail "the units: $said"
     ! echo "$said" | grep -v landlock_ | grep -q okno || fail "the units: $said"
 }
