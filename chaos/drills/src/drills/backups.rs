@@ -55,8 +55,9 @@ const WATCHED: Duration = Duration::from_secs(5);
 /// The number of backups to interrupt by killing the node.
 const KILLS: u64 = 3;
 
+/// Runs `oknoctl` in English, because the drills look for words in its refusals.
 async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Result<Value, String> {
-    crate::harness::members::oknoctl(cluster, arguments).await.result()
+    crate::harness::members::oknoctl(cluster, &[&["--lang", "en"], arguments].concat()).await.result()
 }
 
 /// Starts a cluster whose nodes share a backup target on the same disk, and returns the target's path.
