@@ -118,7 +118,7 @@ e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<fold
 
 # The end-to-end tests leave the processors idle half of the time, so the other tests are compiled beside them at the lowest
 # priority. nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
-test: setup-test $(NEXTEST) $(AXE) ## all tests except those of check-sites and the long browser journeys, doctests, a minute of new simulator seeds, and three drills
+test: setup-test $(NEXTEST) $(AXE) ## the tests (without check-sites and the long browser journeys), doctests, a minute of new simulator seeds, and three drills
 	cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
 	RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
