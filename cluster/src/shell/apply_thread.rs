@@ -20,6 +20,7 @@ use crate::{
 use okno_storage::{
     error::StorageError,
     log::{EntryKind, LogStore},
+    priority,
     state::{AppliedSlice, StateStore, StateView},
 };
 use parking_lot::Mutex;
@@ -216,6 +217,7 @@ fn digest(hub: &Hub, view: &StateView) -> Result<[u8; 32], DigestError> {
 
 /// Runs the digest thread, which hashes all rows of each view that it receives.
 pub fn digest_thread(hub: &Hub, views: &ViewReceiver) {
+    priority::lower(0);
     while let Some((index, view)) = views.next() {
         let began = system::monotonic();
         match digest(hub, &view) {

@@ -7,7 +7,6 @@ mod certificates;
 pub mod cli;
 pub mod data;
 mod features;
-mod low_priority;
 mod metrics;
 mod moves;
 mod node;

@@ -3,7 +3,7 @@
 //! If the kernel refuses, the work continues at normal priority. That is logged once per process, because it
 //! can slow down requests for no visible reason.
 
-use std::{io, sync::Once};
+use std::{io, sync::Once, thread};
 
 /// The nice value of background threads, which gives them a tenth of a serving thread's CPU share. At 19, a
 /// saturated host would delay compactions until writes stall, and a backup gets only 1.4 % of a core beside a
@@ -30,6 +30,18 @@ pub fn lower(thread: libc::id_t) -> bool {
         lengthen_slice(thread);
     }
     lowered
+}
+
+/// Runs `work` on a thread of low priority, and blocks until it ends. The thread is new each time, because a
+/// thread without privileges cannot raise its priority again.
+pub fn run_low<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    thread::scope(|scope| {
+        let worker = scope.spawn(|| {
+            lower(0);
+            work()
+        });
+        worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }
 
 #[allow(unsafe_code)]

@@ -80,6 +80,7 @@ fn lowering_priority_affects_only_the_calling_thread() {
     let before = nice();
     let lowered = std::thread::spawn(|| (priority::lower(0), priority::set_idle_io(), nice()));
     assert_eq!(lowered.join().expect("it ends"), (true, true, before.max(10)));
+    assert_eq!(priority::run_low(nice), before.max(10));
     assert_eq!(nice(), before);
 }
 

@@ -18,6 +18,7 @@ use okno_infra::{
     tls::PeerDialer,
 };
 use okno_runtime::query::Query;
+use okno_storage::priority;
 use parking_lot::Mutex;
 use std::{
     collections::BTreeMap,
@@ -205,7 +206,7 @@ impl ClusterTrail {
         self.blocking(move |files| files.expire(now_ms, &members, files.log().delivered())).await?;
         loop {
             let begun = Instant::now();
-            if !self.blocking(Trail::index_next).await? {
+            if !self.blocking(|files| priority::run_low(|| files.index_next())).await? {
                 return Ok(());
             }
             // Indexing takes at most half of one core.

@@ -1,10 +1,9 @@
 //! Metrics that require reading stored rows: waiting visitors, quarantined entities and dead letters. A
 //! background task counts them periodically, so the cost does not depend on the number of scrapes.
 
-use crate::low_priority;
 use okno_domain::queue::{Subset, TicketState, WindowState};
 use okno_runtime::query::Query;
-use okno_storage::error::StorageError;
+use okno_storage::{error::StorageError, priority};
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
@@ -41,7 +40,7 @@ pub async fn run<T: Send + 'static>(
 ) {
     loop {
         let (query, begun) = (query.clone(), Instant::now());
-        match tokio::task::spawn_blocking(move || low_priority::run(|| collect(&query))).await {
+        match tokio::task::spawn_blocking(move || priority::run_low(|| collect(&query))).await {
             Ok(Ok(counted)) => publish(counted),
             // Corruption is only logged here. The code that needs these rows detects it too, and quarantines
             // the node.

@@ -8,7 +8,6 @@
 //!
 //! A new leader restarts from the first case. Cases that were already migrated are only read.
 
-use crate::low_priority;
 use futures::{StreamExt, stream};
 use okno_api::node_backend::NodeBackend;
 use okno_backoff::Backoff;
@@ -20,7 +19,7 @@ use okno_domain::{
     registry::AnyCommand,
 };
 use okno_runtime::{CallResult, ListCursor, Query, world::World};
-use okno_storage::error::StorageError;
+use okno_storage::{error::StorageError, priority};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -145,7 +144,7 @@ async fn migrate_cases(backend: &NodeBackend, migration: &Migration) -> Result<u
     loop {
         let began = Instant::now();
         let find = || (migration.find)(&backend.query, cursor.as_ref());
-        let (cases, next) = tokio::task::block_in_place(|| low_priority::run(find))?;
+        let (cases, next) = tokio::task::block_in_place(|| priority::run_low(find))?;
         let pause = began.elapsed() * PAUSE_FACTOR;
         found += cases.len();
         let commands = cases.into_iter().map(|id| {

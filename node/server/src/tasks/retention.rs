@@ -4,7 +4,6 @@
 //! The task keeps no state. An erased record leaves the indexes, so a new leader's scan finds exactly what remains.
 //! Each record checks its term and its restrictions again when it decides.
 
-use crate::low_priority;
 use futures::{StreamExt, stream};
 use okno_api::node_backend::NodeBackend;
 use okno_cluster::api::Proposer;
@@ -16,7 +15,7 @@ use okno_domain::{
 };
 use okno_infra::security_log::{Action, Event};
 use okno_runtime::{CallResult, privacy::RetentionScan};
-use okno_storage::error::StorageError;
+use okno_storage::{error::StorageError, priority};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -103,7 +102,7 @@ async fn scan(backend: &NodeBackend) -> Result<Scanned, StorageError> {
             let snapshot = backend.query.snapshot()?;
             scan.step(&snapshot, world.directory.privacy(), snapshot.time_ms)
         };
-        let mut due = tokio::task::block_in_place(|| low_priority::run(step))?;
+        let mut due = tokio::task::block_in_place(|| priority::run_low(step))?;
         let reading = began.elapsed();
         scanned.reading += reading;
         due.retain(|record| !record.suspended);

@@ -5,7 +5,6 @@
 //! missing) only raise an alarm, because every member would have them. A read error ends the process, as it
 //! does elsewhere.
 
-use crate::low_priority;
 use okno_cluster::{
     ClusterHandle, ProcessExit, REMEDY_REBUILD,
     shell::fatal::{EXIT_IO, Fatal},
@@ -14,6 +13,7 @@ use okno_infra::alarms::{Alarms, kinds};
 use okno_settings::{ByteSize, at_least, section};
 use okno_storage::{
     error::StorageError,
+    priority,
     scrub::{Pass, ScrubStats},
     snapshot::{DatabaseHome, RocksHome},
 };
@@ -113,7 +113,7 @@ impl ScrubTask {
             let (engine, before) = (self.home.engine(), pass.stats().clone());
             let budget = usize::try_from(STEP_BYTES.min(rate)).unwrap_or(usize::MAX);
             let step = tokio::task::spawn_blocking(move || {
-                let step = low_priority::run(|| pass.step(&*engine.view(), budget));
+                let step = priority::run_low(|| pass.step(&*engine.view(), budget));
                 (pass, step)
             });
             // A panic while reading is a bug. The scrubber then stays off until the node restarts.

@@ -14,7 +14,7 @@ use okno_runtime::{
     checkpoints::{self, CheckpointNote},
 };
 use okno_settings::{between, section};
-use okno_storage::{error::StorageError, state::StateView};
+use okno_storage::{error::StorageError, priority, state::StateView};
 use parking_lot::Mutex;
 use std::{
     sync::Arc,
@@ -156,7 +156,7 @@ impl Notary {
         if covered(backend)? >= index {
             return Ok(());
         }
-        let checkpoint = backend.blocking_read(|| next_checkpoint(backend))?;
+        let checkpoint = backend.blocking_read(|| priority::run_low(|| next_checkpoint(backend)))?;
         let Signed { text, signature, certificates, .. } =
             self.key()?.sign(&checkpoint).map_err(|error| signing_failure(&error))?;
         let gost = self.gost(backend, &text, deadline).await;
