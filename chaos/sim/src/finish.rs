@@ -299,7 +299,7 @@ fn check_chain(journal: &[JournalEntry], w: &mut Core, name: usize) {
     for pair in journal.windows(2) {
         let [before, row] = pair else { continue };
         let chain =
-            chain_step(&before.chain, row.index, row.term, row.outcome_code, &row.events_hash, &row.rest);
+            chain_step(&before.chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
         if row.index != before.index + 1 || chain != row.chain {
             let detail = format!("node {name}: row {} does not follow from {}", row.index, before.index);
             return w.watch.violation(Invariant::JournalWhole, detail);

@@ -24,9 +24,8 @@ use okno_runtime::{
     call::{Call, CallResult, Cause},
     query::Query,
 };
-use okno_storage::error::StorageError;
+use okno_storage::{error::StorageError, hash::sha256};
 use prost::Message;
-use sha2::{Digest, Sha256};
 use std::{
     sync::Arc,
     time::{Duration, Instant, SystemTime},
@@ -121,12 +120,8 @@ impl WriteRequest {
                 "only for calls of DirectoryService",
             ));
         }
-        let mut hash = Sha256::new();
-        hash.update(method.as_bytes());
-        hash.update([0]);
-        hash.update(meta.workstation.as_bytes());
-        hash.update([0]);
-        hash.update(body.encode_to_vec());
+        let hash =
+            sha256(&[method.as_bytes(), &[0], meta.workstation.as_bytes(), &[0], &body.encode_to_vec()]);
         let caller = context.caller();
         Ok(Self {
             principal: Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() },
@@ -134,7 +129,7 @@ impl WriteRequest {
             attempt: meta.attempt.max(1),
             workstation: meta.workstation,
             seen_version: meta.seen_version,
-            hash: hash.finalize().into(),
+            hash,
         })
     }
 }
@@ -165,10 +160,13 @@ impl Backend {
             trace: context.trace(),
         };
         let known = self.platform.level();
-        let mut result = self.platform.call(call.clone()).await;
+        let repeat = (known < okno_storage::level::known()).then(|| call.clone());
+        let mut result = self.platform.call(call).await;
         // This node may lag, and so have refused the command by an outdated feature level. Catch up with a
         // ReadIndex, and retry once if the level has risen.
-        if matches!(&result, CallResult::Refused(refusal) if refusal.reason == FEATURE_LEVEL_LOW.code) {
+        if let Some(call) = repeat
+            && matches!(&result, CallResult::Refused(refusal) if refusal.reason == FEATURE_LEVEL_LOW.code)
+        {
             self.platform.read_index(context.deadline).await.map_err(read_failure)?;
             if self.platform.level() > known {
                 result = self.platform.call(call).await;
@@ -242,7 +240,7 @@ impl Backend {
             workstation: workstation.to_owned(),
             request_id,
             attempt: 1,
-            hash: Sha256::digest(request_id.as_bytes()).into(),
+            hash: sha256(&[request_id.as_bytes()]),
             target,
             command,
             deadline: Instant::now() + timeout,

@@ -261,7 +261,7 @@ fn verify_journal(
                 return Ok(at);
             }
             let computed =
-                chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash, &row.rest);
+                chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
             if computed != row.chain && !(at == 0 && genesis.is_none()) {
                 faults.push(format!("the hash chain breaks at {}", row.index));
                 return Ok(at);

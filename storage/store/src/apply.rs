@@ -14,6 +14,7 @@ use crate::{
     },
     engine::{Batch, BatchOp, Cf, Read},
     error::StorageError,
+    hash::sha256,
     keys,
     log::{self, EntryKind, LogEntry},
     mutants::{self, Mutant},
@@ -23,12 +24,7 @@ use crate::{
 };
 use bytes::Bytes;
 use parking_lot::RwLock;
-use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-
-pub(crate) fn hash(bytes: &[u8]) -> [u8; 32] {
-    Sha256::digest(bytes).into()
-}
 
 /// Computes one link of the hash chain: hᵢ = SHA-256(hᵢ₋₁ ‖ index ‖ term ‖ outcome ‖ H(events) ‖ H(rest)).
 /// `events` is the hash of the commit's events section, and `rest` the hash of everything before it,
@@ -41,14 +37,7 @@ pub fn chain_step(
     events: &[u8; 32],
     rest: &[u8; 32],
 ) -> [u8; 32] {
-    let mut hash = Sha256::new();
-    hash.update(previous);
-    hash.update(index.to_be_bytes());
-    hash.update(term.to_be_bytes());
-    hash.update([outcome]);
-    hash.update(events);
-    hash.update(rest);
-    hash.finalize().into()
+    sha256(&[previous, &index.to_be_bytes(), &term.to_be_bytes(), &[outcome], events, rest])
 }
 
 /// The log position, hash chain and replicated time after the last staged entry.
@@ -151,7 +140,7 @@ impl<'a> Step<'a> {
         events_at: usize,
     ) -> Result<(), StorageError> {
         let (rest, section) = entry.data.split_at(events_at);
-        let (rest, events) = (hash(rest), hash(section));
+        let (rest, events) = (sha256(&[rest]), sha256(&[section]));
         let code = outcome.code();
         let chain = chain_step(&self.at.chain, entry.index, entry.term, code, &events, &rest);
         let keep = *outcome == Outcome::Applied && commit.is_some_and(|c| !c.events.is_empty());

@@ -2,7 +2,7 @@
 //!
 //! Modules:
 //! - `engine`: the engine trait. `rocks`, `memory`: its implementations. `slot`: a replaceable engine.
-//! - `keys`: all key formats. `codec`: record headers and encoding.
+//! - `keys`: all key formats. `codec`: record headers and encoding. `hash`: SHA-256.
 //! - `commit`: the unit of replication. `schema`, `rows`: the frozen formats of replicated and stored data.
 //! - `apply`: the pure step (state, entry) → outcome. `cache`: its in-memory cache.
 //! - `state`: the applied state, with its writer and readers. `view`: point-in-time reads.
@@ -25,6 +25,7 @@ pub mod engine;
 pub mod error;
 pub mod exit;
 pub mod files;
+pub mod hash;
 pub mod identity;
 pub mod keys;
 pub mod level;

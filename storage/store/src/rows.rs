@@ -6,8 +6,9 @@ use crate::{
     codec::{self, corrupt, kind},
     commit::{Commit, CommitId, EntityKey, MemberRecord, Message, MessageKey, Record, RecordTag},
     error::StorageError,
+    hash::sha256,
     level, schema,
-    state::{JournalEntry, RememberedRequest},
+    state::{HashedEvents, JournalEntry, RememberedRequest},
 };
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -162,7 +163,7 @@ pub(crate) fn redacted_journal(row: &JournalEntry, events: &[Record]) -> Result<
         workstation: &row.workstation,
         rest: row.rest,
         chain: row.chain,
-        events: Some(row.events_hash),
+        events: Some(row.events_hash()),
     };
     let v2 = JournalV2 {
         earlier_ms: row.time_ms.saturating_sub(row.decided_ms),
@@ -191,11 +192,9 @@ pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, S
         (codec::decode(WHAT, facts)?, JournalV2 { earlier_ms: 0, request: None })
     };
     let redacted = version == JOURNAL_VERSION_REDACTED;
-    let (events, events_hash) = match v1.events {
-        Some(hash) if redacted => (schema::decode_events(WHAT, &bytes.slice_ref(section))?, hash),
-        Some(hash) => (Vec::new(), hash),
-        None => (schema::decode_events(WHAT, &bytes.slice_ref(section))?, crate::apply::hash(section)),
-    };
+    let section = bytes.slice_ref(section);
+    let events =
+        if redacted || v1.events.is_none() { schema::decode_events(WHAT, &section)? } else { Vec::new() };
     let entity = match v1.entity {
         "" => None,
         text => Some(EntityKey::parse(text).map_err(|e| corrupt(WHAT, e.to_string()))?),
@@ -213,7 +212,7 @@ pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, S
         workstation: v1.workstation.to_owned(),
         events,
         rest: v1.rest,
-        events_hash,
+        hashed: v1.events.map_or(HashedEvents::Section(section), HashedEvents::Hash),
         redacted,
         chain: v1.chain,
     })
@@ -221,11 +220,11 @@ pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, S
 
 /// Returns a journal row's events section, if it is the one that the hash chain covers.
 pub(crate) fn hashed_events(index: u64, bytes: &Bytes) -> Result<Option<Bytes>, StorageError> {
-    let hash = parse_journal(index, bytes)?.events_hash;
+    let hash = parse_journal(index, bytes)?.events_hash();
     let (_version, payload) = codec::unframe_own("journal row", bytes, kind::JOURNAL, u16::MAX)?;
     let split = payload.split_first_chunk::<4>();
     let section = split.and_then(|(length, rest)| rest.get(u32::from_be_bytes(*length) as usize..));
-    Ok(section.filter(|section| crate::apply::hash(section) == hash).map(|section| bytes.slice_ref(section)))
+    Ok(section.filter(|section| sha256(&[section]) == hash).map(|section| bytes.slice_ref(section)))
 }
 
 #[derive(Serialize, Deserialize)]

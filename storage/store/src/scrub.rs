@@ -145,7 +145,7 @@ impl Pass {
                 return Err(codec::corrupt("journal", format!("it goes from {index} to {}", row.index)));
             }
             let computed =
-                chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash, &row.rest);
+                chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
             if computed != row.chain {
                 return Err(codec::corrupt("journal", format!("the hash chain breaks at {}", row.index)));
             }

@@ -13,6 +13,7 @@ use crate::{
     commit::{CommitId, EntityKey, Message, Outcome, Record, RequestKey, TimerKey},
     engine::{Batch, BatchOp, Cf, Engine, Read, Sync},
     error::StorageError,
+    hash::sha256,
     keys,
     log::{EntryKind, LogEntry},
     members::{MemberChange, MemberRefusal, Members},
@@ -75,12 +76,28 @@ pub struct JournalEntry {
     pub events: Vec<Record>,
     /// The hash chain's input H(rest), which covers the commit without its events.
     pub rest: [u8; 32],
-    /// The hash chain's input H(events). It is stored explicitly if the row has no events, because the commit
-    /// had none or was not applied.
-    pub events_hash: [u8; 32],
-    /// True if an erasure has replaced `events`. `events_hash` is still that of the original ones.
+    pub(crate) hashed: HashedEvents,
+    /// True if an erasure has replaced `events`. [`Self::events_hash`] is still that of the original ones.
     pub redacted: bool,
     pub chain: [u8; 32],
+}
+
+/// What a journal row holds of the events that the hash chain covers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum HashedEvents {
+    Section(Bytes),
+    /// The commit had no events, was not applied or has been redacted.
+    Hash([u8; 32]),
+}
+
+impl JournalEntry {
+    /// Returns the hash chain's input H(events). It is computed on demand, because only proofs and checks need it.
+    pub fn events_hash(&self) -> [u8; 32] {
+        match &self.hashed {
+            HashedEvents::Section(section) => sha256(&[section]),
+            HashedEvents::Hash(hash) => *hash,
+        }
+    }
 }
 
 /// The result of applying one batch ("slice") of log entries, for waiting callers and watchers.

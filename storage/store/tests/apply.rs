@@ -106,7 +106,7 @@ proptest! {
         let mut chain = genesis().chain;
         for ((row, entry), outcome) in journal.iter().zip(&log).zip(expected) {
             prop_assert_eq!((row.index, row.term, row.outcome_code), (entry.index, entry.term, outcome.code()));
-            chain = okno_storage::chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash, &row.rest);
+            chain = okno_storage::chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
             prop_assert_eq!(chain, row.chain);
             if outcome == Outcome::Applied {
                 prop_assert_eq!(&row.events, &Commit::decode(&entry.data).expect("was encoded").events);

@@ -84,7 +84,7 @@ fn one_survivor_becomes_a_cluster_with_all_its_log_held() {
     let journal = view.journal(0, 99).expect("reads");
     let mut chain = record(2).genesis_chain();
     for row in &journal {
-        chain = chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash, &row.rest);
+        chain = chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
         assert_eq!(chain, row.chain);
     }
     assert_eq!((journal.len(), chain), (40, recovered.chain));

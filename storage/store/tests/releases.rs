@@ -89,7 +89,7 @@ fn check(release: &Release, directory: &Path, engine: Arc<dyn Engine>) {
     let journal = view.journal(0, usize::MAX).expect("every row decodes");
     assert_eq!(journal.len() as u64, release.applied, "{version}");
     for row in &journal {
-        chain = chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash, &row.rest);
+        chain = chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
         assert_eq!(chain, row.chain, "{version}: entry {}", row.index);
     }
     assert_eq!(chain, mark.chain, "{version}");

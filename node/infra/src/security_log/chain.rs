@@ -6,8 +6,8 @@
 //! file, and its first available line is trusted.
 
 use super::{Event, FILE, SecurityLogError};
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use std::{
     fs::{File, OpenOptions},
     io::{BufRead, BufReader, ErrorKind, Write},
@@ -46,7 +46,9 @@ impl Head {
 }
 
 pub(super) fn hash(line: &[u8]) -> String {
-    hex::encode(Sha256::digest(line))
+    let mut text = vec![0; 64];
+    hex::encode_to_slice(digest(&SHA256, line), &mut text).expect("SHA-256 has 32 bytes");
+    String::from_utf8(text).expect("hexadecimal digits are ASCII")
 }
 
 /// The result of verifying the chain: its head and the ranges that could not be checked.

@@ -392,10 +392,10 @@ impl Writer {
             previous: std::mem::take(&mut self.head.hash),
         };
         self.first_ms.get_or_insert(line.time_ms);
-        let text = serde_json::to_vec(&line).expect("a line is plain strings and numbers");
+        let start = into.len();
+        serde_json::to_writer(&mut *into, &line).expect("a line is plain strings and numbers");
         self.head.sequence += 1;
-        self.head.hash = hash(&text);
-        into.extend_from_slice(&text);
+        self.head.hash = hash(&into[start..]);
         into.push(b'\n');
     }
 }

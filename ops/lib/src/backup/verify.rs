@@ -99,7 +99,7 @@ impl DbSnapshot {
                     return Err(damaged(format!("rows between {at} and {} are missing", row.index)));
                 }
                 let next =
-                    chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash, &row.rest);
+                    chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
                 if next != row.chain {
                     return Err(damaged(format!("the hash chain breaks at entry {}", row.index)));
                 }

@@ -69,6 +69,7 @@ fn leaf(view: &StateView, row: JournalEntry) -> Result<Leaf, StorageError> {
         None => Vec::new(),
     };
     Ok(Leaf {
+        events_sha256: Hash(row.events_hash()),
         index: row.index,
         previous: (history.first() == Some(&row.index)).then(|| history.get(1).copied().unwrap_or(0)),
         time: Time(row.decided_ms),
@@ -76,7 +77,6 @@ fn leaf(view: &StateView, row: JournalEntry) -> Result<Leaf, StorageError> {
         entity: row.entity.map(String::from).unwrap_or_default(),
         principal: row.principal,
         workstation: row.workstation,
-        events_sha256: Hash(row.events_hash),
         chain: Hash(row.chain),
     })
 }
