@@ -38,7 +38,11 @@ pub fn expect_len(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
     if text.len() > max && text.chars().count() > max {
         return Err(refuse(FIELD_TOO_LONG).with(field, format!("at most {max} characters")));
     }
-    if text.bytes().any(|byte| byte.is_ascii_control() && !matches!(byte, b'\n' | b'\r' | b'\t')) {
+    // A loop without an early exit is vectorised, and most texts have no control character at all.
+    let has_control = text.bytes().fold(false, |found, byte| found | (byte < b' ') | (byte == 0x7F));
+    if has_control
+        && text.bytes().any(|byte| byte.is_ascii_control() && !matches!(byte, b'\n' | b'\r' | b'\t'))
+    {
         return Err(refuse(FIELD_INVALID).with(field, "no control characters"));
     }
     Ok(())

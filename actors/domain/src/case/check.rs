@@ -48,6 +48,9 @@ pub(super) fn today(office: &str, context: &Context<'_>) -> Date {
 /// with a warning.
 pub(super) fn document_kind(kind: &str, service: Option<&Service>) -> (String, Vec<String>) {
     let Some(service) = service else { return (kind.to_owned(), Vec::new()) };
+    if kind == OTHER || service.documents.iter().any(|known| known.code == kind) {
+        return (kind.to_owned(), Vec::new());
+    }
     let codes: Vec<&str> = service.documents.iter().map(|known| known.code.as_str()).chain([OTHER]).collect();
     let name = typed::name_key(kind);
     let is_named = |known: &&crate::catalogue::DocumentKind| {
