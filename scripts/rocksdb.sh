@@ -37,8 +37,9 @@ grep -v 'util/build_version.cc' "$source/rocksdb_lib_sources.txt" | awk -v out="
     }'
 echo "#include \"$source/build_version.cc\"" >"$work/build_version.cc"
 
-# These flags match the crate's build script.
-flags="-std=c++20 -O${ROCKSDB_OPT_LEVEL:-2} -fPIC -w -include cstdint -DNDEBUG -DLZ4 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION -DOS_LINUX
+# These flags match the crate's build script, except for -fPIE. The library is linked only into programs, and -fPIC would forbid
+# inlining its exported functions and make each access to a thread-local variable a call.
+flags="-std=c++20 -O${ROCKSDB_OPT_LEVEL:-2} -fPIE -w -include cstdint -DNDEBUG -DLZ4 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION -DOS_LINUX
     -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT -DROCKSDB_AUXV_GETAUXVAL_PRESENT
     -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT -I$source -I$source/rocksdb/include -I$source/rocksdb
     -I$source/rocksdb/third-party/gtest-1.8.1/fused-src -I$lz4"
