@@ -19,7 +19,7 @@ const WORKING_SET: usize = 10_000;
 const WRITERS: usize = 64;
 /// The number of runs at each size, and the documents that each run adds to each case of the working set.
 const RUNS: usize = 5;
-const DOCUMENTS_PER_RUN: usize = 4;
+const DOCUMENTS_PER_RUN: usize = 2;
 /// The length of a document's note, which makes the command about 1 KB.
 const NOTE_BYTES: usize = 860;
 /// The number of cases whose first and second commands are compared.
@@ -28,7 +28,7 @@ const COLD_CASES: usize = 2_000;
 const RATE: u32 = 100;
 const USUAL_SECONDS: u32 = 15;
 /// The nodes count as idle when they use less processor time than this in a second.
-const IDLE_BELOW: Duration = Duration::from_millis(100);
+const IDLE_BELOW: Duration = Duration::from_millis(200);
 const IDLE_WITHIN: Duration = Duration::from_secs(1_800);
 
 pub async fn archive(cases: u64, memory_mib: u64) -> Value {
@@ -37,6 +37,10 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
     cluster.set("backup", "target", target.as_str());
     cluster.set("backup", "same_medium", true);
     cluster.set("node", "memory_max", format!("{memory_mib}MiB"));
+    // A year's cases arrive within minutes here. The first scrub and the first checkpoints would begin between the two
+    // sizes, and keep the nodes busy for an hour.
+    cluster.set("scrub", "first_after", "1day");
+    cluster.set("proof", "every", "1day");
     oknoctl(&cluster, &["backup", "init", "--target", &target]).await.done();
     cluster.start_all();
     cluster.wait_ready().await;
@@ -44,6 +48,14 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
     cluster.fill().await;
     crate::wait_migrated(&cluster).await;
     let clients = clients(&cluster);
+
+    // A proof makes the first checkpoint, from which `proof.every` counts.
+    let case_id = open_cases(&clients, 1, 0).await.remove(0);
+    cluster
+        .admin()
+        .call(proto::GetCaseProofRequest { case_id, ..Default::default() })
+        .await
+        .expect("a proof");
 
     let mut opened = open_cases(&clients, cases / 10, 0).await;
     let small = writes(&cluster, &clients[0], &spread(&opened, 0, WORKING_SET)).await;
