@@ -83,20 +83,32 @@ pub struct JournalEntry {
 }
 
 /// What a journal row holds of the events that the hash chain covers.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Eq)]
 pub(crate) enum HashedEvents {
     Section(Bytes),
     /// The commit had no events, was not applied or has been redacted.
     Hash([u8; 32]),
 }
 
+impl HashedEvents {
+    fn digest(&self) -> [u8; 32] {
+        match self {
+            Self::Section(section) => sha256(&[section]),
+            Self::Hash(hash) => *hash,
+        }
+    }
+}
+
+impl PartialEq for HashedEvents {
+    fn eq(&self, other: &Self) -> bool {
+        self.digest() == other.digest()
+    }
+}
+
 impl JournalEntry {
     /// Returns the hash chain's input H(events). It is computed on demand, because only proofs and checks need it.
     pub fn events_hash(&self) -> [u8; 32] {
-        match &self.hashed {
-            HashedEvents::Section(section) => sha256(&[section]),
-            HashedEvents::Hash(hash) => *hash,
-        }
+        self.hashed.digest()
     }
 }
 
