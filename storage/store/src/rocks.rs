@@ -135,19 +135,12 @@ fn family_options(cf: Cf, cache: &Cache) -> Options {
     options.set_max_write_buffer_number(3);
     options.set_level_zero_stop_writes_trigger(L0_TABLES_STOP);
     options.set_level_compaction_dynamic_level_bytes(true);
-    match cf {
-        // These are written in ascending order, so their tables do not overlap and move down unchanged if all
-        // levels use the same compression. The log is truncated before compression would pay off; the journal
-        // is retained.
-        Cf::Log => options.set_compression_type(DBCompressionType::None),
-        Cf::Journal => options.set_compression_type(DBCompressionType::Lz4),
-        _ => {
-            options.set_compression_type(DBCompressionType::None);
-            options.set_bottommost_compression_type(DBCompressionType::Lz4);
-            // Bloom filters make extra level 0 tables cheap for point reads, and each compaction then merges
-            // twice as much.
-            options.set_level_zero_file_num_compaction_trigger(L0_TABLES);
-        }
+    // Compressing a block costs less than writing it whole. The tables of log and journal are written in ascending order,
+    // so with one compression on all levels they move down unchanged.
+    options.set_compression_type(DBCompressionType::Lz4);
+    if !matches!(cf, Cf::Log | Cf::Journal) {
+        // Bloom filters make extra level 0 tables cheap for point reads, and each compaction then merges twice as much.
+        options.set_level_zero_file_num_compaction_trigger(L0_TABLES);
     }
     if matches!(cf, Cf::Outbox | Cf::Timer) {
         // These families are used like queues. Compact tables with many deletions early, or scans slow down

@@ -499,3 +499,20 @@ fn scans_of_entities_see_every_key_whatever_their_bounds() {
         assert_eq!(keys(&*engine.view(), from, to), keys(&expected, from, to), "{from:?} to {to:?}");
     }
 }
+
+#[test]
+fn a_flush_compresses_the_tables_of_every_family() {
+    let dir = tempfile::tempdir().expect("temporary directory");
+    let (engine, mut batch) = (rocks(dir.path()), Batch::default());
+    for cf in Cf::ALL {
+        for number in 0..1_000_u64 {
+            batch.put(cf, number.to_be_bytes().to_vec(), vec![7; 1_000]);
+        }
+    }
+    engine.write(batch, Sync::No).expect("writes");
+    engine.flush().expect("flushes");
+    let files = fs::read_dir(dir.path()).expect("lists").map(|entry| entry.expect("an entry").path());
+    let tables = files.filter(|path| path.extension().is_some_and(|extension| extension == "sst"));
+    let sizes: Vec<u64> = tables.map(|path| path.metadata().expect("a table").len()).collect();
+    assert!(sizes.len() == Cf::ALL.len() && sizes.iter().all(|bytes| *bytes < 100_000), "{sizes:?}");
+}

@@ -15,7 +15,7 @@ use std::{
 
 /// A snapshot rate, in bytes per second, slow enough to interrupt a transfer. It limits reading, checksumming
 /// and sending.
-const SLOW: i64 = 2 << 20;
+const SLOW: i64 = 1 << 20;
 /// Pause between one writer's writes, so that a fast machine does not write faster than snapshots are sent.
 const REST: Duration = Duration::from_millis(20);
 const INSTALLED: &str = "okno_cluster_snapshots_installed_total";
