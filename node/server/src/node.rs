@@ -553,6 +553,8 @@ impl Node {
             .layer(MiddlewareLayer(middleware))
             .initial_stream_window_size(window)
             .initial_connection_window_size(window)
+            // Each HTTP/2 frame costs the sender a system call, and the default of 16 KiB holds ten commits.
+            .max_frame_size(256 * 1024)
             .max_connection_age(self.settings.peers.connection_age_max)
             .http2_keepalive_interval(Some(Duration::from_secs(5)))
             .http2_keepalive_timeout(Some(Duration::from_secs(5)))
