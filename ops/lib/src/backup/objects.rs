@@ -23,8 +23,8 @@ use std::{
 
 /// The buffer size for reading and writing.
 pub const BUFFER_BYTES: usize = 256 * 1024;
-/// The number of bytes written between fsyncs. It limits the burst that a slow or shared medium must absorb.
-const SYNC_EVERY: usize = 4 * 1024 * 1024;
+/// The number of bytes written between fsyncs. On a shared disk or controller, a command's fsync waits behind that burst.
+const SYNC_EVERY: usize = 1024 * 1024;
 
 /// A file that is synced every [`SYNC_EVERY`] bytes while it is written.
 pub(super) struct SyncingFile {

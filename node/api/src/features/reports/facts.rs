@@ -35,12 +35,14 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const SAVE_EVERY: Duration = Duration::from_secs(60);
 /// The number of journal entries read at once. It bounds memory use, and how long a database snapshot is
 /// held.
-pub const ENTRIES: usize = 256;
+pub const ENTRIES: usize = 128;
 /// The number of entries processed between two writes of facts while catching up.
-const ROUND_ENTRIES: usize = 16 * ENTRIES;
-/// The pause after each read, which splits the work into pieces that do not delay commands. It is skipped
-/// while the thread is at least `CATCH_UP_LAG` entries behind.
-const READ_PAUSE: Duration = Duration::from_millis(2);
+const ROUND_ENTRIES: usize = 32 * ENTRIES;
+/// The pause after each read. The kernel may leave a thread of low priority on its core until the next tick, so
+/// only short pieces of work do not delay commands.
+const READ_PAUSE: Duration = Duration::from_millis(1);
+/// The shorter pause while the thread is at least `CATCH_UP_LAG` entries behind.
+const CATCH_UP_PAUSE: Duration = Duration::from_micros(500);
 const CATCH_UP_LAG: u64 = 20_000;
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(10);
 /// How long the fact store may be ahead of the database after startup. This happens after a power loss, until
@@ -196,9 +198,7 @@ impl ReportFacts {
                     none => none.insert(Extractor::new(&past, through)?),
                 };
                 through = past.read(through, |entry| extractor.process(entry, &past, &mut facts))?;
-                if applied - place.index < CATCH_UP_LAG {
-                    thread::sleep(READ_PAUSE);
-                }
+                thread::sleep(if applied - place.index < CATCH_UP_LAG { READ_PAUSE } else { CATCH_UP_PAUSE });
             }
             if through > place.index {
                 store.add(&facts, place_at(journal, through)?)?;
