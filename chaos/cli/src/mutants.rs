@@ -75,10 +75,17 @@ mod planted {
             Mutant::SkipFileFsync | Mutant::CommitBeforeQuorum => {
                 config.kinds = [Kind::Upload, Kind::FilePowerLoss].into();
             }
-            // This needs a paused leader that is deposed and resumes before the connectors find the new one.
+            // This needs a deposed leader that returns while a delivery is still out. With one officer, most steps go
+            // to the connectors.
             Mutant::HeedFormerClock => {
-                config.kinds = [Kind::Pause, Kind::ClientCut, Kind::ClockSkew].into();
-                config.steps *= 2;
+                config.kinds = [Kind::Pause, Kind::Isolate].into();
+                (config.nodes, config.clients) = (Some(3), Some(1));
+                config.steps *= 4;
+            }
+            // This needs a busy hall and no fault, so no step is spent on replication.
+            Mutant::LoseDeferredTimer => {
+                config.kinds.clear();
+                (config.nodes, config.clients) = (Some(1), Some(1));
             }
             // Without a quarantine, cases usually respond before the office's next sync request.
             Mutant::ReuniteUnsettled => config.kinds = [Kind::LineCut, Kind::CaseClosed].into(),
