@@ -103,6 +103,7 @@ fn lengths_count_characters() {
     assert!(validators::expect_len("f", "ёёёё", 3).is_err());
     assert!(validators::expect_len("f", "a\u{7}", 3).is_err());
     assert!(validators::expect_len("f", "a\nb", 3).is_ok());
+    assert!(validators::expect_len("f", "a\u{7f}", 3).is_err());
     for good in ["А", "Ё", "Я"] {
         assert!(validators::expect_one_letter("f", good).is_ok());
     }

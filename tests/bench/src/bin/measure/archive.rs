@@ -38,7 +38,7 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
     cluster.set("backup", "same_medium", true);
     cluster.set("node", "memory_max", format!("{memory_mib}MiB"));
     // A year's cases arrive within minutes here. The first scrub and the first checkpoints would begin between the two
-    // sizes, and keep the nodes busy for an hour.
+    // sizes, and keep the nodes busy for a long time.
     cluster.set("scrub", "first_after", "1day");
     cluster.set("proof", "every", "1day");
     oknoctl(&cluster, &["backup", "init", "--target", &target]).await.done();
