@@ -53,6 +53,8 @@ pub struct Bench {
     pub(crate) redundancy: Option<Duration>,
     /// The nodes that the final checks skip, each with the reason.
     pub(crate) absent: BTreeMap<u64, String>,
+    /// True after a forced recovery, which skips ticket numbers.
+    pub(crate) recovered_by_force: bool,
     // These fields are declared in drop order.
     pub(crate) load: Option<Load>,
     pub(crate) watch: Option<Watch>,
@@ -74,6 +76,7 @@ impl Bench {
             results: Vec::new(),
             redundancy: None,
             absent: BTreeMap::new(),
+            recovered_by_force: false,
             load: None,
             watch: None,
             cluster: None,

@@ -5,7 +5,7 @@ use crate::harness::cluster::Cluster;
 use crate::load::record::{Acknowledged, Record};
 use crate::load::{Load, finals};
 use okno_checks::examine::examine;
-use okno_checks::history::{CaseSeen, Final, History};
+use okno_checks::history::{CaseSeen, Final, History, Setting};
 use okno_checks::invariants::{CheckResult, Invariant};
 use okno_checks::report::{DrillReport, Timeline};
 use std::collections::BTreeMap;
@@ -42,7 +42,7 @@ pub async fn checks(bench: &mut Bench, report: &mut DrillReport) {
     let absent: Vec<u64> = bench.absent.keys().copied().collect();
     let cluster = bench.cluster.as_mut().expect("a load has a cluster");
     let nodes: Vec<u64> = cluster.running().into_iter().filter(|node| !absent.contains(node)).collect();
-    let verdicts = compare(cluster, &nodes, &load, record, report).await;
+    let verdicts = compare(cluster, &nodes, &load, record, bench.recovered_by_force, report).await;
     bench.results.extend(verdicts);
     let cluster = bench.cluster.as_mut().expect("as above");
     let verdict = verify_journals(cluster, &nodes).await;
@@ -126,6 +126,7 @@ async fn compare(
     nodes: &[u64],
     load: &Load,
     record: Record,
+    recovered: bool,
     report: &mut DrillReport,
 ) -> Vec<CheckResult> {
     let mut verdicts = Vec::new();
@@ -156,7 +157,7 @@ async fn compare(
     verdicts.push(verdict(Invariant::SameState, &differences, fine));
 
     let history = History {
-        setting: finals::setting(load.recorder.began()),
+        setting: Setting { recovered, ..finals::setting(load.recorder.began()) },
         operations: record.operations,
         finals: found,
     };

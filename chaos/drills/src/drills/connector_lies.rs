@@ -69,7 +69,9 @@ async fn connector_lying(bench: &mut Bench) {
     let turned_away = channel::reason(&huge) == "MESSAGE_TOO_LARGE";
     bench.check(Invariant::MemoryBounded, turned_away, detail);
     loops(bench).await;
-    floods(bench).await;
+    // Small calls wait for the background budget, and so reach the connector's own limit. The budget refuses full ones.
+    floods(bench, 1, &["CONNECTOR_FLOODS"]).await;
+    floods(bench, 64, &["CONNECTOR_FLOODS", "OVERLOADED"]).await;
     let slowed = requesters.progress(ANSWERS, 2 * ANSWERED_WITHIN).await;
     bench.fault_ended(fault);
     bench.measure("answer_max_before_ms", usual.as_secs_f64() * 1e3);
@@ -160,21 +162,20 @@ async fn loops(bench: &mut Bench) {
     );
 }
 
-/// Calls as fast as possible and checks that calls over the limit are rejected at once.
-async fn floods(bench: &mut Bench) {
+/// Calls as fast as possible and checks that calls over the limit are rejected at once, for one of `limits`.
+async fn floods(bench: &mut Bench, verdicts: usize, limits: &[&str]) {
     let node = bench.cluster().leader().await;
     let flooding = channel::connector_at(bench.cluster(), node, "egrn-1");
     let began = Instant::now();
     let reasons: Vec<String> = futures::stream::iter(0..CALLS)
         .map(|_| async {
-            // Send the maximum number of invalid verdicts per call. They count against the limit like valid
-            // ones.
+            // Invalid verdicts count against the limit like valid ones.
             let lie = proto::Verdict {
                 message_id: "nothing.1".into(),
                 token: "1.1.1".into(),
                 said: Some(proto::verdict::Said::Fail(proto::FailMessage::default())),
             };
-            let request = settle(vec![lie; 64]);
+            let request = settle(vec![lie; verdicts]);
             flooding.once(request).await.map_or_else(|error| error.reason().to_owned(), |_| String::new())
         })
         .buffer_unordered(CALLS_AT_ONCE)
@@ -186,7 +187,8 @@ async fn floods(bench: &mut Bench) {
     }
     bench.injected("flood-turned-away", counts.get("CONNECTOR_FLOODS").copied().unwrap_or(0));
     bench.measure("flood_ms", began.elapsed().as_secs_f64() * 1e3);
-    let known = counts.keys().all(|reason| ["", "CONNECTOR_FLOODS", "MESSAGE_UNKNOWN"].contains(reason));
+    let known =
+        counts.keys().all(|reason| ["", "MESSAGE_UNKNOWN"].contains(reason) || limits.contains(reason));
     bench.check(Invariant::NeighboursUnharmed, known, format!("{CALLS} calls were answered so: {counts:?}"));
 }
 

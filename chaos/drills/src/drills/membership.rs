@@ -244,6 +244,7 @@ async fn one_survivor(bench: &mut Bench) {
         made["cluster"].as_str().and_then(|id| id.parse().ok()).expect("a cluster id is told");
     bench.check(Invariant::Restorable, id.to_string() != old_id, "the cluster id is new");
     bench.cluster().refound(survivor, id);
+    bench.recovered_by_force = true;
     bench.cluster().start_node(survivor);
     let back = bench.recovered(fault, CHANGED_WITHIN).await;
     bench.measure("served_again_after_ms", back.as_secs_f64() * 1e3);
