@@ -15,7 +15,7 @@ use std::{
 
 /// The expected allocations of one `AddDocument`: first to authorise, decide and encode it, then to apply it
 /// to an in-memory store. Explain any change to these numbers in the commit message.
-const RECORDED: (u64, u64) = (80, 45);
+const RECORDED: (u64, u64) = (66, 45);
 /// The number of commands averaged over, because maps grow in steps.
 const COMMANDS: u64 = 200;
 
