@@ -3,7 +3,7 @@
 
 use crate::{
     clients, open_cases,
-    stats::{millis, paced, percentile, ratio, summary},
+    stats::{baseline, millis, paced, percentile, ratio, summary},
     timers::officers,
 };
 use okno_client::{Client, v1 as proto};
@@ -24,9 +24,8 @@ const DOCUMENTS_PER_RUN: usize = 2;
 const NOTE_BYTES: usize = 860;
 /// The number of cases whose first and second commands are compared.
 const COLD_CASES: usize = 2_000;
-/// Commands per second of the officers' load, and the seconds for which it runs alone.
+/// Commands per second of the officers' load.
 const RATE: u32 = 100;
-const USUAL_SECONDS: u32 = 15;
 /// The nodes count as idle when they use less processor time than this in a second.
 const IDLE_BELOW: Duration = Duration::from_millis(200);
 const IDLE_WITHIN: Duration = Duration::from_secs(1_800);
@@ -189,7 +188,7 @@ async fn beside(cluster: &Cluster, leader: u64, job: impl Future<Output = ()>) -
     });
     let seconds = began.elapsed().as_secs();
     wait_idle(cluster).await;
-    let without = paced(&mut workers, RATE, USUAL_SECONDS).await;
+    let without = baseline(&mut workers, RATE).await;
     json!({
         "seconds": seconds,
         "with": summary(&with),

@@ -4,7 +4,7 @@
 
 use crate::{
     clients, open_cases,
-    stats::{paced, percentile, ratio, summary},
+    stats::{baseline, paced, percentile, ratio, summary},
     timers::{accept_all, officers},
 };
 use okno_client::v1 as proto;
@@ -15,7 +15,6 @@ use std::time::{Duration, Instant};
 
 /// Commands per second of the officers' background load.
 const RATE: u32 = 300;
-const SECONDS: u32 = 20;
 /// A timeout longer than recomputing all deadlines may take.
 const WITHIN: Duration = Duration::from_secs(900);
 
@@ -31,13 +30,13 @@ pub async fn calendar(cases: u64) -> Value {
     let day = officer.case(&opened[0]).await.expect("a case").deadline.expect("accepted").date;
 
     let mut workers = officers(&cluster, leader, 0);
-    let without = paced(&mut workers, RATE, SECONDS).await;
+    let without = baseline(&mut workers, RATE).await;
     cluster.admin().load_catalogue(&with_holiday(&day)).await.expect("a good calendar");
     let begun = Instant::now();
     let mut with = Vec::new();
     while is_due(&officer, &day).await {
         assert!(begun.elapsed() < WITHIN, "cases are still due on {day}");
-        with.extend(paced(&mut workers, RATE, SECONDS).await);
+        with.extend(paced(&mut workers, RATE, 1).await);
     }
     json!({
         "measurement": "calendar",

@@ -3,7 +3,7 @@
 
 use crate::{
     OPENERS, scans,
-    stats::{paced, percentile, ratio, summary},
+    stats::{baseline, paced, percentile, ratio, summary},
     timers::officers,
 };
 use futures::StreamExt;
@@ -19,9 +19,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Commands per second of the officers' background load, and the length of one of its phases in seconds.
+/// Commands per second of the officers' background load.
 const RATE: u32 = 100;
-const SECONDS: u32 = 5;
 /// One case in this many has a scan of this many bytes. A scan for each would need 60 GB on three nodes.
 const SCAN: (u32, usize) = (50, 200_000);
 const DOCUMENTS: u32 = 4;
@@ -139,12 +138,12 @@ pub async fn erasure(cases: u32) -> Value {
 
     let leader = cluster.wait_ready().await.0;
     let mut workers = officers(&cluster, leader, 0);
-    let without = paced(&mut workers, RATE, 4 * SECONDS).await;
+    let without = baseline(&mut workers, RATE).await;
     set_term(&cluster, "0d").await;
     let (begun, mut with) = (Instant::now(), Vec::new());
     while any_is_left(&cluster).await {
         assert!(begun.elapsed() < WITHIN, "cases are left");
-        with.extend(paced(&mut workers, RATE, SECONDS).await);
+        with.extend(paced(&mut workers, RATE, 1).await);
     }
     let erased_in = begun.elapsed();
     // The officers' own cases stay, so the share that is freed is a lower bound.

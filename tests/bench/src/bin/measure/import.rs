@@ -1,7 +1,7 @@
 //! Measures `oknoctl import cases`: its time, and its effect on running work.
 
 use crate::{
-    stats::{paced, percentile, ratio, summary},
+    stats::{baseline, paced, percentile, ratio, summary},
     timers::officers,
 };
 use okno_e2e::{
@@ -11,9 +11,8 @@ use okno_e2e::{
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// Commands per second of the officers' background load, and the length of one of its phases in seconds.
+/// Commands per second of the officers' background load.
 const RATE: u32 = 50;
-const SECONDS: u32 = 5;
 /// The time that importing may take for each 100,000 cases.
 const TARGET: Duration = Duration::from_secs(600);
 
@@ -57,10 +56,10 @@ pub async fn import(cases: u32) -> Value {
     std::fs::write(cluster.scratch().join("cases.csv"), table(cases)).expect("a scratch folder");
     let leader = cluster.wait_ready().await.0;
     let mut workers = officers(&cluster, leader, 0);
-    let (without, mut with) = (paced(&mut workers, RATE, 4 * SECONDS).await, Vec::new());
+    let (without, mut with) = (baseline(&mut workers, RATE).await, Vec::new());
     let importing = oknoctl(&cluster, ["import", "cases", "cases.csv"]);
     while !importing.is_finished() {
-        with.extend(paced(&mut workers, RATE, SECONDS).await);
+        with.extend(paced(&mut workers, RATE, 1).await);
     }
     let (report, imported_in) = importing.await.expect("the import succeeds");
     assert_eq!(report["new"], cases);

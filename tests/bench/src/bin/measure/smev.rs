@@ -4,7 +4,7 @@
 //! it, and so has the emulator, which stands for another host.
 
 use crate::{
-    stats::{paced, percentile, ratio, resident_mib, summary},
+    stats::{baseline, paced, percentile, ratio, resident_mib, summary},
     timers::officers,
 };
 use okno_client::v1 as proto;
@@ -26,8 +26,6 @@ const CLICK: u64 = 4;
 const SENDERS: usize = 16;
 /// Commands per second of the officers' background load.
 const RATE: u32 = 100;
-const WARM_UP_SECONDS: u32 = 3;
-const USUAL_SECONDS: u32 = 15;
 /// The longest time for which officers work beside the backlog. The rest is taken in without them.
 const BESIDE_MAX: Duration = Duration::from_secs(90);
 /// Timeout for a run that makes no progress.
@@ -119,8 +117,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     let (sending, leader_mib) = (begun.elapsed().as_secs_f64(), resident_mib(&cluster, leader));
     eprintln!("{backlog} requests sent in {sending:.1} s");
     let mut workers = officers(&cluster, leader, 0);
-    paced(&mut workers, RATE, WARM_UP_SECONDS).await;
-    let usual = paced(&mut workers, RATE, USUAL_SECONDS).await;
+    let usual = baseline(&mut workers, RATE).await;
     rig.order(json!({"do": "release"})).await;
     let (begun, mut beside) = (Instant::now(), Vec::new());
     let mut left = backlog;

@@ -9,6 +9,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+const WARM_UP_SECONDS: u32 = 3;
+/// The length of a baseline. One stall of 0.3 s delays less than 1 % of its turns, so it does not set the p99.
+const BASELINE_SECONDS: u32 = 45;
+
 /// A load generator that makes one call per turn.
 pub trait Worker {
     async fn turn(&mut self);
@@ -31,6 +35,12 @@ pub async fn paced(workers: &mut [impl Worker], rate: u32, seconds: u32) -> Vec<
         took
     });
     futures::future::join_all(working).await.concat()
+}
+
+/// Returns the latencies without background work, after a warm-up that opens the connections.
+pub async fn baseline(workers: &mut [impl Worker], rate: u32) -> Vec<Duration> {
+    paced(workers, rate, WARM_UP_SECONDS).await;
+    paced(workers, rate, BASELINE_SECONDS).await
 }
 
 /// Count, median, 99th percentile and the longest, in milliseconds.
