@@ -33,6 +33,9 @@ const CUT: f64 = 0.65;
 /// The reference is the median of the p99s of the last blocks of commands, so one stall of the disk does not set it.
 const BLOCK: usize = 200;
 const BLOCKS: usize = 7;
+/// The number of concurrent commands that count towards the reference. One burst would otherwise fill all blocks with
+/// its queueing times, and a backlog that follows would not be slowed down.
+const CONCURRENT_SAMPLES_MAX: u32 = 8;
 /// The reference until enough commands have been measured, and its minimum.
 const REFERENCE_START: Duration = Duration::from_millis(25);
 const REFERENCE_MIN: Duration = Duration::from_micros(1_500);
@@ -54,6 +57,8 @@ pub(super) struct Controller {
     /// The latencies of the incomplete block, and the p99s of the last complete ones.
     block: Vec<Duration>,
     p99s: VecDeque<Duration>,
+    /// The end of a sampled command, and the number of sampled commands that were running then.
+    concurrent: (Duration, u32),
     pub metrics: BudgetMetrics,
 }
 
@@ -69,6 +74,7 @@ impl Default for Controller {
             reference: REFERENCE_START,
             block: Vec::new(),
             p99s: VecDeque::new(),
+            concurrent: (Duration::ZERO, 0),
             metrics: BudgetMetrics::default(),
         }
     }
@@ -99,7 +105,7 @@ impl Controller {
         let (latency, quiet) = (now.saturating_sub(began), self.spending < QUIET_SPENDING);
         self.commands += 1;
         if quiet || (self.spending < LOW_SPENDING && self.commands.is_multiple_of(LOW_SAMPLING)) {
-            self.add_sample(latency);
+            self.add_sample(began, latency);
         }
         if quiet || latency <= self.reference.mul_f64(SLOW) {
             let steps = gap.min(IDLE_AFTER).div_duration_f64(GROWTH_INTERVAL).max(1.0);
@@ -128,7 +134,12 @@ impl Controller {
         self.updated = now;
     }
 
-    fn add_sample(&mut self, latency: Duration) {
+    fn add_sample(&mut self, began: Duration, latency: Duration) {
+        match &mut self.concurrent {
+            (at, _) if began >= *at => self.concurrent = (began + latency, 1),
+            (_, CONCURRENT_SAMPLES_MAX) => return,
+            (_, count) => *count += 1,
+        }
         self.block.push(latency);
         if self.block.len() < BLOCK {
             return;
@@ -202,6 +213,18 @@ mod tests {
         host.run(1, false, |_| Some(10));
         host.run(2, false, |_| Some(2));
         assert_eq!(host.controller.reference, 2 * MS);
+    }
+
+    #[test]
+    fn a_backlog_after_a_burst_of_commands_still_yields() {
+        let mut host = Host::calibrated();
+        for command in 0..6_000 {
+            let began = host.now + command * MS / 4;
+            host.controller.observe(began, host.now + (100 + command) * MS);
+        }
+        host.now += 6_100 * MS;
+        assert_eq!(host.controller.reference, 2 * MS);
+        assert!(host.run(2, true, |_| Some(9)) < 70);
     }
 
     #[test]
