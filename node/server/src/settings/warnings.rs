@@ -56,6 +56,7 @@ pub fn warnings(settings: &Settings) -> Vec<Finding> {
         fault("backup.more_files", format!("there is no {}", path.display()));
     }
     found.extend(crate::standby::fault(settings).map(Finding::fault));
+    found.extend(crate::tasks::memory::beyond_host(settings).map(|text| Finding { fault: false, text }));
     found
 }
 

@@ -15,6 +15,8 @@ const REST_MIN: ByteSize = ByteSize::mib(256);
 /// The shares of the limit above which the number of entities stops growing, and above which it is reduced.
 const HOLD_PERCENT: u64 = 85;
 const SHRINK_PERCENT: u64 = 97;
+/// The share of the limit from which the node logs a warning.
+const WARN_PERCENT: u64 = 110;
 /// The number of polls after which a reduction is repeated although the size has not grown. The allocator returns
 /// freed memory to the kernel over ten seconds.
 const SHRINK_AGAIN_AFTER: u32 = 20;
@@ -39,11 +41,19 @@ pub fn check_settings(settings: &Settings) -> Result<(), InvalidSetting> {
         return Ok(());
     }
     let detail = format!(
-        "expected 0B or at least {}MiB: storage.block_cache, storage.write_buffers and {}MiB for the rest",
+        "expected 0B or at least {}MiB: storage.block_cache, storage.write_buffers and {}MiB for the rest; the value is {}MiB",
         least.div_ceil(1 << 20),
-        REST_MIN.as_u64() >> 20
+        REST_MIN.as_u64() >> 20,
+        limit(settings) >> 20
     );
     Err(InvalidSetting::new("node.memory_max", detail))
+}
+
+/// Returns a warning if the host has less memory than the limit, which then protects nothing.
+pub fn beyond_host(settings: &Settings) -> Option<String> {
+    let (limit, host) = (limit(settings) >> 20, kernel_size("/proc/meminfo", "MemTotal:")? >> 20);
+    (limit > host)
+        .then(|| format!("node.memory_max: the limit is {limit}MiB, but this host has only {host}MiB"))
 }
 
 /// Decides how many entities may stay in memory.
@@ -52,11 +62,20 @@ struct Governor {
     allowed: usize,
     /// The size at the last reduction, and the number of polls since.
     shrunk: Option<(u64, u32)>,
+    /// Whether a warning has been logged since the size was last within the limit.
+    warned: bool,
 }
 
 impl Governor {
     const fn new(limit: u64) -> Self {
-        Self { limit, allowed: usize::MAX, shrunk: None }
+        Self { limit, allowed: usize::MAX, shrunk: None, warned: false }
+    }
+
+    /// Returns true once each time that the size goes well beyond the limit.
+    const fn must_warn(&mut self, size: u64) -> bool {
+        let due = !self.warned && size / (self.limit / 100) >= WARN_PERCENT;
+        self.warned = due || (self.warned && size > self.limit);
+        due
     }
 
     fn step(&mut self, size: u64, entities: usize) -> usize {
@@ -80,16 +99,26 @@ impl Governor {
 
 /// Returns the resident size of this process in bytes.
 fn resident_size() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    kernel_size("/proc/self/status", "VmRSS:")
+}
+
+/// Returns a size in bytes from a file in `/proc`, which gives it in KiB.
+fn kernel_size(path: &str, field: &str) -> Option<u64> {
+    let text = std::fs::read_to_string(path).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix(field))?;
     Some(line.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
 }
 
 pub async fn run(limit: u64, residency: Residency, stop: CancellationToken) {
-    let mut governor = Governor::new(limit);
+    let (mut governor, limit_mib) = (Governor::new(limit), limit >> 20);
+    tracing::info!(limit_mib, "node.memory_max applies");
     while stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL)).await.is_some() {
         if let Some(size) = resident_size() {
             residency.limit(governor.step(size, residency.entities()));
+            if governor.must_warn(size) {
+                let (resident_mib, entities) = (size >> 20, residency.entities());
+                tracing::warn!(resident_mib, limit_mib, entities, "the node uses more than node.memory_max");
+            }
         }
     }
 }
@@ -121,7 +150,26 @@ mod tests {
         settings.storage.block_cache = ByteSize::gib(4);
         assert!(check_settings(&settings).is_ok(), "the default follows the caches");
         settings.node.memory_max = ByteSize::gib(4);
-        assert!(check_settings(&settings).is_err());
+        assert!(format!("{:?}", check_settings(&settings).unwrap_err()).contains("the value is 4096MiB"));
+    }
+
+    #[test]
+    fn a_limit_or_caches_beyond_the_host_give_a_warning() {
+        let (mut limit, mut caches) = (Settings::default(), Settings::default());
+        assert_eq!(beyond_host(&limit), None);
+        limit.node.memory_max = ByteSize::tib(100);
+        caches.storage.block_cache = ByteSize::tib(100);
+        for settings in [limit, caches] {
+            let found = crate::settings::warnings::warnings(&settings);
+            assert!(found.iter().any(|one| !one.fault && one.text.contains("this host has only")));
+        }
+    }
+
+    #[test]
+    fn each_excess_is_logged_once() {
+        let mut governor = Governor::new(1_000 * MIB);
+        let warnings = [1_050, 1_200, 1_050, 1_300, 990, 1_150].map(|mib| governor.must_warn(mib * MIB));
+        assert_eq!(warnings, [false, true, false, false, false, true]);
     }
 
     #[test]
