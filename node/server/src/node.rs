@@ -78,6 +78,7 @@ use std::{
 };
 use tokio::{
     net::TcpListener,
+    runtime::Handle,
     signal::unix::{SignalKind, signal},
     sync::Notify,
 };
@@ -113,19 +114,25 @@ pub fn run(settings: Settings) -> Result<()> {
     for finding in warnings(&settings) {
         tracing::warn!(%finding, "settings");
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(settings.node.worker_threads)
-        .thread_name("net")
-        .enable_all()
-        .build()
-        .context("starting the network threads")?;
+    let threads = |name| {
+        tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(settings.node.worker_threads)
+            .thread_name(name)
+            .enable_all()
+            .build()
+            .context("starting the network threads")
+    };
+    // A runtime polls its tasks in order, so on a shared one heartbeats would wait behind a burst of clients' calls.
+    let (runtime, peers) = (threads("net")?, threads("peers")?);
     let outcome = if crate::standby::is_standby(&settings) {
         runtime.block_on(crate::standby::serve(settings, logs))
     } else {
-        runtime.block_on(serve(settings, logs))
+        runtime.block_on(serve(settings, logs, peers.handle().clone()))
     };
     // Remaining tasks must not delay the exit, because all durable state is already closed.
-    runtime.shutdown_timeout(Duration::from_secs(1));
+    for runtime in [runtime, peers] {
+        runtime.shutdown_timeout(Duration::from_secs(1));
+    }
     outcome
 }
 
@@ -189,10 +196,12 @@ struct Node {
     stop_clients: CancellationToken,
     stop_peers: CancellationToken,
     tasks: TaskTracker,
+    /// The runtime of the peer listener and the links to other nodes.
+    peer_threads: Handle,
     started_at: SystemTime,
 }
 
-async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
+async fn serve(settings: Settings, logs: Arc<Logs>, peer_threads: Handle) -> Result<()> {
     // Install the handlers before any slow step, so that a signal during startup is not lost.
     let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
@@ -215,8 +224,13 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     disk::release_reserve_if_full(&settings.node.data_dir, &settings.disk);
     let security = SecurityLog::open(&settings.node.data_dir, settings.node.id, &settings.security)?;
     let connector = Arc::new(wiring::Connector(PeerDialer::new(sides.peers.clone())));
+    // The cluster spawns its links on the runtime that starts it.
+    let started = peer_threads.spawn({
+        let settings = settings.clone();
+        async move { claim.start(&settings, connector).await }
+    });
     let Started { cluster, peer_service, home, record, lock: _lock } =
-        claim.start(&settings, connector).await?;
+        started.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
     let intake = Arc::new(Intake::default());
     let runtime = Runtime::start(
         wiring::runtime_settings(&settings, &cluster, intake.clone()),
@@ -281,6 +295,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         stop_clients: CancellationToken::new(),
         stop_peers: CancellationToken::new(),
         tasks: TaskTracker::new(),
+        peer_threads,
         started_at: SystemTime::now(),
     };
     let reload = Arc::new(Notify::new());
@@ -539,6 +554,7 @@ impl Node {
         middleware: Arc<MiddlewareState>,
         stats: &Arc<ListenerMetrics>,
     ) {
+        let _spawn_on_peer_threads = self.peer_threads.enter();
         let limits = ListenerLimits {
             // Each member needs two connection slots, because its old connection may still be closing.
             connections_max: 64,

@@ -131,7 +131,8 @@ section! {
         id: u64 = 0;
         /// The directory that stores this node's data.
         data_dir: PathBuf = PathBuf::from("/var/lib/okno");
-        /// The number of network threads. Raft, apply and the shards have their own threads.
+        /// The number of network threads for clients, and again for other nodes. Raft, apply and the shards
+        /// have their own threads.
         worker_threads: usize = 2, between(1, 64);
         /// The resident memory that the node's process keeps to. Near it, the leader evicts the least recently used
         /// entities. It must exceed `storage.block_cache` and `storage.write_buffers` together by 256 MiB. `0B` means

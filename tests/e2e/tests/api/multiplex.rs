@@ -178,3 +178,31 @@ async fn the_library_multiplexes_concurrent_commands_and_loses_none_with_the_lea
     cluster.wait_ready().await;
     load.finish().await.assert_on(&cluster, &cluster.ids()).await;
 }
+
+/// Sends 500 documents on each of 24 streams at once, and returns the number of responses.
+async fn burst(cluster: &Cluster, node: u64, cases: &[String]) -> usize {
+    let streams = (0..24).map(async |_| {
+        let identity = cluster.identity("operator", &people::writer(0));
+        let channel = desk::channel(&cluster.file, identity, cluster.entry(node));
+        let add =
+            |case| call(ADD_DOCUMENT, &proto::AddDocumentRequest { note: "ж".repeat(500), ..document(case) });
+        let calls: Vec<_> = cases.iter().map(String::as_str).map(add).collect();
+        let opened = MultiplexServiceClient::new(channel).call(futures::stream::iter(calls)).await;
+        let responses: Vec<_> = opened.unwrap().into_inner().map(Result::unwrap).collect().await;
+        responses.iter().filter(|response| !matches!(response.result, Some(Outcome::Closing(_)))).count()
+    });
+    futures::future::join_all(streams).await.into_iter().sum()
+}
+
+#[tokio::test]
+async fn a_burst_of_calls_causes_no_election() {
+    let mut cluster = Cluster::start(3).await;
+    let officer = cluster.desk("operator", &people::writer(0));
+    let open = async |visitor| officer.call(desk::open(people::BUSY_OFFICE, visitor)).await.unwrap().case_id;
+    let cases: Vec<_> = futures::stream::iter(0..500).map(open).buffered(32).collect().await;
+    let (leader, term) = cluster.wait_ready().await;
+    for node in [leader, cluster.follower().await] {
+        assert_eq!(burst(&cluster, node, &cases).await, 12_000);
+        assert_eq!(cluster.wait_ready().await, (leader, term), "after a burst at node {node}");
+    }
+}
