@@ -109,6 +109,9 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     answered(&cluster, &cases).await;
     eprintln!("{messages} messages in {seconds:.1} s");
 
+    // The baseline comes first, so that the backlog cannot affect it.
+    let mut workers = officers(&cluster, leader, 0);
+    let usual = baseline(&mut workers, RATE).await;
     rig.order(json!({"do": "hold"})).await;
     let cases = crate::open_cases(&clients, backlog.div_ceil(CLICK), 100_000).await;
     let begun = Instant::now();
@@ -116,8 +119,6 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     until(&admin, "all requests at SMEV", |figures| u64::from(figures.awaiting) >= backlog).await;
     let (sending, leader_mib) = (begun.elapsed().as_secs_f64(), resident_mib(&cluster, leader));
     eprintln!("{backlog} requests sent in {sending:.1} s");
-    let mut workers = officers(&cluster, leader, 0);
-    let usual = baseline(&mut workers, RATE).await;
     rig.order(json!({"do": "release"})).await;
     let (begun, mut beside) = (Instant::now(), Vec::new());
     let mut left = backlog;
