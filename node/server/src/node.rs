@@ -6,11 +6,12 @@
 //! and then stops the runtime, the cluster and the database. SIGHUP reloads the certificates.
 
 mod erasures;
+mod grpc;
 mod health;
 mod monitors;
 mod site;
 
-use self::monitors::{close_old_connections, follow_leader, report_health};
+use self::monitors::{close_old_connections, follow_leader};
 use crate::{
     certificates::listeners::{self, Sides},
     features::operations::http::{Checks, Ops, router},
@@ -25,7 +26,7 @@ use crate::{
     },
     wiring,
 };
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow};
 use arc_swap::ArcSwap;
 use http::HeaderValue;
 use okno_api::{
@@ -37,7 +38,7 @@ use okno_api::{
         connectors::dispatch,
         files::{self, store::BlobStore},
         offices::servers::OfficeServers,
-        proofs::{self, notary::Notary},
+        proofs::notary::Notary,
         queue::board::Boards,
         reports,
         workstations::{
@@ -45,11 +46,8 @@ use okno_api::{
             attendance::{self, Attendance},
         },
     },
-    middleware::{
-        MiddlewareLayer, MiddlewareState, multiplex::MultiplexLayer, office_proxy::OfficeProxyLayer,
-    },
+    middleware::{MiddlewareState, multiplex::MultiplexLayer},
     node_backend::{Member, NodeBackend},
-    rpc::{self, Routes},
     sessions::Sessions,
     tokens::Tokens,
     trail::{self, ClusterTrail},
@@ -66,7 +64,7 @@ use okno_infra::{
     panics,
     security_log::{SecurityLog, trail::Trail},
     systemd,
-    tls::{self, Finding, ListenerLimits, ListenerMetrics, PeerDialer, watch},
+    tls::{Finding, PeerDialer, watch},
     traces::Traces,
 };
 use okno_runtime::{Runtime, RuntimeHandle, intake::Intake};
@@ -83,7 +81,6 @@ use tokio::{
     sync::Notify,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tonic::transport::Server;
 
 /// The number of committed but unapplied entries above which a node reports that it is not ready.
 const APPLY_LAG_MAX: u64 = 20_000;
@@ -91,12 +88,6 @@ const APPLY_LAG_MAX: u64 = 20_000;
 const CATCHING_UP_MIN: u64 = 1_000;
 /// The timeout for transferring leadership at shutdown.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
-/// The HTTP/2 window of a client stream. It is large enough that small calls never wait for flow control.
-const STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
-const CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
-
-/// The maximum size of a call's metadata, which holds only a few names and a trace context.
-const HEADERS_BYTES_MAX: u32 = 16 * 1024;
 
 /// Returns all current and upcoming problems with the settings and the files that they name.
 pub fn check_files(settings: &Settings) -> Vec<Finding> {
@@ -544,112 +535,6 @@ impl Node {
             watches: okno_infra::shares::Shares::new(clients.watches_max, 1),
             stop: self.stop.clone(),
         })
-    }
-
-    fn serve_peers(
-        &self,
-        socket: TcpListener,
-        service: PeerService,
-        backend: &Arc<NodeBackend>,
-        middleware: Arc<MiddlewareState>,
-        stats: &Arc<ListenerMetrics>,
-    ) {
-        let _spawn_on_peer_threads = self.peer_threads.enter();
-        let limits = ListenerLimits {
-            // Each member needs two connection slots, because its old connection may still be closing.
-            connections_max: 64,
-            handshakes_max: 16,
-            handshake_timeout: self.settings.peers.handshake_timeout,
-        };
-        let incoming =
-            tls::accept(socket, self.sides.peers.clone(), limits, stats.clone(), self.stop_peers.clone());
-        // Log entries are streamed, so the windows are large enough to avoid waiting for a round trip.
-        let window = 8 * 1024 * 1024;
-        let server = Server::builder()
-            .layer(MiddlewareLayer(middleware))
-            .initial_stream_window_size(window)
-            .initial_connection_window_size(window)
-            // Each HTTP/2 frame costs the sender a system call, and the default of 16 KiB holds ten commits.
-            .max_frame_size(256 * 1024)
-            .max_connection_age(self.settings.peers.connection_age_max)
-            .http2_keepalive_interval(Some(Duration::from_secs(5)))
-            .http2_keepalive_timeout(Some(Duration::from_secs(5)))
-            .add_service(service)
-            .add_service(files::store::peer_service(backend.clone()))
-            .add_service(trail::peer_service(self.trail.clone()))
-            .serve_with_incoming_shutdown(incoming, self.stop_peers.clone().cancelled_owned());
-        self.tasks.spawn(async move {
-            if let Err(error) = server.await {
-                tracing::error!(%error, "the peers' listener ended");
-            }
-        });
-    }
-
-    async fn serve_clients(
-        &self,
-        socket: TcpListener,
-        backend: &Arc<NodeBackend>,
-        ops: &Arc<Ops>,
-        (multiplex, middleware): (MultiplexLayer, Arc<MiddlewareState>),
-        stats: &Arc<ListenerMetrics>,
-    ) -> Result<rpc::Router> {
-        let clients = &self.settings.clients;
-        let limits = ListenerLimits {
-            connections_max: clients.connections_max,
-            handshakes_max: clients.handshakes_max,
-            handshake_timeout: clients.handshake_timeout,
-        };
-        let incoming =
-            tls::accept(socket, self.sides.clients.clone(), limits, stats.clone(), self.stop_clients.clone());
-        let (reporter, health) = tonic_health::server::health_reporter();
-        self.tasks.spawn(report_health(middleware.phase.clone(), reporter, self.stop.clone()));
-        let reflection = || {
-            let mut builder = tonic_reflection::server::Builder::configure()
-                .register_encoded_file_descriptor_set(okno_proto::FILE_DESCRIPTOR_SET)
-                .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
-            // This is the client port, so reflection omits the peer services.
-            for name in rpc::service_names().chain(["grpc.health.v1.Health"]) {
-                builder = builder.with_service_name(name);
-            }
-            builder
-        };
-        let message_bytes_max = usize::try_from(clients.message_size_max.as_u64()).unwrap_or(usize::MAX);
-        let (reflection_v1, reflection_v1alpha) = (reflection().build_v1()?, reflection().build_v1alpha()?);
-        let mut routes = Routes::new(backend.shared(), message_bytes_max);
-        let sessions = middleware.sessions.as_ref().expect("clients have sessions");
-        okno_api::features::routes(&mut routes, sessions, &self.settings.web);
-        okno_api::features::access::routes(&mut routes, ops.callers.clone());
-        okno_api::features::offices::link::routes(&mut routes, self.offices.clone());
-        proofs::routes(&mut routes, self.notary.clone());
-        crate::features::backups::routes(&mut routes, self.backups.clone(), message_bytes_max);
-        crate::features::operations::routes(&mut routes, ops, self.home.clone());
-        let missing = routes.missing();
-        ensure!(missing.is_empty(), "these methods have no handler: {missing:?}");
-        let services = routes.finish(
-            tonic::service::Routes::new(health).add_service(reflection_v1).add_service(reflection_v1alpha),
-        );
-        let server = Server::builder()
-            .layer(multiplex)
-            .layer(OfficeProxyLayer { middleware: middleware.clone(), servers: self.offices.clone() })
-            .layer(MiddlewareLayer(middleware))
-            .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-            .max_concurrent_streams(clients.streams_per_connection_max)
-            .http2_max_header_list_size(HEADERS_BYTES_MAX)
-            .max_connection_age(clients.connection_age_max)
-            .http2_keepalive_interval(Some(Duration::from_secs(20)))
-            .http2_keepalive_timeout(Some(Duration::from_secs(10)))
-            .serve_with_incoming_shutdown(
-                services.clone(),
-                incoming,
-                self.stop_clients.clone().cancelled_owned(),
-            );
-        self.tasks.spawn(async move {
-            if let Err(error) = server.await {
-                tracing::error!(%error, "the clients' listener ended");
-            }
-        });
-        Ok(services)
     }
 
     /// Shuts the node down in the order that the module documentation describes.

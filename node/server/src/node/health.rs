@@ -1,8 +1,8 @@
 //! Sets up a node's metric sources, the health checks behind `/livez` and `/readyz`, and the checks of its surroundings.
 
 use super::{
-    APPLY_LAG_MAX, Arc, CATCHING_UP_MIN, Checks, DatabaseHome, Instant, ListenerMetrics, Metrics, Mutex,
-    Node, NodeBackend, NodePhase, Ops, Ordering, Proposer, Role, RowCounts, wiring,
+    APPLY_LAG_MAX, Arc, CATCHING_UP_MIN, Checks, DatabaseHome, Instant, Metrics, Mutex, Node, NodeBackend,
+    NodePhase, Ops, Ordering, Proposer, Role, RowCounts, wiring,
 };
 use crate::{
     metrics::{channels, row_counts, samples},
@@ -10,6 +10,7 @@ use crate::{
 };
 use okno_api::middleware::MiddlewareState;
 use okno_domain::command::Class;
+use okno_infra::tls::ListenerMetrics;
 use okno_infra::{alarms::kinds, metrics::Sample};
 use tokio::sync::watch;
 
