@@ -131,6 +131,7 @@ pub fn runtime_metrics(metrics: &RuntimeMetrics) -> Vec<(&'static str, f64)> {
         ("calls_unknown_total", metrics.gateway.unknown as f64),
         ("call_retries_total", metrics.gateway.retries as f64),
         ("background_budget", metrics.budget.rate as f64),
+        ("background_reference_seconds", metrics.budget.reference.as_secs_f64()),
         ("background_wait_seconds_total", metrics.budget.waited.as_secs_f64()),
         ("background_shed_total", metrics.budget.shed as f64),
         ("courier_in_flight", metrics.courier.in_flight as f64),

@@ -1,12 +1,11 @@
 //! The pure core of the budget. It spaces background work evenly at a rate, and steers that rate by the latency of
 //! interactive commands.
 //!
-//! The reference is the p99 of the commands that ran beside little background work, so no host needs tuning. A command
-//! that takes over 1.6 times the reference is slow and lowers the rate; any other raises it slightly. The factors balance
-//! when 0.7 % of the commands are slow, which keeps their p99 below twice the reference.
+//! A command that takes over 1.6 times the [`Reference`] is slow and lowers the rate; any other raises it slightly. The
+//! factors balance when 0.7 % of the commands are slow, which keeps their p99 below twice the reference.
 
-use super::BudgetMetrics;
-use std::{collections::VecDeque, time::Duration};
+use super::{BudgetMetrics, reference::Reference};
+use std::time::Duration;
 
 /// The bounds of the rate, in units a second. The minimum keeps background work from starving.
 const RATE_MIN: f64 = 50.0;
@@ -15,12 +14,10 @@ const RATE_MAX: f64 = 100_000.0;
 const RATE_START: f64 = 200.0;
 /// The time over which spending is averaged, in seconds.
 const AVERAGED_OVER: f64 = 0.25;
-/// All commands count towards the reference while less than this is spent.
+/// While less than this is spent, background work is not the cause of a slow command.
 const QUIET_SPENDING: f64 = 0.5 * RATE_MIN;
-/// While about the minimum is spent, one command in [`LOW_SAMPLING`] counts, so that a reference that has become too low
-/// corrects itself slowly.
+/// The reference may rise only while less than this is spent.
 const LOW_SPENDING: f64 = 1.2 * RATE_MIN;
-const LOW_SAMPLING: u64 = 8;
 /// The rate doubles at this interval once no interactive command has ended for [`IDLE_AFTER`].
 const DOUBLING_SECONDS: f64 = 0.25;
 const IDLE_AFTER: Duration = Duration::from_secs(1);
@@ -30,15 +27,6 @@ const GROWTH_INTERVAL: Duration = Duration::from_millis(100);
 /// A command that takes this many times the reference multiplies the rate by [`CUT`].
 const SLOW: f64 = 1.6;
 const CUT: f64 = 0.65;
-/// The reference is the median of the p99s of the last blocks of commands, so one stall of the disk does not set it.
-const BLOCK: usize = 200;
-const BLOCKS: usize = 7;
-/// The number of concurrent commands that count towards the reference. One burst would otherwise fill all blocks with
-/// its queueing times, and a backlog that follows would not be slowed down.
-const CONCURRENT_SAMPLES_MAX: u32 = 8;
-/// The reference until enough commands have been measured, and its minimum.
-const REFERENCE_START: Duration = Duration::from_millis(25);
-const REFERENCE_MIN: Duration = Duration::from_micros(1_500);
 /// The unused budget that is carried over, as a time. It absorbs the jitter of callers that pace themselves.
 const CARRIED_OVER: Duration = Duration::from_millis(20);
 
@@ -52,13 +40,7 @@ pub(super) struct Controller {
     spent_until: Duration,
     updated: Duration,
     last_command: Option<Duration>,
-    commands: u64,
-    reference: Duration,
-    /// The latencies of the incomplete block, and the p99s of the last complete ones.
-    block: Vec<Duration>,
-    p99s: VecDeque<Duration>,
-    /// The end of a sampled command, and the number of sampled commands that were running then.
-    concurrent: (Duration, u32),
+    reference: Reference,
     pub metrics: BudgetMetrics,
 }
 
@@ -70,11 +52,7 @@ impl Default for Controller {
             spent_until: Duration::ZERO,
             updated: Duration::ZERO,
             last_command: None,
-            commands: 0,
-            reference: REFERENCE_START,
-            block: Vec::new(),
-            p99s: VecDeque::new(),
-            concurrent: (Duration::ZERO, 0),
+            reference: Reference::default(),
             metrics: BudgetMetrics::default(),
         }
     }
@@ -84,6 +62,10 @@ impl Controller {
     pub fn rate(&mut self, now: Duration) -> f64 {
         self.advance(now);
         self.rate
+    }
+
+    pub const fn reference(&self) -> Duration {
+        self.reference.get()
     }
 
     pub fn reserve(&mut self, now: Duration, units: f64, within: Duration) -> Option<Duration> {
@@ -103,11 +85,11 @@ impl Controller {
         self.advance(now);
         let gap = self.last_command.replace(now).map_or(Duration::ZERO, |last| now.saturating_sub(last));
         let (latency, quiet) = (now.saturating_sub(began), self.spending < QUIET_SPENDING);
-        self.commands += 1;
-        if quiet || (self.spending < LOW_SPENDING && self.commands.is_multiple_of(LOW_SAMPLING)) {
-            self.add_sample(began, latency);
-        }
-        if quiet || latency <= self.reference.mul_f64(SLOW) {
+        self.reference.add(latency, if self.spending < LOW_SPENDING { gap } else { Duration::ZERO });
+        if !quiet && !self.reference.is_measured() {
+            // A node that becomes the leader during a backlog must first see commands beside little of it.
+            self.rate = RATE_MIN;
+        } else if quiet || latency <= self.reference().mul_f64(SLOW) {
             let steps = gap.min(IDLE_AFTER).div_duration_f64(GROWTH_INTERVAL).max(1.0);
             self.rate = (self.rate * (1.0 + GROWTH * steps)).min(RATE_START.max(2.0 * self.spending));
         } else {
@@ -132,25 +114,6 @@ impl Controller {
                 (self.rate * ((now - idle_from).as_secs_f64() / DOUBLING_SECONDS).exp2()).min(RATE_MAX);
         }
         self.updated = now;
-    }
-
-    fn add_sample(&mut self, began: Duration, latency: Duration) {
-        match &mut self.concurrent {
-            (at, _) if began >= *at => self.concurrent = (began + latency, 1),
-            (_, CONCURRENT_SAMPLES_MAX) => return,
-            (_, count) => *count += 1,
-        }
-        self.block.push(latency);
-        if self.block.len() < BLOCK {
-            return;
-        }
-        if self.p99s.len() == BLOCKS {
-            self.p99s.pop_front();
-        }
-        self.p99s.push_back(*self.block.select_nth_unstable(BLOCK * 99 / 100).1);
-        self.block.clear();
-        let mut p99s = Vec::from(self.p99s.clone());
-        self.reference = REFERENCE_MIN.max(*p99s.select_nth_unstable((self.p99s.len() - 1) / 2).1);
     }
 }
 
@@ -211,8 +174,7 @@ mod tests {
     fn one_stall_does_not_raise_the_reference() {
         let mut host = Host::calibrated();
         host.run(1, false, |_| Some(10));
-        host.run(2, false, |_| Some(2));
-        assert_eq!(host.controller.reference, 2 * MS);
+        assert_eq!(host.controller.reference(), 2 * MS);
     }
 
     #[test]
@@ -223,8 +185,32 @@ mod tests {
             host.controller.observe(began, host.now + (100 + command) * MS);
         }
         host.now += 6_100 * MS;
-        assert_eq!(host.controller.reference, 2 * MS);
+        assert!(host.controller.reference() < 2 * MS + MS / 50);
         assert!(host.run(2, true, |_| Some(9)) < 70);
+    }
+
+    /// Returns the latency of a host on which commands slow down evenly with the rate, to twice their time at 300.
+    fn gradual(rate: f64) -> Option<u32> {
+        Some(2 + (rate / 150.0) as u32)
+    }
+
+    #[test]
+    fn a_backlog_after_a_rush_of_clerks_still_yields() {
+        let mut host = Host::calibrated();
+        host.run(60, false, |_| Some(10));
+        assert!((150..=300).contains(&host.run(60, true, gradual)));
+    }
+
+    #[test]
+    fn a_leader_that_is_elected_during_a_backlog_yields_too() {
+        assert!((150..=300).contains(&Host::default().run(60, true, gradual)));
+    }
+
+    #[test]
+    fn a_long_backlog_does_not_raise_the_reference() {
+        let mut host = Host::calibrated();
+        host.run(3_600, true, gradual);
+        assert_eq!(host.controller.reference(), 2 * MS);
     }
 
     #[test]
@@ -241,7 +227,7 @@ mod tests {
 
     #[test]
     fn a_host_that_has_become_slower_gets_a_new_reference() {
-        assert!(Host::calibrated().run(120, true, |_| Some(9)) > 1_000);
+        assert!(Host::calibrated().run(1_000, true, |_| Some(9)) > 1_000);
     }
 
     #[test]

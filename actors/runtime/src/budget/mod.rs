@@ -6,6 +6,7 @@
 
 mod controller;
 mod priority;
+mod reference;
 
 pub use priority::Priority;
 
@@ -26,6 +27,8 @@ pub struct Budget {
 pub struct BudgetMetrics {
     /// The budget in units a second. An imported case is one unit.
     pub rate: u64,
+    /// The estimated p99 of interactive commands without background work.
+    pub reference: Duration,
     /// The total time that background work has waited.
     pub waited: Duration,
     /// The number of background commands that were refused.
@@ -68,6 +71,6 @@ impl Budget {
     pub fn metrics(&self) -> BudgetMetrics {
         let mut controller = self.controller.lock();
         let rate = controller.rate(self.epoch.elapsed()) as u64;
-        BudgetMetrics { rate, ..controller.metrics }
+        BudgetMetrics { rate, reference: controller.reference(), ..controller.metrics }
     }
 }

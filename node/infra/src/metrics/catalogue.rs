@@ -201,6 +201,7 @@ described! {
     Gauge "okno_queue_windows" "Windows that are open, on a break or unattended, across all offices";
     Counter "okno_runtime_activations_total" "Entities loaded into memory";
     Gauge "okno_runtime_background_budget" "Units of background work that the leader admits each second: 50 to 100,000";
+    Gauge "okno_runtime_background_reference_seconds" "The p99 of interactive commands without background work, as the leader estimates it";
     Counter "okno_runtime_background_shed_total" "Background commands refused to leave room for interactive ones";
     Counter "okno_runtime_background_wait_seconds_total" "Time that background work has waited for the budget";
     Counter "okno_runtime_call_retries_total" "Calls retried within the node";
