@@ -44,13 +44,16 @@ pub fn run_low<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     })
 }
 
+/// Lets waking threads preempt `thread`, which keeps its share of the processor.
 #[allow(unsafe_code)]
-fn lengthen_slice(thread: libc::id_t) {
+pub fn lengthen_slice(thread: libc::id_t) {
+    // SAFETY: the call takes only integers. It fails only for a thread that has exited, and then so does the next.
+    let nice = unsafe { libc::getpriority(libc::PRIO_PROCESS, thread) };
     let attributes = libc::sched_attr {
         size: size_of::<libc::sched_attr>() as u32,
         sched_policy: libc::SCHED_OTHER as u32,
         sched_flags: 0,
-        sched_nice: NICE,
+        sched_nice: nice,
         sched_priority: 0,
         sched_runtime: SLICE_NS,
         sched_deadline: 0,

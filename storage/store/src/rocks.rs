@@ -290,7 +290,7 @@ impl RocksEngine {
             let family = db.cf_handle(cf.name()).expect("every family is opened with the database");
             db.set_options_cf(family, &[NEVER_REWRITTEN]).map_err(engine_error)?;
         }
-        threads::lower_compaction_priority();
+        threads::lower_priorities();
         Ok(Self::of(db, cache, path))
     }
 

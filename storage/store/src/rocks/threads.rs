@@ -1,27 +1,30 @@
-//! Lowers the priority of RocksDB's compaction threads.
+//! Lowers the priority of RocksDB's background threads.
 //!
 //! All members write the same data, so they compact at the same time. On hosts with few cores, that can stall
-//! every write for a second or more. Flushes keep their priority, because writes wait for them.
+//! every write for a second or more. Flushes keep their share of the processor, because writes wait for them, but a
+//! command's threads may preempt them.
 
 use crate::priority;
 use std::path::Path;
 
-/// The name prefix of RocksDB's compaction threads.
+/// The name prefixes of RocksDB's threads.
 const COMPACTIONS: &str = "rocksdb:low";
+const FLUSHES: &str = "rocksdb:high";
 
-/// Lowers the priority of this process's compaction threads, and returns how many were lowered.
-pub fn lower_compaction_priority() -> usize {
-    let Ok(tasks) = std::fs::read_dir("/proc/self/task") else { return 0 };
-    let compacts = |task: &Path| {
-        std::fs::read_to_string(task.join("comm")).is_ok_and(|name| name.starts_with(COMPACTIONS))
-    };
-    let threads = tasks.flatten().map(|task| task.path()).filter(|task| compacts(task));
-    threads.filter(|task| lower(task)).count()
+/// Makes this process's compactions and flushes yield to commands.
+pub fn lower_priorities() {
+    for thread in threads(COMPACTIONS) {
+        priority::lower(thread);
+    }
+    threads(FLUSHES).for_each(priority::lengthen_slice);
 }
 
-fn lower(task: &Path) -> bool {
-    let id = task.file_name().and_then(|name| name.to_str()).and_then(|name| name.parse().ok());
-    id.is_some_and(priority::lower)
+fn threads(pool: &str) -> impl Iterator<Item = libc::id_t> {
+    let in_pool = move |task: &Path| {
+        std::fs::read_to_string(task.join("comm")).is_ok_and(|name| name.starts_with(pool))
+    };
+    let tasks = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    tasks.filter(move |task| in_pool(&task.path())).filter_map(|task| task.file_name().to_str()?.parse().ok())
 }
 
 #[cfg(test)]
@@ -60,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn compactions_run_at_low_priority_and_flushes_do_not() {
+    fn compactions_run_at_low_priority_and_flushes_only_get_their_long_slice() {
         let root = tempfile::tempdir().expect("directory");
         let engine = RocksEngine::open(root.path().join("db"), &RocksOptions::default()).expect("opened");
         let nice_of = |pool: &str| -> Vec<String> {
@@ -78,9 +81,18 @@ mod tests {
                 })
                 .collect()
         };
-        let (compactions, flushes) = (nice_of(COMPACTIONS), nice_of("rocksdb:high"));
+        let (compactions, flushes) = (nice_of(COMPACTIONS), nice_of(FLUSHES));
         assert!(!compactions.is_empty() && compactions.iter().all(|nice| *nice == "10"), "{compactions:?}");
         assert!(!flushes.is_empty() && flushes.iter().all(|nice| *nice != "10"), "{flushes:?}");
+        // Only Linux 6.12 and later store a thread's own slice. Earlier kernels show the default or none for both pools.
+        let slices_of = |pool| -> std::collections::BTreeSet<Option<String>> {
+            let slice = |thread| {
+                let text = std::fs::read_to_string(format!("/proc/self/task/{thread}/sched")).ok()?;
+                text.lines().find(|line| line.starts_with("se.slice")).map(str::to_owned)
+            };
+            threads(pool).map(slice).collect()
+        };
+        assert_eq!(slices_of(FLUSHES), slices_of(COMPACTIONS));
         drop(engine);
     }
 }
