@@ -3,7 +3,7 @@
 
 use crate::{
     clients, open_cases,
-    stats::{baseline, millis, paced, percentile, ratio, summary},
+    stats::{Worker, baseline, millis, paced, percentile, ratio, summary},
     timers::officers,
 };
 use okno_client::{Client, v1 as proto};
@@ -174,7 +174,10 @@ async fn cold_and_warm(cluster: &mut Cluster, cases: &[String]) -> Value {
 
 /// Runs the officers' load until `job` ends, and then alone. Returns both latencies.
 async fn beside(cluster: &Cluster, leader: u64, job: impl Future<Output = ()>) -> Value {
-    let (mut workers, done, began) = (officers(cluster, leader, 0), Cell::new(false), Instant::now());
+    let mut workers = officers(cluster, leader, 0);
+    // The baseline does not include the handshakes either.
+    futures::future::join_all(workers.iter_mut().map(Worker::turn)).await;
+    let (done, began) = (Cell::new(false), Instant::now());
     let load = async {
         let mut times = Vec::new();
         while !done.get() {
