@@ -6,6 +6,7 @@
 //! test compares it with a running node's output.
 
 pub mod catalogue;
+mod process;
 
 use self::catalogue::Kind;
 use prometheus::{
@@ -136,7 +137,7 @@ pub struct Metrics {
 impl Metrics {
     pub fn new() -> prometheus::Result<Self> {
         let registry = Registry::new();
-        registry.register(Box::new(prometheus::process_collector::ProcessCollector::for_self()))?;
+        registry.register(Box::new(process::Process::new()))?;
         Ok(Self { registry, sources: Vec::new() })
     }
 
