@@ -233,7 +233,9 @@ impl DiskTask {
 
     fn report_slow(&self, slow: bool, appends: u64) {
         self.metrics.slow.store(slow, Relaxed);
-        let reason = || format!("an append took too long within the last minute; {appends} since the start");
+        // The count excludes an append that is still running, which may be the only slow one.
+        let reason =
+            || format!("an append took too long within the last minute; {} since the start", appends.max(1));
         self.alarms.set(kinds::DISK_SLOW, slow.then(reason));
     }
 
