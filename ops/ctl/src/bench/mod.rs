@@ -87,7 +87,7 @@ pub struct BenchArgs {
     /// Spread writes as well as reads over all nodes
     #[arg(long, conflicts_with = "leader_only")]
     pub spread: bool,
-    /// Open this many cases first and cycle through all of them, instead of four per client
+    /// Open this many cases first and cycle through all of them; a run that needs more opens four per client
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
     pub cases: Option<u32>,
     /// Run the same load against these etcd members instead, using the same certificates

@@ -289,7 +289,8 @@ pub enum Command {
     /// Show, promote and rehearse the warm standby at a second site; works on the backup target
     #[command(subcommand)]
     Standby(standby::StandbyCommand),
-    /// Benchmark the cluster through its public API
+    /// Benchmark the cluster through its public API; the made-up cases stay in an office's work list, so
+    /// use a trial cluster
     Bench(bench::BenchArgs),
     /// Turn the only surviving member into a single-node cluster; works offline on its data directory
     Recover(recover::RecoverArgs),
