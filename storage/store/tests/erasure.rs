@@ -155,3 +155,23 @@ fn a_purge_leaves_no_erased_byte_in_the_database_directory() {
     assert_eq!(engine.get(Cf::Log, &keys::log(2)).expect("reads"), None);
     assert_eq!(open(Arc::new(engine)).reader().view().digest().expect("reads"), digest);
 }
+
+#[test]
+fn a_purge_whose_compaction_runs_out_of_space_fails() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let engine = RocksEngine::open(folder.path(), &RocksOptions::default()).expect("opens");
+    for value in [SECRET, "erased"] {
+        let mut batch = Batch::default();
+        batch.put(Cf::Log, keys::log(2).to_vec(), value.as_bytes().to_vec());
+        engine.write(batch, Sync::Yes).expect("writes");
+        engine.flush().expect("flushes");
+    }
+    // Files are numbered consecutively, so the compaction writes its table to a device that is always full.
+    let files = std::fs::read_dir(folder.path()).expect("lists").map(|file| file.expect("an entry").path());
+    let last =
+        files.filter_map(|file| file.file_stem()?.to_str()?.parse::<u64>().ok()).max().expect("tables");
+    std::os::unix::fs::symlink("/dev/full", folder.path().join(format!("{:06}.sst", last + 1)))
+        .expect("a link");
+    let error = engine.purge().expect_err("the secret is still in a table").to_string();
+    assert!(error.contains("2 of 2 tables were not rewritten"), "{error}");
+}

@@ -5,9 +5,12 @@
 
 use super::{MIB, Shared, engine_error};
 use crate::{engine::Cf, error::StorageError};
-use rocksdb::{BottommostLevelCompaction, CompactOptions};
+use rocksdb::{BottommostLevelCompaction, CompactOptions, DEFAULT_COLUMN_FAMILY_NAME, LiveFile};
 use std::{
-    fs,
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    os::fd::AsRawFd,
+    path::Path,
     time::{Duration, Instant},
 };
 
@@ -31,12 +34,14 @@ pub(super) fn run(shared: &Shared) -> Result<(), StorageError> {
     for cf in Cf::ALL {
         shared.db.flush_cf(shared.family(cf)).map_err(engine_error)?;
     }
+    let io = |source| StorageError::Io { path: shared.path.clone(), source };
+    let old = shared.db.live_files().map_err(engine_error)?;
+    expect_room(&old, free_bytes(&shared.path).map_err(io)?)?;
     for cf in Cf::ALL {
         shared.db.compact_range_cf_opt(shared.family(cf), None::<&[u8]>, None::<&[u8]>, &options);
     }
-    // A compaction reports its failure only as the database's background error, which also fails these writes.
+    expect_rewritten(shared, &old)?;
     replace_manifest(shared, &options)?;
-    let io = |source| StorageError::Io { path: shared.path.clone(), source };
     for entry in fs::read_dir(&shared.path).map_err(io)? {
         let entry = entry.map_err(io)?;
         if entry.file_name().to_string_lossy().starts_with("LOG.old") {
@@ -44,6 +49,52 @@ pub(super) fn run(shared: &Shared) -> Result<(), StorageError> {
         }
     }
     Ok(())
+}
+
+/// Fails unless the largest family fits on the disk a second time, because its old tables go only after the new ones
+/// are complete.
+fn expect_room(tables: &[LiveFile], free: u64) -> Result<(), StorageError> {
+    let mut families = BTreeMap::<&str, u64>::new();
+    for table in tables {
+        *families.entry(&table.column_family_name).or_default() += table.size as u64;
+    }
+    match families.into_values().max() {
+        Some(needed) if needed > free => {
+            let [needed, free] = [needed, free].map(okno_settings::ByteSize);
+            Err(StorageError::Engine(format!(
+                "the purge needs {needed} of free space, and the disk has {free}"
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
+#[allow(unsafe_code)]
+fn free_bytes(folder: &Path) -> io::Result<u64> {
+    let folder = fs::File::open(folder)?;
+    // SAFETY: the struct consists of integers, for which zero is valid.
+    let mut found: libc::statvfs = unsafe { std::mem::zeroed() };
+    // SAFETY: the descriptor is open, and the call writes only to the struct.
+    match unsafe { libc::fstatvfs(folder.as_raw_fd(), &raw mut found) } {
+        0 => Ok(found.f_bavail.saturating_mul(found.f_frsize)),
+        _ => Err(io::Error::last_os_error()),
+    }
+}
+
+/// Fails if one of the `old` tables is still live. RocksDB's C API drops a compaction's status, and a compaction that
+/// runs out of space does not fail later writes.
+fn expect_rewritten(shared: &Shared, old: &[LiveFile]) -> Result<(), StorageError> {
+    let with_data = old.iter().filter(|table| table.column_family_name != DEFAULT_COLUMN_FAMILY_NAME);
+    let old: BTreeSet<&str> = with_data.map(|table| table.name.as_str()).collect();
+    let live = shared.db.live_files().map_err(engine_error)?;
+    match live.iter().filter(|table| old.contains(table.name.as_str())).count() {
+        0 => Ok(()),
+        left => Err(StorageError::Engine(format!(
+            "{left} of {} tables were not rewritten and may hold erased data: check the free space and {}",
+            old.len(),
+            shared.path.join("LOG").display()
+        ))),
+    }
 }
 
 /// Waits until no view is older than this call, because a compaction keeps what a view can see.
