@@ -65,6 +65,9 @@ pub struct RestoreArgs {
     /// Do not verify the backup's programs and settings, so that a damaged one does not prevent the restore
     #[arg(long)]
     skip_software: bool,
+    /// Restore up to a gap in the archive, and lose everything after it
+    #[arg(long)]
+    accept_loss: bool,
     /// Only rehearse: write nothing to the target. The new nodes must never do real work or get the real
     /// target, bucket or connectors; `okno-chaos live restore` uses this flag
     #[arg(long)]
@@ -139,6 +142,7 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
         members,
         into: args.to,
         skip_software: args.skip_software,
+        accept_loss: args.accept_loss,
     };
     let warnings = if args.rehearsal { Vec::new() } else { restore_warnings(&Site(folder.clone()).read()?) };
     let bar = Bar::new(format);
@@ -171,6 +175,7 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "blobs": restored.blobs,
                 "blobs_in_bucket": restored.in_bucket,
                 "archive_ended": restored.archive_ended,
+                "entries_lost": restored.lost,
                 "erasures_pending": !restored.erasures.is_empty(),
                 "erasures": restored.erasures,
                 "dropped": dropped,
@@ -190,7 +195,12 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 ("digest", hex::encode(restored.digest)),
                 ("new cluster", format!("{}, generation {}", restored.cluster, restored.generation)),
             ]));
-            if restored.archive_ended {
+            if restored.lost > 0 {
+                output::line(&format!(
+                    "LOST: {} later entries, because the archive has a gap",
+                    restored.lost
+                ));
+            } else if restored.archive_ended {
                 output::line("the archive ends before the moment asked for: what came between is not in it");
             }
             if let Some((dropped, (_, directory))) = dropped.as_ref().zip(plan.into.first()) {

@@ -117,6 +117,12 @@ impl Manifest {
         format!("{day}T{time}Z-{index}")
     }
 
+    /// Returns true if a name has the form that [`Self::id_of`] gives.
+    pub fn is_id(name: &str) -> bool {
+        let shape = name.replace(|letter: char| letter.is_ascii_digit(), "0");
+        shape.strip_prefix("00000000T000000Z-0").is_some_and(|rest| rest.bytes().all(|digit| digit == b'0'))
+    }
+
     /// Returns the contents of the manifest file and of its checksum file.
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut text = serde_json::to_vec_pretty(self).expect("plain values have a JSON form");

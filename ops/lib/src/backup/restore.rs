@@ -95,6 +95,8 @@ pub struct Plan<'a> {
     /// True if the programs and settings are not verified. All backups share them, so one damaged file would otherwise
     /// prevent every restore.
     pub skip_software: bool,
+    /// True if the restore may stop at a gap in the archive before it reaches `until`.
+    pub accept_loss: bool,
 }
 
 /// The result of a successful restore.
@@ -126,6 +128,8 @@ pub struct Restored {
     pub in_bucket: u64,
     /// True if the archive ends before the requested time, so that any changes in between are missing.
     pub archive_ended: bool,
+    /// The number of entries that are lost because the restore stopped at a gap in the archive.
+    pub lost: u64,
     /// The numbers of records in the target's ledger that the restored data may still hold, by the cluster that erased
     /// them. The nodes erase them again before they serve.
     pub erasures: BTreeMap<Uuid, usize>,
@@ -258,6 +262,8 @@ fn prepare(
     let engine = RocksEngine::open(work, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mut state = StateStore::open(shared, no_genesis())?;
+    // The end is read first, because a running archiver moves it.
+    let end = archive::last_segment(plan.folder, manifest.generation, 0)?.map_or(0, |name| name.to);
     let reached = replay(plan, manifest, &mut state, observer)?;
     observer.step("digest")?;
     observer.progress(Phase::Digest, 0, 0);
@@ -270,13 +276,27 @@ fn prepare(
     let archive_ended = match plan.until {
         Until::End | Until::Backup => false,
         Until::Index(requested) if index < requested => {
+            let gap = if end > index { "; it continues after a gap" } else { "" };
             return Err(BackupError::Refused(format!(
-                "the archive reaches to entry {index}, {requested} was asked for"
+                "the archive reaches to entry {index}, {requested} was asked for{gap}"
             )));
         }
         Until::Index(_) => false,
         Until::Time(_) => reached == Reached::End,
     };
+    let lost = match plan.until {
+        Until::End | Until::Time(_) if reached == Reached::End => end.saturating_sub(index),
+        _ => 0,
+    };
+    if lost > 0 && !plan.accept_loss {
+        return Err(BackupError::Refused(format!(
+            "the archive has a gap after entry {index} ({}), so entries {} to {end} cannot be restored. Put the missing \
+             segment back into {}, or pass --accept-loss to restore up to the gap",
+            super::format_time(time_ms),
+            index + 1,
+            plan.folder.archive(manifest.generation).display()
+        )));
+    }
     let claimed = if rehearsal {
         generation::next(plan.folder, manifest.generation)?
     } else {
@@ -298,6 +318,7 @@ fn prepare(
         blobs,
         in_bucket,
         archive_ended,
+        lost,
         erasures: BTreeMap::new(),
     })
 }
@@ -306,7 +327,7 @@ fn prepare(
 enum Reached {
     /// Replay stopped at an entry beyond the requested point.
     Limit,
-    /// Replay reached the end of the archive.
+    /// Replay reached the end of the archive, or a gap in it.
     End,
 }
 

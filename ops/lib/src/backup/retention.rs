@@ -185,7 +185,9 @@ fn remove_objects(
         .flat_map(|m| m.files().map(|f| objects::path(folder, &m.recipients_name, m.encrypted(), &f.sha256)))
         .collect();
     for (path, size) in folder.medium().sizes(&folder.objects())? {
-        if needed.contains(&path) {
+        // An object is named by its SHA-256. Other files are not Okno's.
+        let name = path.file_stem().unwrap_or_default().as_encoded_bytes();
+        if needed.contains(&path) || hex::decode_to_slice(name, &mut [0; 32]).is_err() {
             continue;
         }
         observer.step("object removed")?;

@@ -20,7 +20,7 @@
 pub use super::lock::WorkLock;
 use super::{
     BackupError,
-    manifest::{FILE, SUM},
+    manifest::{FILE, Manifest, SUM},
     medium::Medium,
 };
 use crate::volume;
@@ -264,12 +264,17 @@ impl Folder {
     }
 
     /// Returns the ids of the backups, oldest first. In a bucket, a backup exists for as long as its manifest does.
+    /// Other names are ignored, because file servers and desktops add their own, such as `@eaDir`.
     pub fn backup_ids(&self) -> Result<Vec<String>, BackupError> {
-        if !self.medium.is_bucket() {
-            return names(&self.backups());
-        }
-        let manifests = self.medium.sizes(&self.backups())?.into_keys().filter(|path| path.ends_with(FILE));
-        Ok(manifests.filter_map(|path| Some(path.parent()?.file_name()?.to_str()?.to_owned())).collect())
+        let mut ids = if self.medium.is_bucket() {
+            let manifests =
+                self.medium.sizes(&self.backups())?.into_keys().filter(|path| path.ends_with(FILE));
+            manifests.filter_map(|path| Some(path.parent()?.file_name()?.to_str()?.to_owned())).collect()
+        } else {
+            names(&self.backups())?
+        };
+        ids.retain(|name| Manifest::is_id(name));
+        Ok(ids)
     }
 
     /// Deletes a backup's manifest. Its files then belong to no backup, and pruning removes them afterwards.

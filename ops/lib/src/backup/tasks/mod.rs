@@ -372,7 +372,7 @@ impl<N: Node> BackupTasks<N> {
     /// Takes a backup and then prunes.
     ///
     /// For a scheduled backup, `unless_newer` is the id of the newest known backup, or empty if there is
-    /// none. If the target has a newer one, another node has done the work in the meantime, and this returns
+    /// none. If the target has a newer readable one, another node has done the work in the meantime, and this returns
     /// `None`.
     fn run(
         &self,
@@ -385,9 +385,8 @@ impl<N: Node> BackupTasks<N> {
         let holder = format!("node {}, process {}", info.node, std::process::id());
         let mut lock = folder.lock_exclusive(Work::Backup, &holder)?;
         if let Some(known) = unless_newer {
-            let newest = folder.backup_ids()?.pop();
-            if newest.is_some_and(|newest| newest.as_str() > known) {
-                self.refresh(folder)?;
+            self.refresh(folder)?;
+            if self.state().newest.as_ref().is_some_and(|newest| newest.id.as_str() > known) {
                 return Ok(None);
             }
         }

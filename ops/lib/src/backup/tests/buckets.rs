@@ -282,3 +282,34 @@ fn a_directory_goes_on_while_the_bucket_beside_it_fails() {
     let (retained, alarm) = turn();
     assert!(retained == 25 && !alarm.contains("bucket"), "{retained} {alarm}");
 }
+
+#[test]
+fn foreign_names_and_unreadable_backups_stop_no_work_on_a_share() {
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(5);
+    let (first, folder) = (fixture.take(), fixture.folder());
+    fixture.node.grow(5);
+    fixture.archiver().turn(&fixture.node, &NoObserver).expect("archived");
+    let all: Vec<_> = walkdir::WalkDir::new(fixture.target.root()).into_iter().flatten().collect();
+    for one in all.iter().filter(|one| one.file_type().is_dir()) {
+        fs::create_dir(one.path().join("@eaDir")).expect("created");
+        fs::write(one.path().join(".DS_Store"), "x").expect("written");
+    }
+    fs::create_dir(folder.backups().join(format!("{} - копия", first.id))).expect("created");
+    assert_eq!(fixture.restore(Until::End, "out").expect("restored").digest, fixture.node.digest());
+    fixture.verify(&first.id).expect("whole");
+    let lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
+    let pruned =
+        prune(&folder, &lock, &BackupSection::default().policy(), false, &NoObserver).expect("pruned");
+    assert_eq!((pruned.held_by, pruned.objects), (None, 0));
+    drop(lock);
+
+    fs::create_dir(folder.backups().join("29990101T000000Z-1")).expect("created");
+    let (target, info, index) = (fixture.target.root().to_owned(), fixture.info(), fixture.node.index());
+    let settings =
+        BackupSection { target, same_medium: true, every: Duration::from_nanos(1), ..Default::default() };
+    let node = Arc::new(Mutex::new(fixture.node));
+    let lone = Lone { node, info, alarms: Alarms::default(), retained: Arc::default() };
+    Targets::new(lone, &settings).expect("valid settings").each()[0].check();
+    assert_eq!(manifest::readable(&folder).expect("listed").last().map(|newest| newest.index), Some(index));
+}

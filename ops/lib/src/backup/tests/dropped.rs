@@ -24,6 +24,7 @@ fn reviewed(fixture: &Fixture, until: Until, into: &str) -> Option<(u64, u64, Op
         members: members(),
         into,
         skip_software: false,
+        accept_loss: false,
     };
     let mut review = |histories: Histories, list: &mut dyn Write| {
         seen = Some((

@@ -247,6 +247,7 @@ impl Fixture {
             members: members(),
             into: (1..=3).map(|id| (id, self.root.join(into).join(id.to_string()))).collect(),
             skip_software: false,
+            accept_loss: false,
         };
         restore(&plan, &NoObserver)
     }

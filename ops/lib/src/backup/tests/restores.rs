@@ -20,6 +20,7 @@ fn an_interrupted_restore_is_no_node_and_can_be_begun_again() {
             members: members(),
             into: vec![(1, into.join("1")), (2, into.join("2"))],
             skip_software: false,
+            accept_loss: false,
         };
         match restore(&plan, &StopAt::new(steps)) {
             Ok(restored) => {
@@ -62,6 +63,7 @@ fn a_damaged_program_does_not_keep_the_data_from_being_restored() {
         members: members(),
         into: vec![(1, fixture.root.join("out/1"))],
         skip_software: true,
+        accept_loss: false,
     };
     assert_eq!(restore(&plan, &NoObserver).expect("restored").digest, fixture.node.digest());
 }
@@ -82,6 +84,7 @@ fn restores_are_refused_before_anything_is_read_when_their_plan_is_wrong() {
             members,
             into,
             skip_software: false,
+            accept_loss: false,
         };
         restore(&plan, &NoObserver).expect_err("must be refused").to_string()
     };
@@ -105,4 +108,41 @@ fn restores_are_refused_before_anything_is_read_when_their_plan_is_wrong() {
     ] {
         assert_eq!(text.parse::<Until>().ok(), expected, "{text}");
     }
+}
+
+#[test]
+fn a_restore_stops_at_a_gap_only_if_the_loss_is_accepted() {
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(5);
+    fixture.take();
+    for _ in 0..3 {
+        fixture.node.grow(10);
+        fixture.archiver().turn(&fixture.node, &NoObserver).expect("archived");
+    }
+    let folder = fixture.folder();
+    let segments = archive::segments(&folder, 1).expect("listed");
+    fs::remove_file(folder.archive(1).join(segments[1].text())).expect("removed");
+    let (before, end) = (segments[0].to, fixture.node.index());
+    for until in [Until::End, Until::Time(i64::MAX)] {
+        let refused = fixture.restore(until, "out").expect_err("a gap").to_string();
+        assert!(refused.contains(&format!("entries {} to {end} cannot", before + 1)), "{refused}");
+        assert_eq!(names_in(&fixture.root.join("out/1")), [""; 0]);
+    }
+    assert!(fixture.restore(Until::Index(end), "out").expect_err("a gap").to_string().contains("a gap"));
+    assert_eq!(fixture.restore(Until::Index(before), "index").expect("it was asked for").lost, 0);
+    let plan = Plan {
+        folder: &folder,
+        backup: None,
+        until: Until::End,
+        identities: &fixture.identities,
+        cluster: Uuid::from_u128(77),
+        members: members(),
+        into: vec![(1, fixture.root.join("out/1"))],
+        skip_software: false,
+        accept_loss: true,
+    };
+    let restored = restore(&plan, &NoObserver).expect("restored");
+    assert_eq!((restored.index, restored.lost), (before, end - before));
+    fixture.take();
+    assert_eq!(fixture.restore(Until::End, "healed").expect("the gap is before the backup").index, end);
 }
