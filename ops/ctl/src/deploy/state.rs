@@ -3,11 +3,13 @@
 //! The playbooks keep their own records under `state/clusters/`.
 
 use super::{
+    inputs::Files,
     topology::{Topology, members},
+    tree,
     validate::recipients,
 };
-use anyhow::{Context as _, Result, anyhow};
-use okno_ops::backup::crypt::Identities;
+use anyhow::{Context as _, Result, anyhow, ensure};
+use okno_ops::backup::crypt::{Identities, Recipients};
 use std::{
     fs::{self, DirBuilder, File},
     io::ErrorKind,
@@ -76,16 +78,18 @@ impl State {
         if let Some(backup) = &topology.backup {
             sites.recipients = recipients(backup);
             if sites.recipients.is_empty() {
-                let path = self.root.join("backup.key");
-                if !path.exists() {
-                    notes.push(format!("copy {} to a safe: no backup opens without it", path.display()));
-                }
-                sites.recipients = self.key("backup.key")?.1;
+                sites.recipients = self.backup_recipients(notes)?;
             }
         }
         if let Some(standby) = &topology.standby {
             let standby_id = self.id(&format!("standby-of-{id}"))?;
             write(&self.root.join(format!("members-of-{standby_id}")), &members(&standby.nodes))?;
+            let path = self.root.join("standby.key");
+            ensure!(
+                path.exists() || !self.rendered()?.keys().any(|name| name.ends_with("/standby.key")),
+                "{} is missing, and the standby needs it to read the backups: put it back",
+                path.display()
+            );
             sites.standby = Some(StandbySite { id: standby_id, key: self.key("standby.key")?.0 });
         }
         // The key stays a recipient after a promotion, because other recipients would write every file again.
@@ -93,6 +97,46 @@ impl State {
             sites.recipients.extend(self.key("standby.key")?.1);
         }
         Ok(sites)
+    }
+
+    /// Returns the public keys of `backup.key`. They are also stored apart, so that the secret key can move to a safe.
+    fn backup_recipients(&self, notes: &mut Vec<String>) -> Result<Vec<String>> {
+        let (secret, public) = (self.root.join("backup.key"), self.root.join("backup.pub"));
+        if !secret.exists() {
+            if let Some(text) = read(&public)? {
+                let keys: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
+                ensure!(
+                    !keys.is_empty() && Recipients::parse(&keys).is_ok(),
+                    "{} holds no public key",
+                    public.display()
+                );
+                return Ok(keys);
+            }
+            // Release 98415a4 stored no public key.
+            ensure!(
+                !self.rendered()?.values().any(|content| names_recipients(content)),
+                "{} is missing, and a new key would replace the one that opens the backups. Put it back for one run, or \
+                 write its public key (age1…) into {}",
+                secret.display(),
+                public.display()
+            );
+            notes.push(format!("copy {} to a safe: no backup opens without it", secret.display()));
+        }
+        let keys = self.key("backup.key")?.1;
+        let text = keys.join("\n") + "\n";
+        ensure!(
+            read(&public)?.is_none_or(|former| former.split_whitespace().eq(&keys)),
+            "{} is not the key of these backups. To change the key, delete {}, and keep the former key for the earlier backups",
+            secret.display(),
+            public.display()
+        );
+        write(&public, &text)?;
+        Ok(keys)
+    }
+
+    /// Returns the files of the previous rendering.
+    fn rendered(&self) -> Result<Files> {
+        tree::read(&self.root.with_file_name(""))
     }
 
     fn id(&self, name: &str) -> Result<Uuid> {
@@ -117,6 +161,12 @@ impl State {
         write(&path, &text)?;
         Ok(text)
     }
+}
+
+/// Returns true if a file holds settings that encrypt backups.
+fn names_recipients(content: &[u8]) -> bool {
+    let settings = String::from_utf8_lossy(content).parse::<toml::Table>().unwrap_or_default();
+    settings.get("backup").is_some_and(|backup| backup.get("recipients").is_some())
 }
 
 /// Creates a directory that only its owner can enter.

@@ -112,6 +112,29 @@ fn rendering_again_changes_nothing_and_only_the_owner_reads_the_result() {
 }
 
 #[test]
+fn a_key_that_has_moved_to_the_safe_is_not_replaced() {
+    let region = Region::new();
+    region.render();
+    let (files, safe) = (region.files(), region.folder.path().join("safe"));
+    fs::rename(region.state("backup.key"), &safe).expect("moved");
+    assert_eq!(region.renew(60).changed, [""; 0]);
+    fs::copy(region.state("standby.key"), region.state("backup.key")).expect("another key");
+    assert!(region.refusal().contains("is not the key of these backups"));
+    fs::remove_file(region.state("backup.key")).expect("removed");
+    fs::write(region.state("backup.pub"), "").expect("emptied");
+    assert!(region.refusal().contains("holds no public key"));
+    // This is the state that release 98415a4 left.
+    fs::remove_file(region.state("backup.pub")).expect("removed");
+    assert!(region.refusal().contains("backup.key is missing"));
+    assert!(!region.state("backup.key").exists());
+    fs::rename(&safe, region.state("backup.key")).expect("put back");
+    assert_eq!(region.renew(60).changed, [""; 0]);
+    fs::rename(region.state("standby.key"), &safe).expect("moved");
+    assert!(region.refusal().contains("standby.key is missing"));
+    assert_eq!(region.files(), files);
+}
+
+#[test]
 fn a_mistake_is_named_with_its_line_and_nothing_is_written() {
     let region = Region::new();
     for (from, to, expected) in [
