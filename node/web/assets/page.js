@@ -191,7 +191,7 @@ async function send(form, button) {
     main?.classList.remove('sending');
     if (done && form.closest('#strip')) {
       // The strip is about to be redrawn: a second key press must not hit the old buttons.
-      later.delete('strip');
+      later.delete($('#strip'));
       setTimeout(() => delete form.dataset.busy, 1500);
     } else {
       delete form.dataset.busy;
@@ -388,6 +388,7 @@ document.addEventListener('input', (event) => {
     const personal = field.closest('[data-personal]');
     const answer = await (personal ? ask(field.dataset.find, posted(query)) : ask(`${field.dataset.find}?${query}`));
     const html = await answer.text();
+    await press;
     // 204 means no result yet. A scanner's Enter may have opened another page meanwhile.
     if (answer.status !== 200 || field.value !== typed || !field.isConnected) return;
     tell($(field.dataset.into), html);
@@ -410,6 +411,7 @@ document.addEventListener('input', (event) => {
     const answer = await ask('/reception/addresses', { method: 'POST', body: new URLSearchParams({ text }) });
     suggests = answer.status !== 204;
     const html = await answer.text();
+    await press;
     if (answer.status !== 200 || field.value !== typed || document.activeElement !== field) return;
     $('#suggested')?.remove();
     const list = Object.assign(document.createElement('div'), { id: 'suggested', innerHTML: html });
@@ -517,7 +519,8 @@ async function refresh() {
   if (document.visibilityState !== 'visible') return;
   for (const part of document.querySelectorAll('[data-refresh]')) {
     const answer = await fetch(part.dataset.refresh, { headers: quiet }).catch(() => {});
-    if (answer?.ok && part.isConnected) put(part.id, await answer.text());
+    const html = answer?.ok && await answer.text();
+    if (answer?.ok && part.isConnected) put(part.id, html);
     if (answer?.status === 401) return signIn(refresh);
   }
 }
@@ -536,10 +539,15 @@ async function follow(part) {
     if (html && part.isConnected) put(part.id, html);
   }
   // `data-then-page` also reloads the rest of the page, unless the user is working in it.
+  if (!part.isConnected || !part.hasAttribute('data-then-page')) return;
+  const path = location.pathname + location.search;
+  const answer = await ask(path);
+  const html = answer.ok && !answer.headers.has('okno-location') && await answer.text();
+  await press;
   const typed = [...document.querySelectorAll('main input, main textarea')].some((field) => field.value !== field.defaultValue);
-  if (!part.isConnected || !part.hasAttribute('data-then-page') || typed || $('main [aria-busy]')) return;
+  if (!html || !part.isConnected || typed || $('main [aria-busy]')) return;
   const top = scrollY;
-  await go(location.pathname + location.search, false);
+  show(html, path, false);
   scrollTo(0, top);
 }
 
@@ -552,21 +560,33 @@ function online(yes) {
   document.body.toggleAttribute('data-offline', !yes);
 }
 
-/** Deferred content for parts that are in use, by id. */
+/** While a pointer is down, a promise of its click. Content that changed or moved meanwhile would lose the click. */
+let press = null;
+let release;
+addEventListener('pointerdown', () => {
+  press ??= new Promise((done) => {
+    release = () => setTimeout(done);
+    // A menu of the browser can swallow the release.
+    setTimeout(done, 3000);
+  }).then(() => { press = null; flush(); });
+}, true);
+for (const kind of ['pointerup', 'pointercancel']) addEventListener(kind, () => release?.(), true);
+
+/** Deferred content for parts that are in use. The key is the element, because another page may have the same id. */
 const later = new Map();
 
-/** Updates a part. The update is deferred while the user fills in, presses or submits something in it. */
+/** Updates a part. The update is deferred during a press, and while the user fills in or submits something in it. */
 function put(place, html) {
   const part = document.getElementById(place);
+  later.delete(part);
   // A screen reader would repeat the text.
   if (!part || (part.getAttribute('role') === 'status' && part.innerHTML === html)) return;
   const at = part.contains(document.activeElement) && document.activeElement;
   const typing = at && at.closest('form')?.querySelector('input:not([type=hidden]), select, textarea');
-  if (typing || part.querySelector(':active, [aria-busy]')) {
-    later.set(place, html);
+  if (press || typing || part.querySelector(':active, [aria-busy]')) {
+    later.set(part, html);
     return;
   }
-  later.delete(place);
   const all = () => [...part.querySelectorAll('a, button, summary')];
   // The same button in the same row is the same one.
   const name = (one) => (one.closest('tr')?.id || '') + one.textContent;
@@ -579,7 +599,7 @@ function put(place, html) {
   }
 }
 
-const flush = () => setTimeout(() => later.forEach((html, place) => put(place, html)));
+const flush = () => setTimeout(() => [...later].forEach(([part, html]) => (part.isConnected ? put(part.id, html) : later.delete(part))));
 addEventListener('focusout', flush);
 addEventListener('pointerup', flush);
 

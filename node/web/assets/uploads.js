@@ -140,6 +140,7 @@ async function showUploaded() {
   const main = $('main');
   if (!$('[data-uploaded]', main)) return;
   const page = new DOMParser().parseFromString(await (await ask(location.pathname + location.search)).text(), 'text/html');
+  await press;
   // A page loaded meanwhile may predate the change.
   if (!main.isConnected) return showUploaded();
   for (const part of main.querySelectorAll('[data-uploaded]')) {
