@@ -5,10 +5,21 @@
 CACHE ?= $(if $(XDG_CACHE_HOME),$(XDG_CACHE_HOME),$(HOME)/.cache)/okno
 export CARGO_TARGET_DIR ?= $(CACHE)/target
 export CARGO_TERM_COLOR ?= auto
-# RocksDB, compiled once per host by `make setup`; every profile links to it. A set ROCKSDB_LIB_DIR is honoured.
+# Development builds link ready-made libraries from NATIVE (scripts/native.sh). A set ROCKSDB_LIB_DIR is honoured.
 ROCKSDB_VERSION := $(shell sed -n '/^name = "librocksdb-sys"$$/{n;s/^version = "\(.*\)"$$/\1/p;}' Cargo.lock)
-export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)$(if $(ROCKSDB_OPT_LEVEL),-O$(ROCKSDB_OPT_LEVEL))
-export ROCKSDB_STATIC ?= 1
+NATIVE := $(CACHE)/native/$(ROCKSDB_VERSION)
+export ROCKSDB_LIB_DIR ?= $(NATIVE)
+# By default, rustc runs thin link-time optimisation inside each optimised crate. The profile's key `lto` would also turn that
+# off, but cargo then recompiles the dependencies that build scripts share whenever other targets are selected.
+DEV_RUSTFLAGS := -Clto=off -Clink-arg=-Wl,-rpath,$(ROCKSDB_LIB_DIR)
+OWN_RUSTFLAGS := $(filter-out $(DEV_RUSTFLAGS),$(RUSTFLAGS))
+export RUSTFLAGS := $(strip $(OWN_RUSTFLAGS) $(DEV_RUSTFLAGS))
+ifneq ($(shell command -v apt-get),)
+export JEMALLOC_OVERRIDE := $(ROCKSDB_LIB_DIR)/libjemalloc_pic.a
+endif
+# Programs that are shipped or measured contain both libraries, compiled from their sources.
+ROCKSDB_SOURCE_BUILD := $(CACHE)/rocksdb/$(ROCKSDB_VERSION)
+FROM_SOURCE := env -u JEMALLOC_OVERRIDE RUSTFLAGS="$(OWN_RUSTFLAGS)" ROCKSDB_LIB_DIR="$(ROCKSDB_SOURCE_BUILD)" ROCKSDB_STATIC=1
 BIN := $(CARGO_TARGET_DIR)/debug
 DIST := $(CARGO_TARGET_DIR)/dist
 TOOLS := $(CACHE)/tools
@@ -26,13 +37,9 @@ COMPAT := $(TOOLS)/compat-$(COMPAT_VERSION)-$(TYPESCRIPT_VERSION)-$(CSS_TREE_VER
 FIREFOX_VERSIONS := 102 115
 GECKODRIVER_VERSION := 0.33
 FIREFOX_TESTS := test(/^browser::(day|kiosk|compatibility)::/)
-# These end-to-end tests restore or move whole sites. They do not fit into the hour of continuous integration.
-SITE_TESTS := binary(=e2e) & test(/^(operations::standby|operations::live::a_rehearsal|failures::recovery_kit|documents::bucket)/)
-# Neither do these journeys in a browser. `make e2e` and `make chromium` run them.
-JOURNEYS := blanks booking complex corrections documents editor foreigners forms handover import journeys officers offline \
-	pictures ratings region registers reports roles scanner scans site work
-JOURNEY_TESTS := $(foreach module,$(JOURNEYS),| test(/^browser::$(module)::/))
 PORTABLE := $(CARGO_TARGET_DIR)/portable
+# Development programs that run on other hosts.
+STANDALONE := $(CARGO_TARGET_DIR)/standalone
 newest = $$(ls -t $(CARGO_TARGET_DIR)/$(1) | head -n 1)
 NODE_DEB = $(call newest,debian/okno_*.deb)
 OFFICE_DEB = $(call newest,debian/okno-office_*.deb)
@@ -56,7 +63,15 @@ endif
 # All development builds use one profile and one feature set, so that each crate is compiled once. They contain the
 # mutants (injected bugs), which stay off until a test or drill selects one in `okno-faulty`. `make dist` has none.
 FAULTS := --features okno-node/test-faults,okno-chaos/mutants
-WORKSPACE := --locked --workspace $(FAULTS)
+FEATURES := $(FAULTS) --features okno-proto/used-stubs-only
+WORKSPACE := --locked --workspace $(FEATURES)
+# $(call only,CRATES) selects some crates, and reuses the build of the whole workspace (tests/features).
+only = --locked $(addprefix -p ,okno-features $(1)) $(FEATURES)
+DOCTESTS := okno-settings okno-domain
+UNOPTIMISED_TESTS := env RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh
+# End-to-end tests mostly wait, so more of them run than the host has cores (.config/nextest.toml).
+E2E_THREADS := --test-threads 6
+STAGE := bash scripts/stage.sh
 # Cargo enables the features that dev-dependencies need only if a test or an example is among the targets. This tiny
 # example makes a build of programs use the same dependencies as a build of tests.
 TEST_FEATURES := --example version
@@ -80,20 +95,26 @@ install-tool = micromamba create --yes --quiet --prefix $(1) --override-channels
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e test-extended check-sites check-deploy check-bucket check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers chromium firefox
-.PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
+	setup-test check e2e setup-source dist-node test-extended check-deploy check-bucket check-vips check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers chromium firefox
+.PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-setup check-install
 
 help: ## list the targets
-	@grep -E '^[a-z0-9 -]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
+	@awk -v groups='Run: run build env;Test: check e2e test;Before a commit: fmt lint docs test-extended' -f scripts/help.awk Makefile
 
 env: ## print shell exports: the PATH for the built programs, and the variables for running cargo directly
 	@echo 'export PATH="$(BIN):$$PATH"'
-	@echo 'export CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)" ROCKSDB_LIB_DIR="$(ROCKSDB_LIB_DIR)" ROCKSDB_STATIC=$(ROCKSDB_STATIC)'
+	@echo 'export CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)" ROCKSDB_LIB_DIR="$(ROCKSDB_LIB_DIR)" RUSTFLAGS="$(RUSTFLAGS)"'
+	@echo 'unset ROCKSDB_STATIC'
+	@$(if $(JEMALLOC_OVERRIDE),echo 'export JEMALLOC_OVERRIDE="$(JEMALLOC_OVERRIDE)"')
 
-setup: ## install what is needed to build and run Okno, and compile RocksDB once
+setup: ## install what is needed to build and run Okno
+	@command -v cargo >/dev/null || { echo "setup: cargo is missing. Install Rust 1.95 with rustup (https://rustup.rs)." >&2; exit 1; }
 	@sh scripts/setup.sh
-	@sh scripts/rocksdb.sh "$(ROCKSDB_LIB_DIR)"
+	@sh scripts/native.sh "$(ROCKSDB_LIB_DIR)" "$(ROCKSDB_SOURCE_BUILD)"
 	@sh scripts/checkout.sh "$(CARGO_TARGET_DIR)"
+
+setup-source: setup
+	@sh scripts/rocksdb.sh "$(ROCKSDB_SOURCE_BUILD)"
 
 setup-test: setup ## also install what the tests need: a browser, a spreadsheet, a mail server and more
 	@sh scripts/setup.sh test
@@ -101,43 +122,47 @@ setup-test: setup ## also install what the tests need: a browser, a spreadsheet,
 build: setup ## build every program in the development profile
 	cargo build $(WORKSPACE) --bins $(TEST_FEATURES)
 
-dist: setup ## build the programs that are shipped and measured, optimised
-	cargo build --locked --profile dist $(SHIPPED) --bins
+dist: setup-source ## build the programs that are shipped and measured, optimised
+	$(FROM_SOURCE) cargo build --locked --profile dist $(SHIPPED) --bins
+
+dist-node: setup-source ## build only an optimised `okno`, incrementally, for tuning
+	$(FROM_SOURCE) CARGO_INCREMENTAL=1 CARGO_PROFILE_DIST_CODEGEN_UNITS=16 cargo build --locked --profile dist $(SHIPPED) --bin okno
 
 run: setup ## start three nodes on loopback, run a demo that kills the leader, and serve the pages
 	cargo build $(WORKSPACE) --bin okno --bin okno-signer --bin okno-state --bin okno-smev $(TEST_FEATURES)
 	if [ -t 1 ]; then $(BIN)/okno dev; else $(BIN)/okno dev --once; fi
 
-check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check ONLY=<part of a test's name>
-	$(NEXTEST) nextest run $(WORKSPACE) --lib --test integration -E 'not binary_id(=okno-sim::integration)' $(ONLY)
+check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check CRATE=<such as web> ONLY=<part of a test's name>
+	$(UNOPTIMISED_TESTS) $(NEXTEST) nextest run $(ONLY) $(if $(CRATE),$(call only,$(addprefix okno-,$(CRATE:okno-%=%))) --tests,\
+		$(WORKSPACE) --lib --test integration -E 'not binary_id(=okno-sim::integration)')
 
 e2e test chromium firefox: export OKNO_AXE := $(AXE)
 e2e test: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
 e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
-	$(NEXTEST) nextest run $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
+	$(NEXTEST) nextest run $(WORKSPACE) --test e2e $(E2E_THREADS) $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
 
-# The end-to-end tests leave the processors idle half of the time, so the other tests are compiled beside them at the lowest
-# priority. nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
-test: setup-test $(NEXTEST) $(AXE) ## the tests (without check-sites and the long browser journeys), doctests, a minute of new simulator seeds, and three drills
-	cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
+# End-to-end tests sometimes leave the processors idle, so the other tests are compiled beside them at the lowest priority.
+# nextest gets a list of binaries, because it would otherwise wait for cargo's lock. A failed stage does not stop the others.
+test: setup-test $(NEXTEST) $(AXE) ## all tests, a minute of new simulator seeds, and three drills
+	$(STAGE) programs cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
-	RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
-		$(NEXTEST) nextest run --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not (($(SITE_TESTS)) $(JOURNEY_TESTS))'; status=$$?; wait; exit $$status
-	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'
-	cargo test $(WORKSPACE) --doc
-	$(BIN)/okno-chaos sim --for 60s --seeds 500
-	$(BIN)/okno-chaos drill $(DRILLS_CI)
+	@failed=; stage() { $(STAGE) "$$@" || failed="$$failed $$1"; }; \
+	$(STAGE) test-binaries $(UNOPTIMISED_TESTS) nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
+	stage end-to-end $(NEXTEST) nextest run --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json $(E2E_THREADS); \
+	wait; \
+	stage other-tests $(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'; \
+	stage doctests cargo test $(call only,$(DOCTESTS)) --doc; \
+	stage simulator $(BIN)/okno-chaos sim --for 60s --seeds 500; \
+	stage drills $(BIN)/okno-chaos drill $(DRILLS_CI); \
+	[ -z "$$failed" ] || { echo "test: these stages failed:$$failed" >&2; exit 1; }
 
-test-extended: check-sites chromium firefox check-bucket check-asterisk check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root, outside data or much time: check-sites, chromium, firefox, check-bucket, check-asterisk, check-packages, check-deploy, check-install, check-released, vectors, real-services
+test-extended: chromium firefox check-bucket check-vips check-asterisk check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
 
-check-sites: setup-test build $(NEXTEST) ## the end-to-end tests that restore or move whole sites
-	$(NEXTEST) nextest run $(WORKSPACE) --test e2e -E '$(SITE_TESTS)'
-
 chromium: setup-test build $(NEXTEST) $(AXE) ## the browser tests in the whole Chromium instead of its headless shell
-	OKNO_BROWSER=chromium $(NEXTEST) nextest run $(WORKSPACE) --test e2e -E 'test(/^browser::/)'
+	OKNO_BROWSER=chromium $(NEXTEST) nextest run $(WORKSPACE) --test e2e $(E2E_THREADS) -E 'test(/^browser::/)'
 
 firefox: setup-test build $(NEXTEST) $(AXE) $(FIREFOX_VERSIONS:%=$(TOOLS)/firefox-%/installed) ## the main browser tests in old versions of Firefox (needs micromamba)
 	@sh scripts/setup.sh firefox
@@ -155,6 +180,9 @@ check-bucket: setup-test build $(NEXTEST) ## run the tests of buckets against Se
 	@sh scripts/setup.sh extended
 	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
 
+check-vips: build ## decode pictures with vips 8.12, as Ubuntu 22.04 has it (as root; needs micromamba)
+	sh scripts/check-vips.sh $(BIN)/okno 8.12.2
+
 check-asterisk: ## run the shipped dial plan on Debian's Asterisk, on loopback (as root; needs a Debian mirror)
 	@sh scripts/setup.sh asterisk
 	python3 scripts/check_asterisk.py $(TOOLS)/asterisk-$(or $(SUITE),bullseye)
@@ -168,7 +196,7 @@ check-released: build ## open clusters that earlier releases wrote: make check-r
 	sh scripts/check-released.sh $(BIN) "$(RELEASES)"
 
 $(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest:
-	$(call cargo-install,$(TOOLS)/nextest-$(NEXTEST_VERSION),cargo-nextest@$(NEXTEST_VERSION))
+	$(call install-tool,$(TOOLS)/nextest-$(NEXTEST_VERSION),cargo-nextest,$(NEXTEST_VERSION))
 
 vectors: setup-test ## validate outgoing messages against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
 	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
@@ -203,8 +231,8 @@ bench-day: dist ## replay a large region's day in 15 minutes
 	@sh scripts/setup.sh python
 	python3 scripts/bench.py $(DIST) day
 
-dist-measure: setup-test ## build the shipped programs and the measurement tools, optimised
-	cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next
+dist-measure: setup-source setup-test ## build the shipped programs and the measurement tools, optimised
+	$(FROM_SOURCE) cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next
 
 measure-operations: dist-measure ## measure maintenance, backups and restores: 30 minutes on an idle host
 	sh scripts/measure-operations.sh $(DIST)
@@ -220,18 +248,16 @@ measure-queues: dist-measure ## measure queues, boards, channels and timers: 40 
 	sh scripts/measure-queues-channels.sh $(DIST)
 
 .PHONY: measure-lists
-measure-lists: setup ## measure filtered lists over 1,000,000 cases: 3 minutes
-	cargo run --locked --profile dist -p okno-node --example list_cost
+measure-lists: setup-source ## measure filtered lists over 1,000,000 cases: 3 minutes
+	$(FROM_SOURCE) cargo run --locked --profile dist -p okno-node --example list_cost
 
 measure-office: dist-measure ## measure an office on a slow or broken link: 15 minutes on an idle host, as root
 	$(DIST)/measure office
 
-# Clippy has its own target folder, so that it neither waits for a build nor makes one wait. It links nothing, so an
-# empty file saves compiling jemalloc again.
+# Clippy has its own target folder, so that it neither waits for a build nor makes one wait. It checks all stubs.
 lint: setup deny unused python browsers contracts links packaging ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts, links and packaging
 	cargo fmt --all --check
-	mkdir -p $(CARGO_TARGET_DIR)/lint && touch $(CARGO_TARGET_DIR)/lint/libjemalloc.a
-	JEMALLOC_OVERRIDE=$(CARGO_TARGET_DIR)/lint/libjemalloc.a cargo clippy $(WORKSPACE) --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
+	cargo clippy --locked --workspace $(FAULTS) --features okno-frozen/stubs --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
 
 unused: $(MACHETE) ## find unused dependencies
 	$(MACHETE)
@@ -313,7 +339,7 @@ record: build $(BUF) ## record a release's contract, data and responses, on its 
 portable: ## build the shipped programs against glibc 2.28, optimised (needs micromamba)
 	@sh scripts/setup.sh
 	@sh scripts/checkout.sh "$(PORTABLE)"
-	CARGO_TARGET_DIR="$(PORTABLE)" ROCKSDB_LIB_DIR="$(CACHE)/rocksdb-portable/$(ROCKSDB_VERSION)" \
+	$(FROM_SOURCE) CARGO_TARGET_DIR="$(PORTABLE)" ROCKSDB_LIB_DIR="$(CACHE)/rocksdb-portable/$(ROCKSDB_VERSION)" \
 		sh scripts/build-portable.sh $(TOOLS)/portable $(PORTABLE)/programs dist $(SHIPPED) --bins
 
 packages: deb rpm ## build the packages of the node and the office server in both formats
@@ -346,18 +372,24 @@ check-image: deb ## build the container image, and run the demo in it
 	@sh scripts/setup.sh roots
 	sh scripts/packages/check-image.sh $(NODE_DEB)
 
-check-deploy: setup-test build ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>, EARLIER=<a released .deb>
+check-deploy: setup-test setup-source ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>, EARLIER=<a released .deb>
 	@sh scripts/setup.sh packages
 	@sh scripts/setup.sh roots
+	@sh scripts/checkout.sh "$(STANDALONE)"
+	$(FROM_SOURCE) cargo build $(WORKSPACE) --bins --target-dir $(STANDALONE)
 	rm -rf $(CACHE)/deploy/old $(CACHE)/deploy/new
-	python3 -B scripts/package.py --fast --this-system $(or $(OLD),$(BIN)) $(CACHE)/deploy/old
-	python3 -B scripts/package.py --fast --this-system --release 2 $(BIN) $(CACHE)/deploy/new
+	python3 -B scripts/package.py --fast --this-system $(or $(OLD),$(STANDALONE)/debug) $(CACHE)/deploy/old
+	python3 -B scripts/package.py --fast --this-system --release 2 $(STANDALONE)/debug $(CACHE)/deploy/new
 	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root $(CACHE)/deploy/old $(CACHE)/deploy/new
 	$(if $(EARLIER),install -D -m 0644 "$(EARLIER)" $(CACHE)/deploy/released/okno_released.deb)
 	$(if $(EARLIER),python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root --released $(CACHE)/deploy/released $(CACHE)/deploy/new)
 
-check-install: setup ## install the last commit with `cargo install --git`, and run the demo without the sources
-	sh scripts/packages/check-install.sh
+check-setup: build ## run the set-up and the demo in a clean root of Debian 13 (as root; needs a Debian mirror)
+	@sh scripts/setup.sh roots
+	SUITE=$(or $(SUITE),trixie) sh scripts/packages/check-setup.sh $(BIN) $(ROCKSDB_LIB_DIR)
+
+check-install: setup-source ## install the last commit with `cargo install --git`, and run the demo without the sources
+	$(FROM_SOURCE) sh scripts/packages/check-install.sh
 
 fmt: ## format the sources
 	cargo fmt --all

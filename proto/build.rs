@@ -15,6 +15,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// The stubs of `okno.v1` that this workspace uses. Other calls go through `okno-client` and the node's own router.
+const USED_CLIENTS: [&str; 6] =
+    ["BlankService", "CaseService", "Connectors", "FileService", "OfficeLineService", "QueueService"];
+const USED_SERVERS: [&str; 2] = ["CaseService", "ClusterService"];
+
 /// Every `.proto` below `dir`, sorted so that the generated code does not depend on the file system.
 fn protos(dir: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
     // The folder itself is watched so that an added or removed file rebuilds the crate.
@@ -130,6 +135,25 @@ fn hint(messages: &BTreeMap<String, &DescriptorProto>, response: &DescriptorProt
     )
 }
 
+/// Generates tonic's client and server of each service.
+struct Stubs;
+
+impl prost_build::ServiceGenerator for Stubs {
+    fn generate(&mut self, service: prost_build::Service, code: &mut String) {
+        let is_wanted = |used: &[&str]| {
+            !cfg!(feature = "used-stubs-only")
+                || service.package != "okno.v1"
+                || used.contains(&&*service.name)
+        };
+        let mut generator = tonic_prost_build::configure()
+            .build_client(is_wanted(&USED_CLIENTS))
+            .build_server(is_wanted(&USED_SERVERS))
+            .service_generator();
+        generator.generate(service, code);
+        generator.finalize(code);
+    }
+}
+
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed=build.rs");
     let mut files = Vec::new();
@@ -148,9 +172,6 @@ fn main() -> Result<(), Box<dyn Error>> {
     // Use `Bytes` to avoid copying bodies, ordered maps for stable printing and hashing, and type names to
     // look up a message's JSON form.
     config.bytes(["."]).btree_map(["."]).enable_type_names();
-    tonic_prost_build::configure()
-        .build_client(true)
-        .build_server(true)
-        .compile_fds_with_config(descriptors, config)?;
+    config.service_generator(Box::new(Stubs)).compile_fds(descriptors)?;
     Ok(())
 }

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Compiles RocksDB once per host: rocksdb.sh FOLDER builds FOLDER/librocksdb.a, which every cargo profile then links to through
-# ROCKSDB_LIB_DIR and ROCKSDB_STATIC (the Makefile sets both). It does nothing if the library exists.
+# Compiles RocksDB once per host: rocksdb.sh FOLDER builds FOLDER/librocksdb.a, which shipped and measured programs link to
+# through ROCKSDB_LIB_DIR and ROCKSDB_STATIC. It does nothing if the library exists.
 #
 # The sources are those of the crate `librocksdb-sys` in Cargo.lock. Twelve files of a directory are joined into one unit, so
-# that their common headers are read once: 7 minutes on two cores instead of 31. Cargo compiles the same sources itself where
-# these variables are not set. CARGO_BUILD_JOBS limits the number of compilers, and ROCKSDB_OPT_LEVEL replaces level 2.
+# that their common headers are read once, in about a quarter of the time. Cargo compiles the same sources itself where
+# these variables are not set. CARGO_BUILD_JOBS limits the number of compilers.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -17,7 +17,7 @@ version=$(sed -n '/^name = "librocksdb-sys"$/{n;s/^version = "\(.*\)"$/\1/p;}' C
 source=$(ls -d "$registry"/*/librocksdb-sys-"$version" | head -n 1)
 lz4=$(ls -d "$registry"/*/lz4-sys-*/liblz4/lib | head -n 1)
 jobs=${CARGO_BUILD_JOBS:-$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)}
-echo "setup: compiling RocksDB, once on this machine: some 7 minutes on two cores"
+echo "setup: compiling RocksDB, once on this machine: about $(((21 + jobs - 1) / jobs)) minutes on $jobs cores of 2 GHz"
 
 # The library is built in a temporary folder and then renamed, so an interrupted build never looks complete.
 mkdir -p "$folder"
@@ -39,7 +39,7 @@ echo "#include \"$source/build_version.cc\"" >"$work/build_version.cc"
 
 # These flags match the crate's build script, except for -fPIE. The library is linked only into programs, and -fPIC would forbid
 # inlining its exported functions and make each access to a thread-local variable a call.
-flags="-std=c++20 -O${ROCKSDB_OPT_LEVEL:-2} -fPIE -w -include cstdint -DNDEBUG -DLZ4 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION -DOS_LINUX
+flags="-std=c++20 -O2 -fPIE -w -include cstdint -DNDEBUG -DLZ4 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION -DOS_LINUX
     -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT -DROCKSDB_AUXV_GETAUXVAL_PRESENT
     -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT -I$source -I$source/rocksdb/include -I$source/rocksdb
     -I$source/rocksdb/third-party/gtest-1.8.1/fused-src -I$lz4"

@@ -2,11 +2,14 @@
 # Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|asterisk|extended]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
-# the missing packages. The default group, `run`, has what is needed to build Okno and run the demo.
+# the missing packages. The default group, `run`, has what is needed to build Okno and run the demo. Of "a|b", the
+# first package that the distribution has is taken.
 set -eu
 
-PATH="$PATH:/usr/sbin:/sbin"
+PATH="$PATH:/usr/local/bin:/usr/sbin:/sbin"
 missing=""
+# These packages are installed only where the distribution has them.
+optional=""
 # These packages are only unpacked for their programs, because installing them would start services.
 unpacked=""
 nut=/usr/local/lib/nut
@@ -28,11 +31,13 @@ for_run() {
         done
     done
     [ -n "$libclang" ] || missing="$missing libclang-dev"
+    # Without apt, cargo compiles jemalloc.
+    ! have apt-get || ls /usr/lib/*/libjemalloc_pic.a >/dev/null 2>&1 || missing="$missing libjemalloc-dev"
     # The signer and the emulator of the state's systems link the system's OpenSSL and load its GOST engine.
     have openssl || missing="$missing openssl"
     have pkg-config || missing="$missing pkg-config"
     [ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
-    openssl engine gost >/dev/null 2>&1 || missing="$missing libengine-gost-openssl"
+    openssl engine gost >/dev/null 2>&1 || optional="$optional libengine-gost-openssl"
     # Nodes decode, repair and render scans with these programs.
     have pdftoppm || missing="$missing poppler-utils"
     have qpdf || missing="$missing qpdf"
@@ -59,8 +64,8 @@ for_node() {
 
 # The builds of Firefox on conda-forge use these libraries of the system.
 for_firefox() {
-    for library in libgtk-3.so.0:libgtk-3-0 libdbus-glib-1.so.2:libdbus-glib-1-2 libasound.so.2:libasound2 libXtst.so.6:libxtst6 \
-        libX11-xcb.so.1:libx11-xcb1; do
+    for library in 'libgtk-3.so.0:libgtk-3-0t64|libgtk-3-0' libdbus-glib-1.so.2:libdbus-glib-1-2 \
+        'libasound.so.2:libasound2t64|libasound2' libXtst.so.6:libxtst6 libX11-xcb.so.1:libx11-xcb1; do
         ldconfig -p | grep -qF "${library%:*}" || missing="$missing ${library#*:}"
     done
 }
@@ -69,15 +74,13 @@ for_test() {
     for_python
     for_node
     # Page tests run in a real browser and check accessibility with axe-core, which comes from npm (`make axe`).
-    have chromium || missing="$missing chromium"
-    have chromium-headless-shell || missing="$missing chromium-headless-shell"
-    have chromedriver || missing="$missing chromium-driver"
+    # On Ubuntu, the second name of each pair installs a snap.
+    have chromium || have chromium-browser || missing="$missing chromium|chromium-browser"
+    have chromium-headless-shell || optional="$optional chromium-headless-shell"
+    have chromedriver || missing="$missing chromium-driver|chromium-chromedriver"
     # The shipped proxy configurations run in the real servers on loopback.
     [ -x /usr/sbin/nginx ] || [ -x $proxies/nginx ] || unpacked="$unpacked nginx"
-    if ! [ -x /usr/sbin/haproxy ] && ! [ -x $proxies/haproxy ]; then
-        unpacked="$unpacked haproxy"
-        missing="$missing liblua5.3-0 libopentracing-c-wrapper0"
-    fi
+    [ -x /usr/sbin/haproxy ] || [ -x $proxies/haproxy ] || unpacked="$unpacked haproxy"
     # Report files are opened in a spreadsheet.
     [ -e /usr/lib/libreoffice/program/libsclo.so ] || have localc || missing="$missing libreoffice-calc-nogui"
     # zbar reads the QR code of a printed payment document.
@@ -87,30 +90,21 @@ for_test() {
     have airscan-discover || missing="$missing sane-airscan"
     # libxml2 validates messages against the state's schemas.
     have xmllint || missing="$missing libxml2-utils"
-    # Alert rules are tested with promtool, which Debian packages with Prometheus.
-    have promtool || unpacked="$unpacked prometheus"
+    # Alert rules are tested with promtool, which Debian 12 packages with Prometheus.
+    have promtool || unpacked="$unpacked promtool|prometheus"
     # Power tests monitor a simulated UPS through Network UPS Tools.
-    if ! [ -x /lib/nut/upsd ] && ! [ -x $nut/upsd ]; then
-        unpacked="$unpacked nut-server"
-        missing="$missing libupsclient6 libwrap0 libnss3"
-    fi
+    [ -x /lib/nut/upsd ] || [ -x $nut/upsd ] || unpacked="$unpacked nut-server"
     # Notice tests send e-mail to a real server on loopback, which delivers it into a temporary folder.
-    if ! [ -x /usr/sbin/exim4 ] && ! [ -x $exim/exim4 ]; then
-        unpacked="$unpacked exim4-daemon-light"
-        missing="$missing libdb5.3 libgnutls-dane0 libidn12 libnsl2"
-    fi
+    [ -x /usr/sbin/exim4 ] || [ -x $exim/exim4 ] || unpacked="$unpacked exim4-daemon-light"
     # The security log is sent to a real syslog server on loopback.
     if [ -x /usr/sbin/rsyslogd ]; then
         ls /usr/lib/*/rsyslog/lmnsd_ossl.so >/dev/null 2>&1 || missing="$missing rsyslog-openssl"
     elif ! [ -x $rsyslog/rsyslogd ]; then
         unpacked="$unpacked rsyslog rsyslog-openssl"
-        missing="$missing libestr0 libfastjson4"
     fi
     # Uploads are checked by a real virus scanner. The test writes its own signatures, so no updater is needed.
-    if ! [ -x /usr/sbin/clamd ] && ! [ -x $clamav/clamd ]; then
-        unpacked="$unpacked clamav-daemon"
-        missing="$missing libclamav12 libncurses6"
-    fi
+    [ -x /usr/sbin/clamd ] || [ -x $clamav/clamd ] || unpacked="$unpacked clamav-daemon"
+    have git || missing="$missing git"
     # Office tests connect network namespaces with a virtual link.
     have ip && have tc || missing="$missing iproute2"
 }
@@ -156,49 +150,94 @@ for_asterisk() {
     have python3 || missing="$missing python3"
 }
 
-"for_${1:-run}"
-
-if ! have cargo; then
-    echo "setup: cargo is missing. Install Rust 1.95 with rustup (https://rustup.rs), then run make again." >&2
-    exit 1
-fi
-[ -n "$missing$unpacked" ] || exit 0
-
-if have apt-get; then
-    run=""
-    if [ "$(id -u)" != 0 ]; then
-        have sudo || { echo "setup: as root, run: apt-get install -y$missing$unpacked" >&2; exit 1; }
-        run="sudo"
-    fi
-    echo "setup: installing$missing$unpacked"
-    $run apt-get update -qq
-    # shellcheck disable=SC2086 # a list of packages
-    [ -z "$missing" ] || DEBIAN_FRONTEND=noninteractive $run apt-get install -y -qq --no-install-recommends $missing >/dev/null
-    if [ -n "$unpacked" ]; then
-        work=$(mktemp -d)
-        trap 'rm -rf "$work"' EXIT
-        # apt fetches as a user of its own.
-        chmod 777 "$work"
-        # shellcheck disable=SC2086 # a list of packages
-        (cd "$work" && apt-get download -qq $unpacked)
-        for package in "$work"/*.deb; do dpkg-deb --extract "$package" "$work/files"; done
-        [ ! -e "$work/files/usr/bin/promtool" ] || $run install -D -t /usr/local/bin "$work/files/usr/bin/promtool"
-        [ ! -e "$work/files/usr/bin/etcd" ] || $run install -D -t /usr/local/bin "$work/files/usr/bin/etcd"
-        [ ! -e "$work/files/lib/nut/upsd" ] || $run install -D -t $nut "$work/files/lib/nut/upsd" "$work/files/lib/nut/dummy-ups"
-        [ ! -e "$work/files/usr/sbin/rsyslogd" ] || $run install -D -t $rsyslog "$work/files/usr/sbin/rsyslogd" "$work"/files/usr/lib/*/rsyslog/*.so
-        [ ! -e "$work/files/usr/sbin/clamd" ] || $run install -D -t $clamav "$work/files/usr/sbin/clamd"
-        for proxy in nginx haproxy; do
-            [ ! -e "$work/files/usr/sbin/$proxy" ] || $run install -D -t $proxies "$work/files/usr/sbin/$proxy"
+# Prints the first available package of each argument, or nothing if it has none.
+available() {
+    for choice in "$@"; do
+        for name in $(echo "$choice" | tr '|' ' '); do
+            if LC_ALL=C apt-cache policy "$name" 2>/dev/null | grep -q 'Candidate: [0-9]'; then
+                echo "$name"
+                break
+            fi
         done
-        if [ -e "$work/files/usr/sbin/exim4" ]; then
-            # Not set-uid, as the package has it. It does not start without the account that it was built for.
-            getent passwd Debian-exim >/dev/null ||
-                $run /usr/sbin/useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin Debian-exim
-            $run install -D -m 755 -t $exim "$work/files/usr/sbin/exim4"
-        fi
+    done
+}
+
+# Like `available`, but leaves it to apt to report a package that does not exist.
+resolved() {
+    for wanted in "$@"; do
+        case $wanted in *'|'*) available "$wanted" | grep . || echo "${wanted%%|*}" ;; *) echo "$wanted" ;; esac
+    done
+}
+
+# Usage: place FOLDER NAME [ARGUMENT]. Installs an unpacked program, if there is one, after checking that it starts.
+place() {
+    program=$(find "$work/files" -type f -perm -u+x -name "$2" ! -path '*/etc/*' ! -path '*/share/*' | head -n 1)
+    [ -n "$program" ] || return 0
+    # Exim must not stay set-uid. It prints its version, and then misses its settings.
+    chmod 755 "$program"
+    "$program" "${3:---version}" >"$work/output" 2>&1 || grep -q '^Exim version' "$work/output" ||
+        { echo "setup: $2 does not start: $(cat "$work/output")" >&2; exit 1; }
+    install -D -t "$1" "$program"
+}
+
+unpack() {
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT
+    (cd "$work" && apt-get -o APT::Sandbox::User=root download -qq "$@")
+    for package in "$work"/*.deb; do
+        dpkg-deb --extract "$package" "$work/files"
+        dpkg-deb --field "$package" Depends | tr , '\n' | grep '^ *lib' | grep -v '^ *libjs-' >>"$work/libraries" || true
+    done
+    [ ! -s "$work/libraries" ] || apt-get satisfy -y -qq --no-install-recommends "$(paste -sd, "$work/libraries")" >/dev/null
+    # Exim does not start without the account that it was built for.
+    [ ! -e "$work/files/usr/sbin/exim4" ] || getent passwd Debian-exim >/dev/null ||
+        useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin Debian-exim
+    [ ! -e "$work/files/usr/sbin/rsyslogd" ] || install -D -t $rsyslog "$work"/files/usr/lib/*/rsyslog/*.so
+    # The package's other `upsd` is a wrapper that reads the service's settings.
+    rm -f "$work/files/sbin/upsd" "$work/files/usr/sbin/upsd"
+    place /usr/local/bin promtool
+    place /usr/local/bin etcd
+    place $nut dummy-ups -V
+    place $nut upsd -V
+    place $rsyslog rsyslogd -v
+    place $clamav clamd --help
+    place $proxies nginx -v
+    place $proxies haproxy -v
+    place $exim exim4
+}
+
+# shellcheck disable=SC2046,SC2086 # lists of packages
+install_all() {
+    echo "setup: installing$missing$optional$unpacked"
+    export DEBIAN_FRONTEND=noninteractive
+    apt-get update -qq
+    apt-get install -y -qq --no-install-recommends $(resolved $missing) $(available $optional) >/dev/null
+    [ -z "$unpacked" ] || unpack $(resolved $unpacked)
+}
+
+group=${1:-run}
+look() {
+    missing="" optional="" unpacked=""
+    "for_$group"
+}
+
+look
+# shellcheck disable=SC2086 # a list of packages
+if have apt-get && [ -n "$missing$unpacked$(available $optional)" ]; then
+    script=$(realpath "$0")
+    if [ "$(id -u)" = 0 ]; then
+        install_all
+    elif ! have sudo || ! sudo sh "$script" "$group"; then
+        echo "setup: to install$missing$optional$unpacked, run this as root: sh '$script' $group" >&2
     fi
-else
-    echo "setup: please install (Debian's names):$missing$unpacked" >&2
-    echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils qpdf vips-tools vips-heif netpbm-progs dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler qpdf libvips libheif netpbm ttf-dejavu libtiff zbar" >&2
+    look
+fi
+if [ -n "$missing$unpacked" ]; then
+    echo "setup: these packages are missing (Debian's names):$missing$unpacked" >&2
+    have apt-get || echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils qpdf vips-tools vips-heif netpbm-progs dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler qpdf libvips libheif netpbm ttf-dejavu libtiff zbar" >&2
     exit 1
 fi
+case $optional in *gost*)
+    echo "setup: OpenSSL has no GOST engine, so the demo omits СМЭВ and the tests of signatures fail (docs/contributor/testing.md#systems)."
+    ;;
+esac

@@ -530,7 +530,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-overdue.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-overdue.md
       - alert: OknoScanHost
-        expr: 'okno_alarm{kind=~"SCAN_PROGRAM_MISSING|LANDLOCK_MISSING"} == 1'
+        expr: 'okno_alarm{kind=~"SCAN_PROGRAM_MISSING|SCAN_DECODER_UNFIT|LANDLOCK_MISSING"} == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -559,6 +559,16 @@ groups:
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
           runbook_url: file:///usr/share/doc/okno/runbooks/access-legacy.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/access-legacy.md
+      - alert: OknoCalendarMissing
+        expr: 'okno_alarm{kind="CALENDAR_MISSING"} == 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A production calendar is missing
+          summary_ru: Не загружен производственный календарь
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/calendar-missing.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/calendar-missing.md
       - alert: OknoSecurityLogFiles
         expr: 'okno_alarm{kind="SECURITY_LOG_FILES"} == 1'
         for: 5m

@@ -2083,6 +2083,17 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="OknoAccessLegacy"}', value: 1}
+  - name: the alarm CALENDAR_MISSING is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="CALENDAR_MISSING"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoCalendarMissing"}', value: 1}
   - name: the alarm SECURITY_LOG_FILES is raised
     interval: 1m
     input_series:

@@ -59,3 +59,4 @@ pub mod time;
 pub mod transfer;
 pub mod typed;
 pub mod validators;
+pub mod withdrawal;

@@ -11,7 +11,20 @@ pub use client::{Body, Client, Options, Pool};
 pub use connect::tls_config;
 pub use proxy::Proxy;
 
-use std::{io::ErrorKind, time::Duration};
+use std::{
+    io::ErrorKind,
+    net::{IpAddr, Ipv6Addr},
+    time::Duration,
+};
+
+/// Returns the address under which a client is counted. An IPv6 client is counted by its /64 network, because
+/// a household has a whole one.
+pub fn network_of(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
+        address @ IpAddr::V4(_) => address,
+    }
+}
 
 /// The reason why there is no complete response. The messages contain no addresses, credentials or contents.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

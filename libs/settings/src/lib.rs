@@ -7,11 +7,13 @@
 //! [`text`] reads text files for all Okno programs, and [`from_toml`] explains the errors in them.
 
 mod bounds;
+mod colour;
 pub mod text;
 mod value;
 
 pub use bounds::{Bounds, at_least, at_most, between};
 pub use bytesize::ByteSize;
+pub use colour::Colour;
 pub use okno_toml_errors::{TomlError, from_toml};
 pub use text::{decode as decode_text, read_text};
 pub use value::{Bytes, Value, form};
@@ -162,6 +164,11 @@ macro_rules! section {
 
             fn write<S: ::serde::Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
                 ::serde::Serialize::serialize(self, output)
+            }
+
+            // The reference shows a table as rows. The default method would compile a second serializer for it.
+            fn to_toml(&self) -> String {
+                String::new()
             }
 
             fn about() -> String {

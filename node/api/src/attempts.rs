@@ -34,7 +34,7 @@ struct FailureCount {
 
 /// Returns the key under which the attempts from a call's address are counted.
 pub fn address_key(context: &CallContext) -> String {
-    okno_web::network_of(context.connection.remote.ip()).to_string()
+    okno_http::network_of(context.connection.remote.ip()).to_string()
 }
 
 impl AttemptLimiter {

@@ -362,7 +362,11 @@ impl DemoClient {
     // ---- Catalogue and directory ----
 
     pub async fn load_catalogue(&self) -> Result<proto::LoadCatalogueResponse, CallError> {
-        let files = okno_ops::embedded::catalogue_files();
+        let mut files = okno_ops::embedded::catalogue_files();
+        okno_client::trial_calendars::extend(
+            &mut files,
+            jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year(),
+        );
         self.read(proto::LoadCatalogueRequest { meta: None, files }).await
     }
 

@@ -118,6 +118,7 @@ async fn play(
     let service = load_data(cluster, terminal).await?;
     channel::install(cluster.admin(), &service.code, terminal).await?;
 
+    pass_midnight(terminal).await;
     let ledger = Ledger::default();
     let stop = Rc::new(Cell::new(false));
     let writers = start_writers(cluster, &ledger, &service, seed, &stop, &run)?;
@@ -197,6 +198,21 @@ async fn play(
         decimal(gap.as_secs_f64(), 2)
     ));
     crate::summary::print(cluster, terminal).await.context("the picture of the day")
+}
+
+/// Waits for the offices' next day if this one could end during the story, because its end closes all tickets.
+async fn pass_midnight(terminal: &Terminal) {
+    const DAY_S: i64 = 24 * 3_600;
+    /// The story takes half a minute on an idle host.
+    const STORY_S_MAX: i64 = 90;
+    let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
+    let left = DAY_S - (jiff::Timestamp::now().as_second() + i64::from(offset) * 60).rem_euclid(DAY_S);
+    if left <= STORY_S_MAX {
+        terminal.step(&format!(
+            "В центрах через {left} с полночь, и талоны закроются: рассказ начнётся с новым днём"
+        ));
+        tokio::time::sleep(Duration::from_secs(left.unsigned_abs() + 1)).await;
+    }
 }
 
 /// Loads the bundled catalogue and the sample directory through the public API. Returns the service that the

@@ -147,18 +147,19 @@ where
     toml::from_str::<S>(text).map_err(|error| file_error(&error))?;
     // Start from the full defaults, because an omitted key's default depends on its table: `disk.warn` and
     // `disk.stop` have different ones.
-    let mut merged = Table::try_from(S::default()).expect("settings are values that TOML can hold");
+    let defaults = toml::to_string_pretty(&S::default()).expect("settings are values that TOML can hold");
+    let mut merged: Table = defaults.parse().expect("written TOML parses");
     merge(&mut merged, toml::from_str(text).map_err(|error| file_error(&error))?);
     for item in overrides {
         let table = item.table();
-        from_table::<S>(table.clone()).map_err(|error| SettingsError::Invalid {
+        from_table::<S>(&table).map_err(|error| SettingsError::Invalid {
             origin: item.origin.clone(),
             key: item.key.clone(),
             detail: error.message().trim().replace('\n', ", "),
         })?;
         merge(&mut merged, table);
     }
-    let settings = from_table::<S>(merged).map_err(|error| SettingsError::Invalid {
+    let settings = from_table::<S>(&merged).map_err(|error| SettingsError::Invalid {
         origin: Source::Default,
         key: "(merged)".into(),
         detail: error.message().to_owned(),
@@ -171,8 +172,9 @@ where
     Ok(settings)
 }
 
-fn from_table<S: DeserializeOwned>(table: Table) -> Result<S, toml::de::Error> {
-    Value::Table(table).try_into()
+/// Converts through text, because a second deserializer would be compiled for every section.
+fn from_table<S: DeserializeOwned>(table: &Table) -> Result<S, toml::de::Error> {
+    toml::from_str(&table.to_string())
 }
 
 fn merge(into: &mut Table, from: Table) {

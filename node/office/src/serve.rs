@@ -204,7 +204,7 @@ impl OfficeServer<'_> {
     ) -> Result<Unlocked> {
         let unlocked = self.stop_listeners.child_token();
         if let Some(socket) = self.web_socket()? {
-            let listening = okno_api::web::server_settings(&self.settings.web).listening();
+            let listening = okno_hosting::server_settings(&self.settings.web).listening();
             let router = locked::page::router(unlocker, self.report.subscribe());
             let served = okno_web::listen(listening, router, socket, unlocked.clone().cancelled_owned());
             self.listeners.spawn(served.context("web.certificate")?);
@@ -303,8 +303,8 @@ impl OfficeServer<'_> {
         }
         let web = &self.settings.web;
         let pages = [
-            (&self.web, okno_api::web::server_settings(web)),
-            (&self.public, okno_api::web::public_settings(web)),
+            (&self.web, okno_hosting::server_settings(web)),
+            (&self.public, okno_hosting::public_settings(web)),
         ];
         for (socket, web) in pages {
             let Some(socket) = socket else { continue };

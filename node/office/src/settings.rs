@@ -158,7 +158,7 @@ impl Settings {
     /// Checks the files that the settings refer to, and returns current problems and warnings of upcoming
     /// ones.
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        let mut found = okno_api::web::check_files(&self.web);
+        let mut found = okno_hosting::check_files(&self.web);
         if self.web.listen.is_none() && self.clients.listen.is_none() {
             found.push(Finding::fault(
                 "web.listen: neither it nor clients.listen is set, so the machine serves nobody".to_owned(),

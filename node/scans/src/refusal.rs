@@ -101,6 +101,10 @@ pub enum Refusal {
         program: String,
         package: String,
     },
+    /// The host's decoder also fails on the built-in sample of this format.
+    UnfitDecoder {
+        format: String,
+    },
 }
 
 impl Refusal {
@@ -122,7 +126,7 @@ impl Refusal {
             Self::NotPdf { .. } => "not_pdf",
             Self::Xfa => "xfa",
             Self::Portfolio => "portfolio",
-            Self::MissingProgram { .. } => "missing_program",
+            Self::MissingProgram { .. } | Self::UnfitDecoder { .. } => "missing_program",
         }
     }
 
@@ -169,6 +173,9 @@ impl Refusal {
             Self::Portfolio => {
                 "Это портфолио PDF: документы вложены в него файлами. Извлеките их в Adobe Reader и загрузите по отдельности.".into()
             }
+            Self::UnfitDecoder { format } => format!(
+                "Программа на сервере не читает формат {format}; дело не в файле. Сохраните скан как PDF и сообщите администратору."
+            ),
             Self::MissingProgram { program, package } => format!(
                 "На сервере нет программы {program} (пакет {package}), без неё этот файл не прочитать. Сообщите администратору."
             ),
@@ -219,6 +226,9 @@ impl fmt::Display for Refusal {
             Self::Xfa => write!(out, "the file is an XFA form: print it to a plain PDF in Adobe Reader"),
             Self::Portfolio => {
                 write!(out, "the file is a PDF portfolio: extract its documents and upload them separately")
+            }
+            Self::UnfitDecoder { format } => {
+                write!(out, "the server's decoder reads no {format} file: update it, or save the scan as PDF")
             }
             Self::MissingProgram { program, package } => {
                 write!(out, "the server lacks the program {program}: install the package {package}")

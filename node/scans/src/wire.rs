@@ -38,6 +38,7 @@ pub enum Job {
     },
     /// The result is a PDF's [`Extras`](crate::Extras) in JSON.
     Extras,
+    CheckDecoders,
     /// The result is an [`Inspected`](crate::blank::Inspected) in JSON.
     InspectBlank,
     /// The result is the page sizes as a line of JSON, followed by the PDF.

@@ -145,6 +145,13 @@ impl Worker {
         Ok(serde_json::from_slice(&json).map_err(io::Error::from)?)
     }
 
+    /// Decodes a built-in sample of each picture format, and returns the formats that this host fails on.
+    pub fn undecodable_formats(&self) -> Result<Vec<String>, Error> {
+        let mut json = Vec::new();
+        self.run::<io::Empty>(Job::CheckDecoders, [], &mut json)?;
+        Ok(serde_json::from_slice(&json).map_err(io::Error::from)?)
+    }
+
     /// Checks that a file can serve as an official blank, and returns its pages and fillable fields.
     pub fn inspect_blank(&self, input: impl Read) -> Result<Inspected, Error> {
         let mut json = Vec::new();

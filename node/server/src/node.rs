@@ -51,7 +51,6 @@ use okno_api::{
     sessions::Sessions,
     tokens::Tokens,
     trail::{self, ClusterTrail},
-    web,
 };
 use okno_cluster::{
     ClusterHandle, NodePhase, PeerService,
@@ -92,7 +91,8 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Returns all current and upcoming problems with the settings and the files that they name.
 pub fn check_files(settings: &Settings) -> Vec<Finding> {
     let power = power::check_files(&settings.power).err().map(|error| Finding::fault(format!("{error:#}")));
-    let files = power.into_iter().chain(web::check_files(&settings.web)).chain(listeners::check(settings));
+    let files =
+        power.into_iter().chain(okno_hosting::check_files(&settings.web)).chain(listeners::check(settings));
     let siem = settings.security.siem.check_files().err();
     let siem = siem.map(|error| Finding::fault(format!("security.siem: {error}")));
     files.chain(siem).chain(warnings(settings)).collect()

@@ -13,8 +13,9 @@ use hyper_util::rt::TokioIo;
 use okno_api::{
     middleware::{MiddlewareLayer, MiddlewareState},
     rpc::Router,
-    web::{check_certificates, public_settings, server_settings, settings::WebSection},
+    web::settings::WebSection,
 };
+use okno_hosting::{check_certificates, public_settings, server_settings};
 use okno_infra::{
     alarms::{Alarms, kinds},
     identity::{Caller, Kind},

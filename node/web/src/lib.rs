@@ -6,7 +6,7 @@
 //!
 //! Code map:
 //! - `listener`: connections, TLS, and their limits.
-//! - `server`: headers and routes.
+//! - `server`, `routing`: headers and routes.
 //! - `site`: the browser's address, host name and scheme behind proxies, and the origin check.
 //! - `browsers`: the oldest supported browsers.
 //! - `assets`: the script, the service worker and the style sheet.
@@ -37,6 +37,7 @@ mod listener;
 mod live;
 mod look;
 mod office;
+mod routing;
 mod screens;
 mod server;
 mod service_search;
@@ -45,8 +46,8 @@ mod tls;
 mod ui;
 mod visit;
 
-pub use brand::{Brand, Colour, Emblem};
-pub use listener::{Limits, Listening, listen, network_of};
+pub use brand::{Brand, Emblem};
+pub use listener::{Limits, Listening, listen};
 pub use office::{OfficeClock, OfficeStatus};
 pub use okno_data_kinds::gar::Register as AddressRegister;
 pub use screens::board::voice::{check_voice, recorded_words};

@@ -11,6 +11,7 @@ use crate::{
     live,
     look::{self, Identity},
     office::OfficeStatus,
+    routing::get,
     screens,
     site::{self, Site},
     tls::TlsFiles,
@@ -22,7 +23,6 @@ use axum::{
     extract::{ConnectInfo, DefaultBodyLimit, Request, State},
     middleware::{self, Next},
     response::Response,
-    routing::get,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use okno_client::{Client, v1};

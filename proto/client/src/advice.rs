@@ -271,6 +271,17 @@ const ALL: &[Advice] = &[
         "Read `oknoctl channel show smev` and `oknoctl channel dead-letters smev`, and fix the cause that they name.",
     ),
     advice(
+        "calendar-missing",
+        "A production calendar that deadlines need is not loaded",
+        "Загрузите производственный календарь на названный год: без него нельзя принять дело, срок которого приходится на этот год.",
+        "Load the production calendar of the named year. Without it, no case whose term reaches that year can be accepted.",
+    )
+    .remedy(
+        Area::Data,
+        "Загрузите календарь командой `oknoctl catalogue load`; пока нет постановления, загрузите предварительный.",
+        "Load the calendar with `oknoctl catalogue load`; until the decree appears, load a provisional one.",
+    ),
+    advice(
         "access-legacy",
         "Portals and connectors without a grant reach every case",
         "Приём идёт как обычно. Выдайте внешним системам разрешения на странице «Права систем» и включите строгий режим.",
@@ -509,8 +520,8 @@ const ALL: &[Advice] = &[
     )
     .remedy(
         Area::Hosts,
-        "Установите названный пакет. Для Landlock нужно ядро 5.13 или новее с landlock в параметре lsm; риск можно принять в ops.accepted_alarms.",
-        "Install the named package. Landlock needs Linux 5.13 or later with landlock in the lsm parameter; ops.accepted_alarms accepts its absence.",
+        "Установите названный пакет; если не читается формат, обновите vips и его кодеки. Для Landlock нужно ядро 5.13 или новее с landlock в параметре lsm; риск можно принять в ops.accepted_alarms.",
+        "Install the named package; if a format fails, update vips and its codecs. Landlock needs Linux 5.13 or later with landlock in the lsm parameter; ops.accepted_alarms accepts its absence.",
     ),
     advice(
         "purge-fails",

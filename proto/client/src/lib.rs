@@ -16,6 +16,8 @@ mod client;
 pub mod clock;
 mod connect;
 mod context;
+#[doc(hidden)]
+pub mod erased;
 mod error;
 mod files;
 pub mod letters;
@@ -27,6 +29,8 @@ mod resumable;
 pub mod retry;
 pub mod state;
 pub mod tickets;
+#[doc(hidden)]
+pub mod trial_calendars;
 mod trust_error;
 mod watch;
 

@@ -284,6 +284,17 @@ impl Browser {
         self.client.issue_cmd(Mouse(json!([to, down, up, down, up]))).await.expect("two clicks");
     }
 
+    /// Clicks an element slowly: a script runs to its end between pressing and releasing the mouse button.
+    pub async fn click_during(&self, css: &str, script: &str) {
+        self.see(css, "").await;
+        let element = self.find_visible(Locator::Css(css)).await.expect("seen a moment ago");
+        let to = json!({ "type": "pointerMove", "origin": element, "x": 0, "y": 0 });
+        let [down, up] = ["pointerDown", "pointerUp"].map(|kind| json!({ "type": kind, "button": 0 }));
+        self.client.issue_cmd(Mouse(json!([to, down]))).await.expect("a press");
+        self.client.execute(script, Vec::new()).await.expect("the script runs");
+        self.client.issue_cmd(Mouse(json!([up]))).await.expect("a release");
+    }
+
     /// Clears the named field and types text into it.
     pub async fn fill(&self, name: &str, text: &str) {
         let css = format!("[name=\"{name}\"]");

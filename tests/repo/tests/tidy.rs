@@ -184,15 +184,52 @@ fn a_folder_is_a_crate_or_a_folder_of_crates() {
     }
 }
 
-#[test]
-fn the_office_server_links_neither_rocksdb_nor_the_cli() {
+fn cargo_tree(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--package", "okno-office", "--edges", "normal", "--prefix", "none"])
+        .args(["tree", "--locked", "--prefix", "none"])
+        .args(arguments)
         .current_dir(root())
         .output()
         .expect("cargo starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let tree = String::from_utf8_lossy(&output.stdout);
+    String::from_utf8_lossy(&output.stdout).replace(" (*)", "")
+}
+
+#[test]
+fn a_build_of_one_crate_has_the_features_of_the_workspace() {
+    let [all, one] =
+        ["--workspace", "--package=okno-features"].map(|of| cargo_tree(&[of, "--format", "{p} {f}"]));
+    let is_leaf = |line: &str| line.is_empty() || (line.starts_with("okno-") && line.ends_with(") "));
+    let lacking: BTreeSet<_> =
+        all.lines().filter(|line| !is_leaf(line) && one.lines().all(|own| own != *line)).collect();
+    assert!(lacking.is_empty(), "add these to tests/features/Cargo.toml: {lacking:#?}");
+}
+
+/// `make test` runs rustdoc only on the crates that the Makefile names.
+#[test]
+fn every_doctest_is_run() {
+    let makefile = fs::read_to_string(root().join("Makefile")).expect("Makefile");
+    let listed = makefile.lines().find(|line| line.starts_with("DOCTESTS")).expect("the list");
+    let sources = sources();
+    for (name, (folder, _)) in
+        manifests().into_iter().filter(|(name, _)| listed.split(' ').all(|one| one != name))
+    {
+        for path in sources.iter().filter(|path| path.starts_with(folder.join("src"))) {
+            let text = fs::read_to_string(path).expect("a source");
+            let comments = text.lines().filter(|line| line.trim_start().starts_with("//"));
+            let mut languages = comments.filter_map(|line| Some(line.split_once("```")?.1)).step_by(2);
+            assert!(
+                languages.all(|one| ["text", "toml"].contains(&one)),
+                "add {name} to DOCTESTS for {}",
+                path.display()
+            );
+        }
+    }
+}
+
+#[test]
+fn the_office_server_links_neither_rocksdb_nor_the_cli() {
+    let tree = cargo_tree(&["--package", "okno-office", "--edges", "normal"]);
     let reached: BTreeSet<&str> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
     assert!(reached.contains("okno-storage"), "{tree}");
     for banned in ["rocksdb", "librocksdb-sys", "okno-ctl"] {

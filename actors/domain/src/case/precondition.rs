@@ -10,8 +10,10 @@
 use super::{Case, Command, ExchangeState, Step, scans::Signature, signatures::Subject};
 use crate::{
     level,
-    office_sync::{Precondition, replay::digest},
-    since,
+    office_sync::{
+        Precondition,
+        replay::{digest, digest_from},
+    },
 };
 
 /// The kinds of item that commands refer to by number.
@@ -159,9 +161,9 @@ impl Case {
             handover,
         );
         // A case without the data of feature level 9 keeps the digest that released office servers calculate.
-        let released = since::write_at(level::OFFICES, || digest(&content));
-        if released.needed.is_none() && root.answers.is_none() && root.fee.is_none() {
-            return released.value;
+        let (needed, released) = digest_from(level::OFFICES, &content);
+        if needed == level::OFFICES && root.answers.is_none() && root.fee.is_none() {
+            return released;
         }
         // An office records every payment as unchecked, so the same request may differ in that.
         let fee = root.fee.as_ref().map(|fee| (&fee.exemption, &fee.reference, fee.paid_kopecks));

@@ -16,10 +16,14 @@ use crate::{directory::Directory, entity::Refusal, refusal::refuse};
 use jiff::civil::{Date, Weekday};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
 
 /// The longest supported term, in days: three years. No service has a longer one, and it bounds the
 /// day-by-day iteration.
 pub const TERM_DAYS_MAX: u16 = 1_096;
+
+/// How many days before a term needs a calendar its absence is reported.
+pub const CALENDAR_NOTICE_DAYS: u16 = 60;
 
 /// The longest run of days off that is skipped before the calendar is considered invalid.
 const DAYS_OFF_RUN_MAX: u16 = 366;
@@ -254,6 +258,37 @@ impl Catalogue {
         let left = self.days_between(service.execution.kind, suspended, before.execution.date, region)?;
         let execution = self.deadline(&Term { days: left, kind: service.execution.kind }, resumed, region)?;
         self.with_delivery(&service.delivery, execution, region)
+    }
+
+    /// Fails with the first calendar that is missing for a term that begins within [`CALENDAR_NOTICE_DAYS`]: an active
+    /// service's execution with its delivery, a suspension, or the storage of a result.
+    pub fn expect_calendars_ahead(
+        &self,
+        today: Date,
+        regions: &BTreeSet<&str>,
+    ) -> Result<(), CatalogueError> {
+        let mut distinct = Vec::new();
+        for service in self.services().filter(|service| service.active) {
+            let suspensions = service.suspensions.iter().filter_map(|reason| reason.longest);
+            let single = suspensions.chain(service.storage.as_ref().map(|storage| storage.term));
+            for terms in
+                single.map(|term| [term, Term::working(0)]).chain([[service.execution, service.delivery]])
+            {
+                if !distinct.contains(&terms) {
+                    distinct.push(terms);
+                }
+            }
+        }
+        let start = crate::time::plus_days(today, CALENDAR_NOTICE_DAYS.into());
+        for region in regions {
+            for [first, second] in &distinct {
+                self.day_type(today, region)?;
+                let end = self.deadline(second, self.deadline(first, start, region)?.date, region)?.date;
+                // A term in calendar days does not read the years that it passes through.
+                self.days_between(DayKind::Working, today, end, region)?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns the digest of the inputs that all deadlines share. If it changes, deadlines must be

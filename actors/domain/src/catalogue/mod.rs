@@ -23,7 +23,9 @@ mod service_file;
 
 use crate::{entity::RefusalClass, refusal::Reason};
 
-pub use calendar::{CatalogueError, DayType, Deadline, DeadlineBasis, Pause, ServiceDeadlines};
+pub use calendar::{
+    CALENDAR_NOTICE_DAYS, CatalogueError, DayType, Deadline, DeadlineBasis, Pause, ServiceDeadlines,
+};
 pub use check::Problem;
 pub use check_details::form_problem;
 pub use details::{Fee, FeeExemption, FeePayee, Ground, PartyRole, Route, ServiceDetails};

@@ -35,11 +35,22 @@ impl<E: Entity> Replay<E> {
     }
 }
 
-/// Returns the first `N` bytes, at most 32, of the SHA-256 of a value's JSON.
+/// Returns the first `N` bytes, at most 32, of the SHA-256 of a value's JSON at feature level 9, which released office
+/// servers calculate too. A value with later data is written at the lowest level that holds it. A new field therefore
+/// changes no released digest, provided that it skips `Since::is_absent` values.
 pub(crate) fn digest<const N: usize>(value: &impl Serialize) -> [u8; N] {
+    digest_from(crate::level::SERVICES, value).1
+}
+
+/// Returns the lowest level from `level` on that holds the value, and the digest at that level.
+pub(crate) fn digest_from<const N: usize>(level: u32, value: &impl Serialize) -> (u32, [u8; N]) {
     // Serialization fails only for a map with non-string keys, which no precondition contains.
-    let all = sha256(&serde_json::to_vec(value).unwrap_or_default());
-    std::array::from_fn(|at| all[at])
+    let json = crate::since::write_at(level, || serde_json::to_vec(value).unwrap_or_default());
+    if let Some(needed) = json.needed {
+        return digest_from(needed, value);
+    }
+    let all = sha256(&json.value);
+    (level, std::array::from_fn(|at| all[at]))
 }
 
 /// Refuses an entry from any office other than the entity's own.
@@ -71,4 +82,23 @@ pub(crate) fn rows_fit<E: Entity>(after: &E, events: &[E::Event]) -> bool {
     let parts: Vec<_> = events.iter().flat_map(E::touched).collect();
     let mut rows = parts.iter().map(|part| after.rows(Some(part))).chain([after.rows(None)]);
     rows.all(|rows| rows.len() <= ROWS_MAX && rows.iter().all(|row| row.key.len() <= ROW_KEY_BYTES_MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::since::Since;
+
+    #[test]
+    fn a_field_of_a_later_level_changes_a_digest_only_if_it_has_a_value() {
+        #[derive(Serialize)]
+        struct Later {
+            name: &'static str,
+            #[serde(with = "Since::<10>", skip_serializing_if = "Since::<10>::is_absent")]
+            id: u32,
+        }
+        let of = |id| digest::<32>(&Later { name: "a", id });
+        assert_eq!(of(0), sha256(br#"{"name":"a"}"#));
+        assert_eq!(of(7), sha256(br#"{"name":"a","id":7}"#));
+    }
 }

@@ -555,7 +555,7 @@ reasons! {
         "The file is not a detached signature; details give its type";
     SIGNATURE_INVALID InvalidArgument
         "Подпись не принята"
-        "The officer's signature is invalid or belongs to someone else; details give the error";
+        "The officer's signature is invalid or belongs to someone else, or a paper copy's original has an invalid one; details give the error";
     SIGNATURE_UNKNOWN NotFound
         "В деле нет такого решения, запроса или подписи"
         "The case has no such decision, request or signature";

@@ -333,3 +333,14 @@ proptest! {
         prop_assert!(after.ready.date >= before.ready.date);
     }
 }
+
+#[test]
+fn a_missing_calendar_is_reported_two_months_before_a_term_needs_it() {
+    let on = |day: &str| SHIPPED.expect_calendars_ahead(date(day), &["42"].into());
+    let missing = |year| Err(CatalogueError::YearMissing { year, region: String::new() });
+    assert_eq!(on("2026-12-31"), Ok(()));
+    assert_eq!(on("2027-08-01"), Ok(()));
+    // A term of 30 days reaches the new year from 1 December.
+    assert_eq!(on("2027-10-02"), missing(2028));
+    assert_eq!(on("2029-12-31"), missing(2029));
+}

@@ -185,6 +185,25 @@ fn an_offline_reception_keeps_its_edition_and_answers_and_its_fee_is_unchecked()
     assert_eq!(synced.fee(&apart.cluster.catalogue).unwrap().status, FeeStatus::Unchecked);
 }
 
+/// An office server of release 98415a4 sends these digests, so they must never change.
+#[test]
+fn offline_digests_are_those_of_level_nine() {
+    let mut world = world_on(Route::Authority);
+    let digest = |world: &World, id| {
+        format!("{:032x}", u128::from_be_bytes(case(world, id).precondition(None).digest))
+    };
+    let id = open_with(&mut world, "{}");
+    let draft = digest(&world, &id);
+    world.case(&id, &correct([person(), numbered(1)])).unwrap();
+    give(&mut world, &id, &Work::Answers(7));
+    world.case(&id, &pay("", "1", 200_000)).unwrap();
+    step(&mut world, &id, Step::Accept);
+    assert_eq!(
+        [draft, digest(&world, &id)],
+        ["c816bb93f75c83f4b1b484c2c8a78966", "e8b1adafbb670e6728b68ce922c84a83"]
+    );
+}
+
 #[test]
 fn a_service_on_the_spot_reaches_a_case_that_has_changed_in_the_cluster() {
     let mut world = world_on(Route::OnTheSpot);

@@ -42,6 +42,9 @@ use okno_storage::{
 use serde::{Serialize, de::DeserializeOwned};
 use std::{collections::BTreeMap, fs, path::PathBuf, sync::Arc};
 
+/// The feature level of the last release. It gains no more files.
+const RELEASED_LEVEL: u32 = 9;
+
 fn name(what: RecordKind) -> String {
     let (what, kind) = match what {
         RecordKind::Root(kind) => ("root", Some(kind)),
@@ -571,7 +574,7 @@ fn compare(what: RecordKind, of: GoldenFile, written: &Written) {
     let (_, records) = written.0.get(&name(what)).unwrap_or_else(|| panic!("no sample of {what:?}"));
     let fresh: String = records.iter().map(|record| hex::encode(&record.body) + "\n").collect();
     let path = of.path(what);
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() && !path.exists() {
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() && !path.exists() && of.level() > RELEASED_LEVEL {
         fs::write(&path, &fresh).expect("the golden folder is writable");
     }
     let golden = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));

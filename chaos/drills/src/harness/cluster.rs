@@ -218,6 +218,15 @@ impl Cluster {
         };
         cluster.admin_at =
             cluster.ids().into_iter().map(|id| (id, cluster.desk_at(id, "admin", "dev"))).collect();
+        // The check of decoders would double the cost of starting a node. Another build may not know its alarm.
+        if cluster.binary.with_file_name("okno") == sibling("okno") && std::env::var_os("OKNO_BIN").is_none()
+        {
+            cluster.set(
+                "ops",
+                "accepted_alarms",
+                vec!["BACKUP_ABSENT", "CONNECTOR_ABSENT", "SCAN_DECODER_UNFIT"],
+            );
+        }
         for (section, key, value) in &plan.settings {
             cluster.set(section, key, value.clone());
         }
@@ -638,11 +647,16 @@ impl Drop for Cluster {
     }
 }
 
-/// Returns the files of the catalogue that this repository ships.
+/// Returns the files of the catalogue that this repository ships, with provisional calendars up to next year.
 pub fn shipped_catalogue() -> Vec<proto::CatalogueFile> {
     let file =
         |(path, text): &(&str, &str)| proto::CatalogueFile { path: (*path).into(), text: (*text).into() };
-    catalogue::FILES.iter().map(file).collect()
+    let mut files = catalogue::FILES.iter().map(file).collect();
+    okno_client::trial_calendars::extend(
+        &mut files,
+        jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year(),
+    );
+    files
 }
 
 mod catalogue {

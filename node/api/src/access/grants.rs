@@ -30,6 +30,19 @@ pub fn outside_rights<'a>(caller: &Caller, directory: &'a Directory) -> Option<&
     directory.rights(caller.kind.name(), &caller.id).filter(|grant| grant.kind != Grantee::Admin)
 }
 
+pub(crate) fn is_outside(caller: &Caller) -> bool {
+    matches!(caller.kind, Kind::Portal | Kind::Connector)
+}
+
+/// What a caller may see of a case.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Visibility {
+    Hidden,
+    /// The caller may learn only that the case is blocked.
+    Blocked,
+    Shown,
+}
+
 impl Backend {
     /// Returns how far a portal or connector reaches into the case, or `None` if no grant limits the caller.
     pub(crate) fn reach(&self, caller: &Caller, case: &Case) -> Option<Reach> {
@@ -39,16 +52,20 @@ impl Backend {
         Some(case.reach(grant, &caller.id, &world.catalogue, &serves))
     }
 
-    /// Returns whether a portal or connector may see what belongs to the case with this id, or `None` if no grant
-    /// limits the caller. A case that cannot be read is not shown.
-    pub(crate) fn reaches(&self, caller: &Caller, id: &str) -> Option<bool> {
-        outside_rights(caller, &self.query.world().directory)?;
+    /// Returns what the caller may see of the case with this id and of what belongs to it. `in_scope` decides if no
+    /// grant limits the caller. A case that cannot be read is not shown to a portal or connector.
+    pub(crate) fn visibility(&self, caller: &Caller, id: &str, in_scope: bool) -> Visibility {
+        if !is_outside(caller) {
+            return if in_scope { Visibility::Shown } else { Visibility::Hidden };
+        }
         let case = self.query.case(id).map_err(|error| self.storage_failure(error)).ok().flatten();
-        Some(
-            case.is_some_and(|case| {
-                self.reach(caller, &case.value).is_none_or(|reach| reach >= Reach::Exchange)
-            }),
-        )
+        let reaches =
+            |case: &Case| self.reach(caller, case).map_or(in_scope, |reach| reach >= Reach::Exchange);
+        match case.filter(|case| reaches(&case.value)) {
+            None => Visibility::Hidden,
+            Some(case) if case.value.restrictions().is_blocked() => Visibility::Blocked,
+            Some(_) => Visibility::Shown,
+        }
     }
 
     /// Returns true if the caller may read only the progress of the case, which names no applicant.
@@ -78,12 +95,10 @@ impl Backend {
             }
         }
         // Staff read a blocked case to settle the dispute. Outside systems do not.
-        match context.caller().kind {
-            Kind::Portal | Kind::Connector => {
-                case.restrictions().expect_unblocked().map_err(Failure::Refused)
-            }
-            _ => Ok(()),
+        if is_outside(context.caller()) {
+            case.restrictions().expect_unblocked().map_err(Failure::Refused)?;
         }
+        Ok(())
     }
 
     /// Checks that the grant of a portal or connector includes the office. Returns false if no grant limits the

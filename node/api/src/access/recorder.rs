@@ -95,7 +95,7 @@ impl Recorder {
         let known = connection.caller.as_ref().is_ok_and(|caller| caller.kind != Kind::Web);
         let caller = if known { event.principal.clone() } else { String::new() };
         let reason = event.subject.split(' ').next().unwrap_or_default().to_owned();
-        let source = (okno_web::network_of(connection.remote.ip()), reason);
+        let source = (okno_http::network_of(connection.remote.ip()), reason);
         let mut period = self.0.period.lock();
         self.start(&mut period);
         let admitted = period.recorded < PER_PERIOD

@@ -1,102 +1,17 @@
-//! The settings of the browser pages and the checks of the files that they name. Nodes and office servers both serve pages.
+//! The settings of the browser pages. Nodes and office servers both serve pages.
 
 pub mod settings;
 pub mod site;
 
 use self::settings::WebSection;
+use crate::features::accounts::esia::protocol;
 use okno_infra::tls::Finding;
-use okno_pki::{Role, diagnostics, now};
 
-/// Checks the files that the settings name, before the server starts.
-pub fn check_files(web: &WebSection) -> Vec<Finding> {
-    let voice = server_settings(web).board_voice.and_then(|folder| {
-        let text = format!("web.board_voice: {} {}", folder.display(), okno_web::check_voice(&folder)?);
-        Some(Finding { fault: false, text })
-    });
-    let emblem = web.site.brand().emblem.and_then(|file| {
-        let detail = okno_web::Emblem::read(&file).err()?;
-        Some(Finding::fault(format!("web.site.emblem: {}: {detail}", file.display())))
-    });
-    check_certificates(web).into_iter().chain(voice).chain(emblem).collect()
-}
-
-/// Checks the certificate files that the settings name.
-pub fn check_certificates(web: &WebSection) -> Vec<Finding> {
-    let esia = crate::features::accounts::esia::protocol::certificates(&web.esia).err().map(Finding::fault);
-    let proxy = crate::features::accounts::esia::protocol::proxy(&web.esia).err().map(Finding::fault);
-    esia.into_iter().chain(proxy).chain(check_certificate(web)).collect()
-}
-
-fn check_certificate(web: &WebSection) -> Vec<Finding> {
-    let Some(files) = server_settings(web).tls else { return Vec::new() };
-    let chain = match files.chain() {
-        Ok(chain) => chain,
-        Err(detail) => return vec![Finding::fault(format!("web.certificate: {detail}"))],
-    };
-    let remarks = |hosts: &[String]| diagnostics(&chain, Role::Server { hosts }, now());
-    let found = remarks(&[]);
-    // `addresses` lists all nodes, so the certificate needs to match only one of them.
-    let hosts: Vec<String> = web.hosts().map(str::to_owned).collect();
-    let own = hosts.iter().any(|host| remarks(std::slice::from_ref(host)).len() == found.len());
-    let found = if own { found } else { remarks(&hosts) };
-    found
+/// Checks the files that the settings of ESIA name.
+pub fn check_esia(web: &WebSection) -> impl Iterator<Item = Finding> {
+    protocol::certificates(&web.esia)
+        .err()
         .into_iter()
-        .map(|remark| Finding::from_remark("web.certificate", &web.certificate, remark))
-        .collect()
-}
-
-/// Converts the `[web]` section to the web server's settings.
-pub fn server_settings(web: &WebSection) -> okno_web::Settings {
-    let files = || okno_web::TlsFiles { certificate: web.certificate.clone(), key: web.key.clone() };
-    okno_web::Settings {
-        addresses: web.addresses.clone(),
-        domain: web.domain.clone(),
-        public_address: web.public_address.clone(),
-        proxies: web.proxy_addresses(),
-        esia: web.esia.is_enabled(),
-        address_register: (!web.address_register.as_os_str().is_empty())
-            .then(|| okno_web::AddressRegister::at(Some(web.address_register.clone())).into()),
-        board_voice: (!web.board_voice.as_os_str().is_empty()).then(|| web.board_voice.clone()),
-        brand: web.site.brand(),
-        office: None,
-        public: false,
-        limits: okno_web::Limits {
-            connections_max: web.connections_max,
-            per_address_max: web.connections_per_address_max,
-        },
-        tls: (!web.certificate.as_os_str().is_empty()).then(files),
-    }
-}
-
-/// Returns the settings of the public listener. Its pages know no other node and set cookies for their own host
-/// only, because applicants cannot reach the staff's addresses.
-pub fn public_settings(web: &WebSection) -> okno_web::Settings {
-    okno_web::Settings {
-        addresses: [web.public_address.clone()].into_iter().filter(|address| !address.is_empty()).collect(),
-        domain: String::new(),
-        public: true,
-        limits: okno_web::Limits {
-            connections_max: web.public_connections_max,
-            per_address_max: web.public_connections_per_address_max,
-        },
-        ..server_settings(web)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use okno_domain::queue::spoken;
-    use std::collections::BTreeSet;
-
-    #[test]
-    fn boards_have_a_recording_of_every_announced_word() {
-        let recorded: BTreeSet<&str> = okno_web::recorded_words().collect();
-        let letters = ('А'..='Я').chain(['Ё']).chain('A'..='Z').cycle();
-        for (number, letter) in (0..1_000).zip(letters) {
-            let call = spoken::call(&format!("{letter}{number:03}"), "1").to_lowercase();
-            for word in call.split([' ', ',']).filter(|word| !word.is_empty()) {
-                assert!(recorded.contains(word), "scripts/board-voice.sh lacks {word:?}");
-            }
-        }
-    }
+        .chain(protocol::proxy(&web.esia).err())
+        .map(Finding::fault)
 }

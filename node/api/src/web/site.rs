@@ -1,7 +1,6 @@
 //! The section `[web.site]`: how the region presents itself on the pages.
 
-use okno_settings::{InvalidSetting, section};
-use okno_web::{Brand, Colour};
+use okno_settings::{Colour, InvalidSetting, section};
 use std::path::PathBuf;
 
 /// The maximum length of each text, in characters. Longer ones would not fit a phone's header or footer.
@@ -61,22 +60,6 @@ fn sound(site: &SiteSection) -> Result<(), InvalidSetting> {
         Colour::parse(&site.accent).map_err(|detail| InvalidSetting::new("accent", detail))?;
     }
     Ok(())
-}
-
-impl SiteSection {
-    pub fn brand(&self) -> Brand {
-        Brand {
-            name: self.name.trim().to_owned(),
-            name_en: self.name_en.trim().to_owned(),
-            tagline: self.tagline.trim().to_owned(),
-            emblem: (!self.emblem.as_os_str().is_empty()).then(|| self.emblem.clone()),
-            colour: Colour::parse(&self.colour).ok(),
-            accent: Colour::parse(&self.accent).ok(),
-            phone: self.phone.trim().to_owned(),
-            email: self.email.trim().to_owned(),
-            address: self.address.trim().to_owned(),
-        }
-    }
 }
 
 #[cfg(test)]

@@ -80,6 +80,7 @@ kinds! {
     SCANNER_LIMIT: Warning, false, "virus-scanner", "Файл не принят: он слишком велик для проверки антивирусом";
     SCAN_PROGRAM_MISSING: Warning, false, "scan-host", "На сервере нет программы для обработки сканов: часть файлов не принимается";
     LANDLOCK_MISSING: Warning, false, "scan-host", "Обработка сканов на сервере не изолирована от его ключей и данных";
+    SCAN_DECODER_UNFIT: Warning, false, "scan-host", "Сервер не читает некоторые форматы изображений";
     // Backups (R-R6).
     BACKUP_OVERDUE: Alarm, false, "backup-overdue", "Резервная копия старше 24 часов";
     BACKUP_DAMAGED: Alarm, false, "backup-damaged", "Проверка нашла повреждения в резервных копиях";
@@ -142,6 +143,7 @@ kinds! {
     OFFICE_TASKS_WAIT: Warning, false, "office-tasks", "Расхождения после работы офиса без связи не разобраны больше трёх дней";
     // Grants (R-S1).
     ACCESS_LEGACY: Warning, false, "access-legacy", "Действуют прежние права: порталам и программам обмена без разрешения доступны все дела";
+    CALENDAR_MISSING: Warning, false, "calendar-missing", "Не загружен производственный календарь, который нужен для расчёта сроков";
     // The security log.
     SECURITY_LOG: Alarm, false, "security-log", "Журнал событий безопасности не записывается: чтение персональных данных не выполняется";
     AUDIT_TRAIL_CUT: Alarm, false, "audit-trail", "Из журнала событий безопасности пропали записи: журнал обрезан или заменён";
@@ -151,7 +153,7 @@ kinds! {
 }
 
 /// The kinds that describe a choice which an installation may have made on purpose, so that settings can turn them off.
-pub const ACCEPTABLE: [&str; 3] = [BACKUP_ABSENT, CONNECTOR_ABSENT, LANDLOCK_MISSING];
+pub const ACCEPTABLE: [&str; 4] = [BACKUP_ABSENT, CONNECTOR_ABSENT, LANDLOCK_MISSING, SCAN_DECODER_UNFIT];
 
 /// Looks up the definition of an alarm kind by its name.
 pub fn find(kind: &str) -> Option<&'static Kind> {

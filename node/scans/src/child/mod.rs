@@ -61,6 +61,9 @@ impl From<io::Error> for Fault {
 pub fn serve() -> ExitCode {
     let (answer, bytes) = match work(&mut io::stdin().lock()) {
         Ok(done) => done,
+        Err(Fault::Refused(Refusal::Damaged { is })) => {
+            (Answer::Refused(picture::samples::blame(is)), Vec::new())
+        }
         Err(Fault::Refused(refusal)) => (Answer::Refused(refusal), Vec::new()),
         Err(Fault::Io(error)) => (Answer::Failed(error.to_string()), Vec::new()),
     };
@@ -96,6 +99,9 @@ fn work(input: &mut impl BufRead) -> Result<(Answer, Vec<u8>), Fault> {
         }
         Job::Compose { files, pages } => {
             compose(input, (files, &counted), &pages, Purpose::Document, &limits)?
+        }
+        Job::CheckDecoders => {
+            serde_json::to_vec(&picture::samples::undecodable()).map_err(io::Error::from)?
         }
         Job::Extras => {
             let extras = Source::open(&wire::read_file(input)?, limits.pages)?.extras();

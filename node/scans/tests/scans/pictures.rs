@@ -167,18 +167,40 @@ fn huge_pictures_are_refused_by_their_headers() {
     }
 }
 
-#[test]
-fn a_missing_program_is_named() {
-    let folder = tempfile::tempdir().expect("a folder");
+/// Returns a worker that finds only the programs in `folder`.
+fn worker_with(folder: &tempfile::TempDir) -> Worker {
     let script = folder.path().join("worker");
-    let text =
-        format!("#!/bin/sh\nPATH=/nonexistent exec '{}' \"$@\"\n", env!("CARGO_BIN_EXE_okno-scan-worker"));
+    let text = format!(
+        "#!/bin/sh\nPATH='{}' exec '{}' \"$@\"\n",
+        folder.path().display(),
+        env!("CARGO_BIN_EXE_okno-scan-worker")
+    );
     // Another process writes the script. A handle that a concurrent test's child inherited would make it unrunnable.
     std::fs::write(folder.path().join("text"), text).expect("written");
     let copied = std::process::Command::new("cp").arg(folder.path().join("text")).arg(&script).status();
     assert!(copied.expect("cp").success());
     std::fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).expect("executable");
-    let bare = Worker::of(script, Limits::default());
+    Worker::of(script, Limits::default())
+}
+
+#[test]
+fn a_decoder_that_fails_on_its_sample_is_blamed_instead_of_the_file() {
+    assert_eq!(crate::worker().undecodable_formats().expect("checked"), [""; 0]);
+    let folder = tempfile::tempdir().expect("a folder");
+    for (name, program) in [("vips", "false"), ("vipsheader", "vipsheader"), ("bmptopnm", "bmptopnm")] {
+        std::os::unix::fs::symlink(format!("/usr/bin/{program}"), folder.path().join(name)).expect("a link");
+    }
+    let broken = worker_with(&folder);
+    let formats = broken.undecodable_formats().expect("checked");
+    assert_eq!(formats, ["JPEG", "PNG", "TIFF", "HEIC", "AVIF", "WebP", "GIF", "16-bit PNG/TIFF"]);
+    let refused = refusal(broken.recognise("", Others::Taken, &source()[..]));
+    assert_eq!(refused, okno_scans::Refusal::UnfitDecoder { format: "PNG".into() });
+}
+
+#[test]
+fn a_missing_program_is_named() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let bare = worker_with(&folder);
     let recognised = |file: &[u8]| bare.recognise("", Others::Taken, file).map(drop);
     let results: [(_, Result<(), Error>); 4] = [
         ("vips (пакет libvips-tools)", recognised(&source())),

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     metrics::{channels, row_counts, samples},
-    tasks::{backups, channel_alarms, host_alarms, signer_alarms},
+    tasks::{backups, calendar_alarm, channel_alarms, host_alarms, signer_alarms},
 };
 use okno_api::middleware::MiddlewareState;
 use okno_domain::command::Class;
@@ -68,12 +68,16 @@ impl Node {
         })
     }
 
-    /// Starts the tasks that raise alarms about the host, the signer and the connectors.
+    /// Starts the tasks that raise alarms about the host, the calendars, the signer and the connectors.
     pub(super) fn start_checks(&self, backend: &Arc<NodeBackend>, clients: &Arc<MiddlewareState>) {
         let (alarms, stop) = (&self.alarms, &self.stop);
         let absent = "neither backup.target nor backup.bucket is set, so this node takes no backups";
         alarms.set(kinds::BACKUP_ABSENT, (!self.settings.backup.has_target()).then(|| absent.to_owned()));
         self.tasks.spawn(host_alarms::run(alarms.clone(), stop.clone()));
+        if !self.settings.ops.accepted_alarms.iter().any(|kind| kind == kinds::SCAN_DECODER_UNFIT) {
+            self.tasks.spawn(host_alarms::check_decoders(alarms.clone(), stop.clone()));
+        }
+        self.tasks.spawn(calendar_alarm::run(backend.shared(), self.cluster.clone(), alarms.clone()));
         if let Some(socket) = &self.settings.signer.socket {
             self.tasks.spawn(signer_alarms::run(
                 okno_signing::Signer::new(socket),

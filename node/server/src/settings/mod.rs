@@ -172,7 +172,7 @@ section! {
         /// The default accepts only local connections.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 7402));
         /// Alarms that this node does not raise, because their condition is intended. Only `BACKUP_ABSENT`,
-        /// `CONNECTOR_ABSENT` and `LANDLOCK_MISSING` can be listed.
+        /// `CONNECTOR_ABSENT`, `LANDLOCK_MISSING` and `SCAN_DECODER_UNFIT` can be listed.
         accepted_alarms: Vec<String> = Vec::new();
     }
     check = check_ops;

@@ -10,6 +10,7 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal, RefusalClass},
     exchange::sha256,
     registry::{AnyCommand, AnyReply},
+    withdrawal,
 };
 use okno_runtime::{CallResult, work::entity_key};
 use okno_storage::{commit::SystemOp, error::StorageError};
@@ -33,9 +34,9 @@ pub struct Withdrawal {
 impl Withdrawal {
     pub fn parse(value: serde_json::Value) -> Result<Self, String> {
         let mark = format!("restore-{}", hex::encode(&sha256(value.to_string().as_bytes())[..8]));
-        let (entity, command) = serde_json::from_value(value)
+        let (entity, command): (_, withdrawal::Command) = serde_json::from_value(value)
             .map_err(|error| format!("a withdrawal needs a newer program: {error}"))?;
-        Ok(Self { entity, command, mark })
+        Ok(Self { entity, command: command.into(), mark })
     }
 
     /// Returns the feature level that the command needs.

@@ -4,6 +4,7 @@ pub mod access_alarm;
 pub mod after_restore;
 mod backup_software;
 pub mod backups;
+pub mod calendar_alarm;
 pub mod case_migration;
 pub mod channel_alarms;
 pub mod cluster_key;

@@ -9,7 +9,7 @@ mod body;
 mod connection;
 mod table;
 
-pub use table::{Limits, network_of};
+pub use table::Limits;
 
 use self::{
     body::TimedBody,

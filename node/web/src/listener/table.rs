@@ -4,9 +4,10 @@
 //! body. Only waiting connections are evicted, so a request in progress and a live page are never interrupted.
 
 use futures::task::AtomicWaker;
+use okno_http::network_of;
 use std::{
     collections::HashMap,
-    net::{IpAddr, Ipv6Addr},
+    net::IpAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -16,15 +17,6 @@ const HEADERS_TIMEOUT: Duration = Duration::from_secs(15);
 /// A connection without a request in progress is closed if nothing could be sent on it for this long. It
 /// exceeds the minute for which proxies and Prometheus keep their connections.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(65);
-
-/// Returns the address under which a client is counted. An IPv6 client is counted by its /64 network, because
-/// a household has a whole one.
-pub fn network_of(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
-        address @ IpAddr::V4(_) => address,
-    }
-}
 
 /// The limits of one listener.
 #[derive(Debug, Clone, PartialEq, Eq)]

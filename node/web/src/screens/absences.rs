@@ -3,6 +3,7 @@
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     screens::{lists::every, url_with},
     server::App,
     ui::{
@@ -12,12 +13,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::Redirect,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query, response::Redirect};
 use maud::{Markup, html};
 use okno_application::typed;
 use okno_client::v1;
@@ -27,7 +23,7 @@ use std::sync::Arc;
 pub const PATH: &str = "/head/absences";
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get(show).post(save)).route("/head/absences/remove", post(remove))
+    Router::new().route(PATH, get_post(show, save)).route("/head/absences/remove", post(remove))
 }
 
 /// The fields of the forms. In a query, `person` and `first_day` select the absence to change.

@@ -3,6 +3,7 @@
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post, post},
     screens::sign_in::explain_refusal,
     server::App,
     ui::{
@@ -15,7 +16,6 @@ use crate::{
 use axum::{
     Form, Router,
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use maud::{Markup, PreEscaped, html};
 use okno_client::v1;
@@ -31,7 +31,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/account", get(show))
         .route("/account/password", post(password))
-        .route("/account/second-factor", get(second_factor).post(set_second_factor))
+        .route("/account/second-factor", get_post(second_factor, set_second_factor))
 }
 
 async fn show(signed: SignedIn) -> Markup {

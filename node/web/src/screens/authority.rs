@@ -3,6 +3,7 @@
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post},
     screens::{cases::answers, names, url_with},
     server::App,
     ui::{
@@ -16,7 +17,6 @@ use axum::{
     Form, Router,
     extract::{Path, Query},
     response::Redirect,
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, AuthorityAction};
@@ -29,7 +29,7 @@ const PAGE_SIZE: u32 = 200;
 const CALLS_MAX: usize = 10;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/authority", get(list)).route("/authority/{id}", get(one).post(handle))
+    Router::new().route("/authority", get(list)).route("/authority/{id}", get_post(one, handle))
 }
 
 #[derive(Debug, Deserialize, Default)]

@@ -3,6 +3,7 @@
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     screens::{
         absences::typed_day,
         desk::bookings::{self, BookingForm},
@@ -22,7 +23,6 @@ use crate::{
 use axum::{
     Form, Router,
     extract::{Path, Query},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_application::typed;
@@ -36,8 +36,8 @@ const SERVICES_MAX: usize = 10;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/calls", get(find).post(find))
-        .route("/calls/{office}/{purpose}", get(choose).post(book))
+        .route("/calls", get_post(find, find))
+        .route("/calls/{office}/{purpose}", get_post(choose, book))
         .route("/calls/{office}", post(cancel))
 }
 

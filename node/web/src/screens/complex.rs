@@ -9,6 +9,7 @@ use super::{
 use crate::{
     error::PageResult,
     forms,
+    routing::post,
     server::App,
     ui::{
         Language, labels,
@@ -17,7 +18,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, response::Redirect, routing::post};
+use axum::{Form, Router, extract::Path, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, PredecessorStatus};
 use std::sync::Arc;

@@ -4,6 +4,7 @@
 use crate::{
     error::PageResult,
     forms,
+    routing::get_post,
     screens::sign_in::explain_refusal,
     server::App,
     ui::{
@@ -16,7 +17,6 @@ use axum::{
     Form, Router,
     extract::Query,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, AccountKind};
@@ -24,7 +24,7 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/device", get(show).post(enrol))
+    Router::new().route("/device", get_post(show, enrol))
 }
 
 /// Query parameters that prefill the enrolment form, so that a device can be enrolled from a link.

@@ -10,6 +10,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post, post},
     server::App,
     ui::{
         Language, page,
@@ -21,7 +22,6 @@ use axum::{
     Form, Router,
     extract::Query,
     response::{IntoResponse, Redirect, Response},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1;
@@ -37,7 +37,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/esia/go", get(start))
         .route("/esia/back", get(on_callback))
-        .route("/esia/link", get(confirm).post(link))
+        .route("/esia/link", get_post(confirm, link))
         .route("/esia/unlink", post(unlink))
 }
 

@@ -44,13 +44,13 @@ mod work;
 
 use crate::{
     error::PageError,
+    routing::{get, post},
     server::App,
     visit::{SignedIn, Visit},
 };
 use axum::{
     Router,
     response::{IntoResponse, Redirect, Response},
-    routing::get,
 };
 use std::sync::Arc;
 
@@ -101,7 +101,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// Returns the routes of the public listener: the pages that need no sign-in.
 pub fn public_routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/language", axum::routing::post(sign_in::language))
+        .route("/language", post(sign_in::language))
         .merge(applicant::routes())
         .merge(booking::routes())
         .merge(ratings::routes())

@@ -8,6 +8,7 @@ use super::applicant::{ReceiptPage, frame};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     server::App,
     ui::{
         Language, labels,
@@ -15,11 +16,7 @@ use crate::{
     },
     visit::Visit,
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;
@@ -35,7 +32,7 @@ pub const CRITERIA: [(&str, &str, &str); 5] = [
 ];
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/mark", get(begin).post(show_questions)).route("/mark/give", post(give))
+    Router::new().route("/mark", get_post(begin, show_questions)).route("/mark/give", post(give))
 }
 
 /// The fields of all rating forms. A rating that was not chosen is 0.

@@ -3,6 +3,7 @@
 
 use super::sign_in::local_path;
 use crate::{
+    routing::get_post,
     server::App,
     ui::{Language, site},
     visit::{self, Visit},
@@ -11,7 +12,6 @@ use axum::{
     Form, Router,
     extract::Query,
     response::{IntoResponse, Redirect, Response},
-    routing::get,
 };
 use http::HeaderMap;
 use maud::{Markup, html};
@@ -114,7 +114,7 @@ impl Sight {
 }
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get(show).post(choose))
+    Router::new().route(PATH, get_post(show, choose))
 }
 
 #[derive(Deserialize, Default)]

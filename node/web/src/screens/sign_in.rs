@@ -3,6 +3,7 @@
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     server::App,
     ui::{
         page,
@@ -15,7 +16,6 @@ use axum::{
     Form, Router,
     extract::Query,
     response::{IntoResponse, Redirect, Response},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/sign-in", get(show).post(sign_in))
+        .route("/sign-in", get_post(show, sign_in))
         .route("/sign-out", post(sign_out))
         .route("/language", post(language))
 }

@@ -12,6 +12,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, post},
     server::App,
     ui::{
         Language, page,
@@ -24,7 +25,6 @@ use axum::{
     Form, Router,
     extract::{Path, Query},
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::{

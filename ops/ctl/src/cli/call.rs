@@ -5,15 +5,23 @@ use super::{
     Failure, Session,
     output::{self, table},
 };
+use bytes::Bytes;
 use clap::Args;
-use futures::{StreamExt, future::LocalBoxFuture, stream};
-use okno_client::{Call, Effect, OnBehalf, PATHS, WithCall, read_error, with_call};
+use futures::{StreamExt, stream};
+use okno_client::{
+    CallOptions, Effect, Hints, OnBehalf, PATHS,
+    erased::{Exchange, Method},
+    read_error,
+    v1::RequestMeta,
+};
 use okno_settings::read_text;
-use prost::{Message, Name};
+use prost::{DecodeError, Message, Name};
+use prost_reflect::{DynamicMessage, MethodDescriptor, Value};
 use std::{io::BufRead as _, path::Path};
 use tokio::sync::mpsc;
 use tonic::Streaming;
 
+const META: &str = "meta";
 const PACKAGE: &str = "/okno.v1.";
 /// The maximum size of a request file, in bytes.
 const REQUEST_MAX: u64 = 1 << 20;
@@ -57,46 +65,72 @@ pub async fn run(session: &Session, args: CallArgs) -> Result<(), Failure> {
         "Connectors/AttachConnector" => {
             print_stream(session.client.attach_connector(session.endpoint(), stdin_messages()).await?).await
         }
-        _ => {
-            let unary = Unary { session: &session, text: &text };
-            match with_call(&format!("{PACKAGE}{method}"), unary) {
-                Some(call) => call.await,
-                None => Err(Failure::Usage(format!(
-                    "{method}: no such method, or one that answers with a stream: those have commands of their own"
-                ))),
-            }
-        }
+        _ => unary(&session, method, &text).await,
     }
 }
 
-/// A unary call whose request is still JSON text, to be parsed once [`with_call`] has resolved the method's
-/// type.
-struct Unary<'a> {
-    session: &'a Session,
-    text: &'a str,
+fn find(name: &str) -> Option<(Method, MethodDescriptor)> {
+    let &(path, effect) = PATHS.iter().find(|(path, _)| path.strip_prefix(PACKAGE) == Some(name))?;
+    let (service, method) = path.trim_start_matches('/').split_once('/')?;
+    let descriptor =
+        output::pool().get_service_by_name(service)?.methods().find(|one| one.name() == method)?;
+    Some((Method { path, effect, small_response: false }, descriptor))
 }
 
-impl<'a> WithCall for Unary<'a> {
-    type Output = LocalBoxFuture<'a, Result<(), Failure>>;
-
-    fn with<C>(self) -> Self::Output
-    where
-        C: Call + Name + Default,
-        C::Response: Name,
+async fn unary(session: &Session, name: &str, text: &str) -> Result<(), Failure> {
+    let (method, descriptor) = find(name).ok_or_else(|| {
+        Failure::Usage(format!(
+            "{name}: no such method, or one that answers with a stream: those have commands of their own"
+        ))
+    })?;
+    let request = output::dynamic_from_json(descriptor.input(), text)
+        .map_err(|error| Failure::Usage(format!("the request: {error}")))?;
+    let meta = request.get_field_by_name(META).filter(|_| method.effect == Effect::Mutates);
+    let mut meta: Option<RequestMeta> = meta.and_then(|meta| meta.as_message()?.transcode_to().ok());
+    // Use `--request-id` unless the JSON request has its own id.
+    if let (Some(meta), Some(own)) = (&mut meta, session.meta())
+        && meta.request_id.is_empty()
     {
-        Box::pin(async move {
-            let mut request: C = output::from_json(self.text)
-                .map_err(|error| Failure::Usage(format!("the request: {error}")))?;
-            // Use `--request-id` unless the JSON request has its own id.
-            if let (Some(meta), Some(own)) = (request.request_meta(), self.session.meta())
-                && meta.request_id.is_empty()
-            {
-                (meta.request_id, meta.attempt) = (own.request_id, own.attempt);
-            }
-            let response = self.session.call(request).await?;
-            output::line(&format!("{:#}", output::to_json(&response)));
-            Ok(())
-        })
+        (meta.request_id, meta.attempt) = (own.request_id, own.attempt);
+    }
+    let mut call = DynamicCall { request, meta, response: DynamicMessage::new(descriptor.output()) };
+    let options = CallOptions { endpoint: session.endpoint(), ..CallOptions::default() };
+    session.client.call_erased(method, &mut call, options).await?;
+    output::line(&format!("{:#}", output::dynamic_to_json(&call.response)));
+    Ok(())
+}
+
+/// A call whose message types are known only at run time.
+struct DynamicCall {
+    request: DynamicMessage,
+    /// The current value of a command's field [`META`], which the client changes between attempts.
+    meta: Option<RequestMeta>,
+    response: DynamicMessage,
+}
+
+impl Exchange for DynamicCall {
+    fn request_meta(&mut self) -> Option<&mut RequestMeta> {
+        self.meta.as_mut()
+    }
+
+    fn encoded_len(&self) -> usize {
+        self.encode().len()
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let mut request = self.request.clone();
+        if let Some(meta) = &self.meta
+            && let Some(Value::Message(field)) = request.get_field_by_name_mut(META)
+        {
+            field.clear();
+            field.transcode_from(meta).expect("the field is a RequestMeta");
+        }
+        request.encode_to_vec()
+    }
+
+    fn accept(&mut self, response: Bytes) -> Result<Hints, DecodeError> {
+        self.response.clear();
+        self.response.merge(response).map(|()| Hints::default())
     }
 }
 

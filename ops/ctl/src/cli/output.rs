@@ -4,7 +4,9 @@ use comfy_table::{Table, presets};
 use okno_client::{CallError, Class, retry::REQUEST_ID_EXPIRED};
 use okno_proto::FILE_DESCRIPTOR_SET;
 use prost::{Message, Name};
-use prost_reflect::{DescriptorPool, DeserializeOptions, DynamicMessage, SerializeOptions};
+use prost_reflect::{
+    DescriptorPool, DeserializeOptions, DynamicMessage, MessageDescriptor, SerializeOptions,
+};
 use prost_types::Timestamp;
 use serde_json::{Value, json};
 use std::{io::Write as _, sync::OnceLock};
@@ -17,7 +19,7 @@ pub enum Format {
     Json,
 }
 
-fn pool() -> &'static DescriptorPool {
+pub fn pool() -> &'static DescriptorPool {
     static POOL: OnceLock<DescriptorPool> = OnceLock::new();
     POOL.get_or_init(|| {
         DescriptorPool::decode(FILE_DESCRIPTOR_SET).expect("the contracts were compiled by the build")
@@ -27,29 +29,36 @@ fn pool() -> &'static DescriptorPool {
 /// Converts a message to JSON, with the field names of the contracts, default values included, and 64-bit
 /// integers as numbers.
 pub fn to_json<M: Message + Name>(message: &M) -> Value {
-    let descriptor =
-        pool().get_message_by_name(&M::full_name()).expect("every message of okno.v1 is in the descriptors");
-    let dynamic = DynamicMessage::decode(descriptor, message.encode_to_vec().as_slice())
-        .expect("a message decodes by its own descriptor");
+    let dynamic = DynamicMessage::decode(descriptor(&M::full_name()), message.encode_to_vec().as_slice());
+    dynamic_to_json(&dynamic.expect("a message decodes by its own descriptor"))
+}
+
+pub fn dynamic_to_json(message: &DynamicMessage) -> Value {
     let options = SerializeOptions::new()
         .use_proto_field_name(true)
         .skip_default_fields(false)
         .stringify_64_bit_integers(false);
-    dynamic
+    message
         .serialize_with_options(serde_json::value::Serializer, &options)
         .expect("a message without google.protobuf.Any has a JSON form")
 }
 
 /// Parses a message from JSON. The error describes the problem and its position.
 pub fn from_json<M: Message + Name + Default>(text: &str) -> Result<M, String> {
-    let descriptor =
-        pool().get_message_by_name(&M::full_name()).expect("every message of okno.v1 is in the descriptors");
+    dynamic_from_json(descriptor(&M::full_name()), text)?.transcode_to().map_err(|error| error.to_string())
+}
+
+pub fn dynamic_from_json(descriptor: MessageDescriptor, text: &str) -> Result<DynamicMessage, String> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     let options = DeserializeOptions::new().deny_unknown_fields(true);
     let dynamic = DynamicMessage::deserialize_with_options(descriptor, &mut deserializer, &options)
         .map_err(|error| error.to_string())?;
     deserializer.end().map_err(|error| error.to_string())?;
-    M::decode(dynamic.encode_to_vec().as_slice()).map_err(|error| error.to_string())
+    Ok(dynamic)
+}
+
+fn descriptor(name: &str) -> MessageDescriptor {
+    pool().get_message_by_name(name).expect("every message of okno.v1 is in the descriptors")
 }
 
 /// Prints a line to standard output. If the write fails because the reader closed the pipe (`| head`), exits

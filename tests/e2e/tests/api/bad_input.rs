@@ -126,8 +126,19 @@ async fn a_year_without_a_calendar_is_refused_and_not_guessed() {
     let error = officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap_err();
     assert_refused(&error, Code::FailedPrecondition, "CALENDAR_YEAR_MISSING");
     assert_eq!(officer.case(&case).await.unwrap().state(), proto::CaseState::Draft);
+    let alarm_is = async |active: bool| {
+        okno_e2e::eventually("the alarm follows the calendars", okno_e2e::channel::SOON, async || {
+            let alarms = cluster.admin().call(proto::ListAlarmsRequest {}).await.unwrap().alarms;
+            (alarms.iter().any(|alarm| alarm.kind == "CALENDAR_MISSING") == active)
+                .then_some(())
+                .ok_or(alarms)
+        })
+        .await;
+    };
+    alarm_is(true).await;
     // With the calendars loaded the same step succeeds.
     cluster.admin().load_catalogue(&shipped).await.unwrap();
+    alarm_is(false).await;
     officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap();
 }
 

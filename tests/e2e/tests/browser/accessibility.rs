@@ -15,7 +15,7 @@ const ADMIN: &str = "berezina";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_page_passes_accessibility_checks() {
     // A second factor would be in the way.
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let desk = cluster.officer();
     let kiosk = cluster.desk("kiosk", "hall-tikhaya");

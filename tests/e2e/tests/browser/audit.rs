@@ -9,7 +9,7 @@ const SECURITY: &str = "dubov";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_security_officer_finds_who_opened_a_case() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, SECURITY, "Дубов Олег Примерович", "security").await;
     accounts::hire(&cluster, "lyubopytov", "Любопытов Пример Примерович", "officer").await;

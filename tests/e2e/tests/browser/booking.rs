@@ -82,7 +82,7 @@ async fn avoid_midnight(cluster: &Cluster) -> i32 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
-    let mut cluster = centre().await;
+    let mut cluster = centre(3).await;
     follow_windows(&cluster, None).await;
     let offset_hours = avoid_midnight(&cluster).await;
     let case = receipts::accepted(&cluster.officer(), 1, "").await;

@@ -12,7 +12,7 @@ const FORMULA: &str = "=1+1";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clumsy_input_loses_and_duplicates_nothing() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     let kiosk = cluster.desk("kiosk", "hall-tikhaya");
     for _ in 0..2 {
         kiosk.take_ticket(people::QUIET_OFFICE, people::SERVICE).await.expect("a ticket");

@@ -114,7 +114,7 @@ async fn forms_downloads_and_the_board_work_in_every_supported_browser() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("окно.wav"), two_seconds()).unwrap();
     let mut cluster =
-        centre_with(|cluster| cluster.set("web", "board_voice", folder.path().to_str().unwrap())).await;
+        centre_with(3, |cluster| cluster.set("web", "board_voice", folder.path().to_str().unwrap())).await;
     let clerk = officer(&cluster, 1, 1).await;
     the_form_follows_the_kind_and_the_button(&clerk, &home(&cluster, 1)).await;
     clerk.see_not("#outdated").await;

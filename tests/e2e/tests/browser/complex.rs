@@ -12,7 +12,7 @@ use okno_e2e::{
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_complex_request_has_one_receipt_and_a_complaint_gets_its_answer() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     let browser = officer(&cluster, 1, 1).await;
     let case = complex_request(&cluster, &browser).await;

@@ -23,7 +23,7 @@ async fn finish(clerk: &Browser, fields: &[(&str, &str)], line: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     okno_e2e::queue::wait_level(&cluster).await;
     let desk = cluster.officer();
     let id = desk.open(1).await.expect("a case");

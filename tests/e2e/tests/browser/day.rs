@@ -21,7 +21,7 @@ const fn upper(height: usize) -> Crop {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn from_the_kiosk_to_handing_out() {
-    let mut cluster = centre().await;
+    let mut cluster = centre(3).await;
     // The officer's page comes from the very node that will die.
     let (leader, other) = (cluster.leader().await, cluster.follower().await);
     let hall = Browser::open().await;

@@ -12,7 +12,7 @@ use okno_e2e::{browser::key, queue};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
-    let mut cluster = centre().await;
+    let mut cluster = centre(3).await;
     queue::wait_level(&cluster).await;
     let (leader, other) = (cluster.leader().await, cluster.follower().await);
     let (clerk, home) = (officer(&cluster, other, 1).await, home(&cluster, other));
@@ -74,7 +74,7 @@ async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_visitor_turned_away_gets_a_written_refusal() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     let clerk = officer(&cluster, 1, 1).await;
     to_the_documents(&clerk, &home(&cluster, 1)).await;

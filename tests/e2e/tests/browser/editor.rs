@@ -45,7 +45,7 @@ async fn add_field(browser: &Browser, label: &str, kind: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_administrator_builds_a_service_and_a_clerk_uses_it() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(3, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     accounts::hire(&cluster, EDITOR, "Осинина Ольга Примеровна", "editor").await;

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_page_fails_over_to_another_node() {
-    let mut cluster = centre().await;
+    let mut cluster = centre(3).await;
     let kiosk = cluster.desk("kiosk", "hall-tikhaya");
     let browser = officer(&cluster, 1, 1).await;
     for _ in 0..3 {

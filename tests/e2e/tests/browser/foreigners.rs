@@ -57,7 +57,7 @@ async fn files_are_taken_as_they_are(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn foreigners_are_recorded_as_their_passports_name_them() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     files_are_taken_as_they_are(&cluster).await;
 

@@ -8,7 +8,7 @@ const ADMIN: &str = "berezina";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_administrator_narrows_and_revokes_a_portals_rights() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let (admin, portal) = (cluster.admin(), cluster.desk("portal", "region"));
     let case = portal.open(1).await.expect("a case");

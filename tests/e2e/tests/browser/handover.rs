@@ -95,7 +95,7 @@ async fn accepted(desk: &Desk, visitor: u32, kinds: &[&str]) -> (String, String)
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbox_is_answered() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     okno_e2e::queue::wait_level(&cluster).await;
     let desk = cluster.officer();
     let complete = ["application", "passport", "title"];

@@ -18,7 +18,7 @@ const LIST: &str = "Услуги города Образцова;;;\n\
 
 #[tokio::test]
 async fn an_editor_imports_a_list_after_reading_the_report() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, "metodist", "Образцова Мария Примеровна", "editor").await;
     let list = cluster.scratch().join("services.csv");

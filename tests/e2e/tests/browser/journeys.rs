@@ -128,7 +128,7 @@ async fn hand_out_to_a_representative(browser: &Browser) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_overdue_case_survives_stray_clicks_and_goes_to_a_representative() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, ADMIN, "Примерова-Образцова Александра Вымысловна", "administrator").await;
     import_overdue_case(&cluster).await;

@@ -9,7 +9,7 @@ const BACKGROUND: &str = "return getComputedStyle(document.body).backgroundColor
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_visitor_gets_one_ticket() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     let hall = Browser::open().await;
     hall.enrol(&cluster, &home(&cluster, 1), "kiosk", "hall-tikhaya").await;
     hall.see(ANOTHER_QUESTION, "").await;

@@ -10,7 +10,7 @@ use okno_e2e::{
 
 #[tokio::test]
 async fn an_imported_case_is_found_by_its_old_number() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, "perenos", "Образцова Мария Примеровна", "administrator").await;
     let file = cluster.scratch().join("дела.csv");

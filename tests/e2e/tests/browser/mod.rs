@@ -1,4 +1,4 @@
-//! Pages in a real browser on three real nodes. One test is one story, with a cluster of its own.
+//! Pages in a real browser on real nodes. One test is one story, with a cluster of its own.
 
 mod accessibility;
 mod audit;
@@ -20,6 +20,7 @@ mod handover;
 mod import;
 mod journeys;
 mod kiosk;
+mod live_updates;
 mod migration;
 mod notices;
 mod officers;
@@ -43,13 +44,13 @@ mod work;
 use okno_e2e::{accounts, browser::Browser, cluster::Cluster, people};
 
 /// A cluster with people who can sign in.
-async fn centre() -> Cluster {
-    centre_with(|_| ()).await
+async fn centre(nodes: usize) -> Cluster {
+    centre_with(nodes, |_| ()).await
 }
 
 /// Like [`centre`], but lets `set` change the settings before the nodes start.
-async fn centre_with(set: impl FnOnce(&Cluster)) -> Cluster {
-    let mut cluster = Cluster::prepare(3);
+async fn centre_with(nodes: usize, set: impl FnOnce(&Cluster)) -> Cluster {
+    let mut cluster = Cluster::prepare(nodes);
     set(&cluster);
     cluster.start_all();
     cluster.wait_ready().await;

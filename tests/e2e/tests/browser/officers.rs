@@ -17,7 +17,7 @@ const COLLEAGUE: &str = "klenova";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dead_computer_is_noticed_and_its_officer_goes_on_at_another() {
-    let cluster = centre_with(|cluster| cluster.set("clients", "workstation_lease", LEASE)).await;
+    let cluster = centre_with(3, |cluster| cluster.set("clients", "workstation_lease", LEASE)).await;
     accounts::hire(&cluster, COLLEAGUE, "Клёнова Ольга Примеровна", "officer").await;
     let kiosk = cluster.desk("kiosk", "hall-tikhaya");
     for _ in 0..3 {

@@ -8,7 +8,7 @@ const SECURITY: &str = "dubov";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, SECURITY, "Дубов Олег Примерович", "security").await;
     let desk = cluster.officer();

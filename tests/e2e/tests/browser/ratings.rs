@@ -36,7 +36,7 @@ async fn rate(browser: &Browser, ratings: [u32; 5]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn visitors_rate_and_the_head_reads_the_sum() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     cluster.admin().call(rating_rules()).await.expect("good rules");
     let (officer, home) = (cluster.officer(), home(&cluster, 1));

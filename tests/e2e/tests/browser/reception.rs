@@ -101,7 +101,7 @@ async fn publish_new_edition(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flat_is_sold_and_the_parties_come_back_after_paying() {
-    let cluster = centre().await;
+    let cluster = centre(3).await;
     queue::wait_level(&cluster).await;
     cluster
         .desk("kiosk", "hall-tikhaya")
@@ -211,7 +211,7 @@ async fn a_flat_is_sold_and_the_parties_come_back_after_paying() {
 async fn a_mother_applies_for_her_child_and_gets_a_portal_account_on_the_spot() {
     let register = address_register();
     let folder = register.path().to_str().expect("a path");
-    let cluster = centre_with(|cluster| cluster.set("web", "address_register", folder)).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "address_register", folder)).await;
     queue::wait_level(&cluster).await;
     let (clerk, begin) = (officer(&cluster, 1, 1).await, format!("{}/reception", home(&cluster, 1)));
     clerk.go(&begin).await;
@@ -287,4 +287,44 @@ async fn a_mother_applies_for_her_child_and_gets_a_portal_account_on_the_spot() 
     assert_eq!((case.state(), case.received_by.as_str()), (proto::CaseState::Issued, "Образцова Анна"));
     assert_eq!(answers["action"], "restore");
     assert!(answers["phone"].as_str().is_some_and(|phone| phone.contains("900")), "{answers}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn earlier_answers_are_offered_to_their_subject_and_not_to_the_representative() {
+    const SERVICE: &str = "mvd.no-criminal-record";
+    let cluster = centre(1).await;
+    queue::wait_level(&cluster).await;
+    let represented = proto::AuthorisedRepresentative {
+        name: people::person(2).name,
+        identity: people::person(2).identity,
+        principal: Some(Box::new(people::visitor(1))),
+        authority: Some(proto::PowerOfAttorney {
+            number: "1".into(),
+            issued_on: (jiff::Zoned::now().date() - jiff::Span::new().days(2)).to_string(),
+            certified_by: "Нотариус Примеров".into(),
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    let kind = Some(proto::applicant::Kind::AuthorisedRepresentative(Box::new(represented)));
+    let address = json!({"locality": "Примерск"});
+    let answers = json!({"birth_place": "г. Первоместо", "address": address, "regions": "42", "copies": 1});
+    let earlier = proto::OpenCaseRequest {
+        service: SERVICE.into(),
+        applicants: vec![proto::Applicant { kind, ..Default::default() }],
+        answers_json: answers.to_string(),
+        ..okno_e2e::desk::open(people::QUIET_OFFICE, 1)
+    };
+    cluster.officer().call(earlier).await.expect("a case");
+    for (visitor, id, expected) in [(1, people::OFFICER, "г. Первоместо"), (2, people::HEAD, "")] {
+        let clerk = at_window(&cluster, 1, visitor, id).await;
+        clerk.go(&format!("{}/reception", home(&cluster, 1))).await;
+        find_service(&clerk, "судимости", SERVICE).await;
+        clerk.fill("document", &format!("0000 00000{visitor}")).await;
+        clerk.see("[name=last_name].filled", "").await;
+        clerk.fill("birth_date", "29.02.1980").await;
+        clerk.keys(key::CTRL_ENTER).await;
+        clerk.see("#application", "").await;
+        assert_eq!(clerk.value("a.birth_place").await, expected);
+    }
 }

@@ -19,7 +19,7 @@ const FAR: &str = "Речная";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_applicant_is_known_everywhere_and_collects_in_another_office() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     let (home, colleague) = (home(&cluster, 1), people::writer(0));
     accounts::open(&cluster, &colleague).await;

@@ -35,7 +35,7 @@ async fn choose(browser: &Browser, select: &str, value: impl Into<i32>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn registers_complaints_requests_and_guides_on_their_pages() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let (home, browser) = (home(&cluster, 1), Browser::open().await);

@@ -42,7 +42,7 @@ static FAULTS: AtomicUsize = AtomicUsize::new(0);
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_files() {
     // A second factor would be in the way.
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(3, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let today = Offset::constant(7).to_datetime(jiff::Timestamp::now()).date();
     work(&cluster, today).await;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_regional_role_does_its_work() {
-    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     queue::wait_level(&cluster).await;
     for (id, role) in [
         ("berezina", "administrator"),

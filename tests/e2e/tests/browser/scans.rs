@@ -124,7 +124,7 @@ fn padded_jpeg(kilobytes: usize, mark: u8) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pages_are_scanned_arranged_signed_and_certified() {
-    let cluster = centre_with(|cluster| cluster.set("files", "case_bytes_max", "2 MiB")).await;
+    let cluster = centre_with(1, |cluster| cluster.set("files", "case_bytes_max", "2 MiB")).await;
     let (clerk, home) = (officer(&cluster, 1, 1).await, home(&cluster, 1));
     to_the_documents(&clerk, &home).await;
     scan_in_reception(&clerk, &["pages.tif"], "3 страницы").await;
@@ -309,7 +309,7 @@ async fn slow_link(pages: &str) -> (String, Arc<AtomicUsize>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn typing_continues_while_twenty_pages_upload_over_a_slow_link() {
-    let mut cluster = centre().await;
+    let mut cluster = centre(3).await;
     let clerk = officer(&cluster, 1, 1).await;
     let (slow, sent) = slow_link(&home(&cluster, 1)).await;
     to_the_documents(&clerk, &slow).await;

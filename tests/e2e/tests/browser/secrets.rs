@@ -26,7 +26,7 @@ async fn type_on_screen(kiosk: &Browser, digits: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn searches_stay_out_of_urls_and_a_kiosk_asks_for_the_code() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     let (officer, home) = (cluster.officer(), home(&cluster, 1));
     let case = issued(&officer, 1).await;

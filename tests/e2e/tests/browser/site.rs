@@ -109,7 +109,7 @@ impl Walk {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_visitor_reads_the_site_on_a_phone_without_scripts() {
     // The second node's pages are its public listener.
-    let cluster = centre_with(|cluster| {
+    let cluster = centre_with(3, |cluster| {
         let pages = home(cluster, 2);
         let port = pages.rsplit(':').next().expect("a port");
         cluster.set_of(2, "web", "listen", "127.0.0.2:0");

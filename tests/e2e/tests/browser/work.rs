@@ -8,7 +8,7 @@ const SICK: &str = "prostudina";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sick_colleagues_work_reaches_her_substitute() {
-    let cluster = centre().await;
+    let cluster = centre(1).await;
     queue::wait_level(&cluster).await;
     accounts::hire(&cluster, SICK, "Простудина Вера Примеровна", "officer").await;
     let deputy = people::writer(0);

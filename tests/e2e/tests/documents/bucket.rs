@@ -81,7 +81,7 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
     cluster.wait_alarm_cause("BUCKET_FAILS", None, WITHIN).await.expect("cleared");
     assert!(files.iter().all(|file| has_object(&scans, file)));
     for (key, bytes) in scans.objects("") {
-        assert!(!bytes.windows(PREFIX.len()).any(|seen| seen == PREFIX), "{key} is plain");
+        assert!(memchr::memmem::find(&bytes, PREFIX).is_none(), "{key} is plain");
     }
 
     // An erasure deletes its file from the bucket at once, although a backup names it.

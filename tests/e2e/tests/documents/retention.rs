@@ -99,7 +99,7 @@ async fn files_are_restored_after_the_state_when_all_hosts_and_keys_are_lost() {
     assert_eq!(stored.len(), 3, "each once: {stored:?}");
     for path in &stored {
         let bytes = fs::read(path).expect("readable");
-        assert!(!bytes.windows(PREFIX.len()).any(|seen| seen == PREFIX), "{} is plain", path.display());
+        assert!(memchr::memmem::find(&bytes, PREFIX).is_none(), "{} is plain", path.display());
     }
     let verified =
         oknoctl(&cluster, &["backup", "verify", "--target", target, "--identity", secret]).await.done();

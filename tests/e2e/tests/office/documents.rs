@@ -59,7 +59,7 @@ fn is_stored_in(folder: &Path, bytes: &[u8]) -> bool {
         if path.is_dir() {
             return is_stored_in(&path, bytes);
         }
-        std::fs::read(path).unwrap_or_default().windows(bytes.len()).any(|seen| seen == bytes)
+        memchr::memmem::find(&std::fs::read(path).unwrap_or_default(), bytes).is_some()
     })
 }
 

@@ -55,13 +55,14 @@ fn holds_person(bytes: &[u8]) -> bool {
     let in_word = |letter: char| letter.is_ascii_alphanumeric() || letter == '.';
     let alone =
         |at: usize| !text[..at].ends_with(in_word) && !text[at + PASSPORT.len()..].starts_with(in_word);
-    words.iter().any(|word| text.contains(word)) || text.match_indices(PASSPORT).any(|(at, _)| alone(at))
+    words.iter().any(|word| memchr::memmem::find(bytes, word.as_bytes()).is_some())
+        || memchr::memmem::find_iter(text.as_bytes(), PASSPORT).any(alone)
 }
 
 /// Returns the files that hold the person or the scan. A running node may delete a file meanwhile.
 fn traces(folder: &Path) -> Vec<String> {
     let files = walkdir::WalkDir::new(folder).into_iter().flatten().filter(|one| one.file_type().is_file());
-    let holds = |bytes: Vec<u8>| holds_person(&bytes) || bytes.windows(SCAN.len()).any(|part| part == SCAN);
+    let holds = |bytes: Vec<u8>| holds_person(&bytes) || memchr::memmem::find(&bytes, SCAN).is_some();
     let found = files.filter(|file| std::fs::read(file.path()).is_ok_and(holds));
     found.map(|file| file.path().display().to_string()).collect()
 }

@@ -57,6 +57,28 @@ fn the_demo_succeeds_and_leaves_nothing_behind() {
     }
 }
 
+/// The offices' clocks show a holiday night, and the last seconds of a year that has no shipped calendar.
+#[test]
+fn the_demo_succeeds_on_any_date_and_without_the_gost_engine() {
+    let _alone = exclusive_lock();
+    for moment in ["2027-01-03T03:00:00+07:00", "2029-12-31T23:59:53+07:00"] {
+        let directory = tempfile::tempdir().unwrap();
+        let clock = okno_drills::clock::Library::build(directory.path()).clock(1);
+        clock.set(
+            moment.parse::<jiff::Timestamp>().unwrap().as_millisecond()
+                - jiff::Timestamp::now().as_millisecond(),
+        );
+        let mut dev = bare(&binary());
+        dev.args(["dev", "--once"]).envs(clock.environment());
+        let has_engine = moment.starts_with("2029");
+        dev.envs((!has_engine).then_some(("OPENSSL_ENGINES", directory.path())));
+        let output = dev.output().unwrap();
+        let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success() && out.contains("ничего дважды"), "{moment}: {out}\n{err}");
+        assert!(out.contains(if has_engine { "Ответ ГИС ГМП" } else { "GOST" }), "{out}");
+    }
+}
+
 #[test]
 fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     let _alone = exclusive_lock();

@@ -9,8 +9,8 @@ use std::{
 };
 
 const SOON: Duration = Duration::from_secs(60);
-/// The issuer of the passports in the recorded cases.
-const ISSUER: &str = "Вымышленным отделом";
+/// The issuer and the date of the passports in the recorded cases. Compression splits the longer text in most tables.
+const PASSPORT: [&str; 2] = ["Вымышленным отделом", "2010-03-01"];
 
 fn traces(path: &Path) -> Vec<PathBuf> {
     if let Ok(entries) = fs::read_dir(path) {
@@ -18,7 +18,10 @@ fn traces(path: &Path) -> Vec<PathBuf> {
     }
     let bytes = fs::read(path).expect("a stopped node's file");
     Vec::from_iter(
-        bytes.windows(ISSUER.len()).any(|window| window == ISSUER.as_bytes()).then(|| path.to_owned()),
+        PASSPORT
+            .iter()
+            .any(|text| memchr::memmem::find(&bytes, text.as_bytes()).is_some())
+            .then(|| path.to_owned()),
     )
 }
 

@@ -35,16 +35,25 @@ const REMEMBERED_S: u64 = 7 * 24 * 3_600;
 const REPORTED_MAX: usize = 20;
 
 #[tokio::test]
+async fn data_from_98415a4_is_intact_and_usable() {
+    data_is_intact_and_usable("98415a4", 9).await;
+}
+
+#[tokio::test]
 async fn data_from_8841e53_is_intact_and_usable() {
-    let release = Release::open("8841e53");
+    data_is_intact_and_usable("8841e53", 8).await;
+}
+
+async fn data_is_intact_and_usable(name: &str, level: u32) {
+    let release = Release::open(name);
     if !release.at_its_time().await {
         return;
     }
     let mut cluster = release.unpacked();
     cluster.start_all();
     cluster.wait_ready().await;
-    assert_eq!(cluster.status(1).await.expect("it serves").level, 8, "the release's feature level");
-    release.assert_answers(&cluster, "8841e53").await;
+    assert_eq!(cluster.status(1).await.expect("it serves").level, level, "the release's feature level");
+    release.assert_answers(&cluster, name).await;
     cases_go_on(&cluster).await;
     the_queue_goes_on(&cluster).await;
     the_channel_goes_on(&cluster, &release.answers).await;

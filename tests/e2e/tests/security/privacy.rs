@@ -294,3 +294,39 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_connectors_stream_tells_only_that_a_case_is_blocked() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let (officer, connector) = (cluster.officer(), cluster.desk("connector", "smev"));
+    let opened = connector.call(desk::open(people::QUIET_OFFICE, 1)).await.unwrap();
+    let (case, resume_token) = (opened.case_id, opened.meta.unwrap().resume_token);
+    officer.add(&case, "паспорт Посетителева").await.unwrap();
+    let person = people::snils(1).replace(' ', "");
+    privacy(&cluster, &format!("request add block --person {person} --reference вх-1")).unwrap();
+    eventually("the block", SOON, async || {
+        officer.case(&case).await.unwrap().blocked.then_some(()).ok_or("none")
+    })
+    .await;
+    let last = connector.open(2).await.unwrap();
+    let kinds = async |desk: &Desk| {
+        let request = proto::WatchCasesRequest { resume_token: resume_token.clone(), ..Default::default() };
+        let (mut watch, mut kinds) = (okno_client::CaseWatch::new(desk.client.clone(), request), Vec::new());
+        loop {
+            if let Some(proto::watch_cases_response::Change::Changed(one)) =
+                watch.next().await.unwrap().change
+            {
+                if one.case_id == last {
+                    return kinds;
+                }
+                kinds.push(one.event.unwrap().kind);
+            }
+        }
+    };
+    for mode in [proto::AccessMode::Legacy, proto::AccessMode::Strict] {
+        cluster.admin().call(proto::SetAccessModeRequest { meta: None, mode: mode.into() }).await.unwrap();
+        assert_eq!(kinds(&connector).await, ["blocked"], "{mode:?}");
+    }
+    assert!(kinds(&officer).await.len() > 1, "staff still follow it");
+}

@@ -180,6 +180,16 @@ async fn decision_signatures_are_verified_on_submission_and_again_later() {
 
     // A decision, by the command line; the head signs it too, in PEM.
     officer.step(&case.0, Step::Accept(Default::default())).await.unwrap();
+    let of = Some(proto::copy_original::Of::Document(document));
+    for extract in [false, true] {
+        let copy = proto::PrintCaseFormRequest {
+            case_id: case.0.clone(),
+            form: "paper-copy".into(),
+            original: Some(proto::CopyOriginal { of, extract, ..Default::default() }),
+            ..Default::default()
+        };
+        assert_eq!(fault(officer.call(copy).await), "expired", "no copy attests an invalid signature");
+    }
     let ask = proto::RequestInteragencyStep {
         authority: "rosreestr".into(),
         subject: "Выписка\nКто решил: другой".into(),

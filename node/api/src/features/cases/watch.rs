@@ -6,6 +6,7 @@
 
 use super::{convert, history};
 use crate::{
+    access::grants::Visibility,
     access::scope::Scope,
     backend::Backend,
     failure::{Failure, Language},
@@ -17,6 +18,7 @@ use futures::Stream;
 use okno_domain::{
     case::{Event, State},
     entity::{EntityRef, Kind, Origin},
+    privacy::Restriction,
     registry::AnyEvent,
 };
 use okno_infra::identity::Caller;
@@ -164,12 +166,14 @@ impl Watch {
 
     async fn send_commit(&mut self, commit: CaseCommit) -> Result<(), Option<Failure>> {
         let (office, mut state) = self.office_and_state(&commit).map_err(Some)?;
-        let wanted = self.office.as_ref().is_none_or(|wanted| *wanted == office)
-            && self.backend.reaches(&self.caller, &commit.id).unwrap_or_else(|| self.scope.covers(&office));
+        let visibility = match &self.office {
+            Some(wanted) if *wanted != office => Visibility::Hidden,
+            _ => self.backend.visibility(&self.caller, &commit.id, self.scope.covers(&office)),
+        };
         let count = commit.events.len();
         for (number, event) in commit.events.iter().enumerate() {
             state = state_after(event).unwrap_or(state);
-            if !wanted {
+            if !is_visible(event, visibility) {
                 continue;
             }
             let described = history::describe(event, self.language);
@@ -227,6 +231,15 @@ impl Watch {
             change: Some(change),
         };
         self.subscriber.send(response).await
+    }
+}
+
+fn is_visible(event: &AnyEvent, visibility: Visibility) -> bool {
+    match (visibility, event) {
+        (Visibility::Blocked, AnyEvent::Case(Event::Restricted(change))) => {
+            matches!(**change, Restriction::Blocked { .. } | Restriction::Unblocked { .. })
+        }
+        _ => visibility == Visibility::Shown,
     }
 }
 

@@ -109,7 +109,7 @@ impl Backend {
         let found = document.zip(case.scan(number).filter(|scan| !scan.pages.is_empty()));
         let (document, scan) = found
             .ok_or_else(|| Failure::Refused(refuse(SCAN_MISSING).with("document", number.to_string())))?;
-        scan.expect_complete().map_err(Failure::Refused)?;
+        scan.expect_attestable().map_err(Failure::Refused)?;
         let name = sheets::document_name(&self.query.world().catalogue, case, document);
         let files = || scan.files.iter().filter(|file| file.pages > 0);
         if files().map(|file| file.pages as usize).sum::<usize>() > PAGES_MAX {

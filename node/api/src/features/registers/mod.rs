@@ -4,6 +4,7 @@
 pub(crate) mod convert;
 
 use crate::{
+    access::grants::{Visibility, is_outside},
     backend::{Backend, WriteRequest},
     failure::Failure,
     middleware::CallContext,
@@ -332,14 +333,16 @@ async fn get_register_entry(
     let (entry, history, register) = found.ok_or_else(|| entry_unknown(message.number))?;
     let content = &entry.head().content;
     // An entry without a case is open to all staff.
-    match if content.case.is_empty() { Some(true) } else { backend.reaches(context.caller(), &content.case) }
+    if content.case.is_empty()
+        || backend.visibility(context.caller(), &content.case, scope.covers(&content.office))
+            == Visibility::Shown
     {
-        Some(true) => context.audit.access_granted(),
-        Some(false) => {
-            backend.record_denial(&context, REGISTER_ENTRY_UNKNOWN.code);
-            return Err(entry_unknown(message.number));
-        }
-        None => backend.check_scope(&context, &scope, &content.office)?,
+        context.audit.access_granted();
+    } else if is_outside(context.caller()) {
+        backend.record_denial(&context, REGISTER_ENTRY_UNKNOWN.code);
+        return Err(entry_unknown(message.number));
+    } else {
+        backend.check_scope(&context, &scope, &content.office)?;
     }
     backend.record_read(&context, &format!("register={} entry={}", definition.code, message.number))?;
     let changes =
@@ -360,7 +363,7 @@ async fn list_register_entries(
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let scope = backend.scope(&context)?;
     let may_read = |case: &str, office: &str| {
-        backend.reaches(context.caller(), case).unwrap_or_else(|| scope.covers(office))
+        backend.visibility(context.caller(), case, scope.covers(office)) == Visibility::Shown
     };
     let reader = Reader::Staff(&may_read);
     let (what, page) = ((&*message.register, &*message.search), (message.page_size, &*message.page_token));

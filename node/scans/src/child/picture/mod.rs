@@ -5,6 +5,7 @@ mod headers;
 mod jpeg;
 mod layout;
 mod raster;
+pub mod samples;
 mod tags;
 mod tiff;
 mod vips;
@@ -197,7 +198,11 @@ impl<'a> Pictures<'a> {
         {
             return Ok(vec![raster?]);
         }
-        let raster = Raster::read(self.decode(run, Format::Lossless, Output::Piped)?);
+        let decoded = self.decode(run, Format::Lossless, Output::Piped)?;
+        if self.is_checked && Raster::is_deep(&decoded) && !samples::DEEP.decodes()? {
+            return Err(Refusal::UnfitDecoder { format: samples::DEEP.format.into() }.into());
+        }
+        let raster = Raster::read(decoded);
         let raster = raster.filter(|raster| (raster.pixels.1 as usize).is_multiple_of(run.len()));
         Ok(raster.ok_or_else(|| unsupported(self.is))?.split(run.len()))
     }
@@ -212,6 +217,8 @@ impl<'a> Pictures<'a> {
             Content::Png => ("pngload", &[]),
             Content::Tiff => ("tiffload", &[&page, &count]),
             Content::Gif => ("gifload", &[&page, &count]),
+            // vips 8.7 knows no pages of WebP.
+            Content::Webp if self.frames.len() == 1 => ("webpload", &[]),
             Content::Webp => ("webpload", &[&page, &count]),
             _ => ("heifload", &[&page]),
         };

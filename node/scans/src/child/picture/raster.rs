@@ -27,6 +27,12 @@ fn number(bytes: &[u8], at: &mut usize) -> Option<u32> {
 }
 
 impl Raster {
+    /// Returns true for a PGM or PPM with two bytes per sample.
+    pub fn is_deep(bytes: &[u8]) -> bool {
+        let mut at = 2;
+        !bytes.starts_with(b"P4") && std::iter::from_fn(|| number(bytes, &mut at)).nth(2) > Some(255)
+    }
+
     /// Parses a binary PBM, PGM or PPM. Returns `None` for anything else, such as floating-point samples.
     pub fn read(mut bytes: Vec<u8>) -> Option<Self> {
         let (colours, is_bilevel) = match bytes.get(..2)? {

@@ -1,5 +1,6 @@
 //! The command lines of vips. Before version 8.12, which Astra Linux 1.7 and other old systems do not have, vips lacks
-//! `--fail-on` and reads only named files. A command that such a version rejects is repeated in the older form.
+//! `--fail-on` and reads only named files. Before 8.14 it lacks the suffix `.pnm`. A command that
+//! such a version rejects is repeated in the older form.
 
 use crate::{
     child::{
@@ -47,7 +48,8 @@ pub fn decode(
     };
     let start = [format!("{loader}_source"), "[descriptor=0]".into(), format.target()];
     let decoded = run(start, &[&["access=sequential", "fail-on=error"], options].concat())?;
-    if decoded.succeeded() || !decoded.mentions(&["unknown action", "unknown option --fail-on"]) {
+    let too_old = ["unknown action", "unknown option --fail-on", "is not a known target format"];
+    if decoded.succeeded() || !decoded.mentions(&too_old) {
         return Ok(decoded);
     }
     // `fail` would also make libjpeg's warnings fatal, and the caller judges those.
@@ -59,8 +61,9 @@ pub fn decode(
 
 /// Lists the header fields of the image with this number.
 pub fn header(index: u32, file: &MemoryFile) -> Result<Outcome, Fault> {
-    let run =
-        |name: &str| program::run(VIPSHEADER, &["-a", &format!("{name}[page={index}]")], file, Output::Piped);
+    let page = if index == 0 { String::new() } else { format!("[page={index}]") };
+    let run = |name: &str| program::run(VIPSHEADER, &["-a", &format!("{name}{page}")], file, Output::Piped);
     let header = run("stdin")?;
-    if header.mentions(&["file \"stdin\""]) { run("/dev/stdin") } else { Ok(header) }
+    // Version 8.12 crashes on this name, and older ones take it for a file.
+    if header.code.is_none() || header.mentions(&["file \"stdin\""]) { run("/dev/stdin") } else { Ok(header) }
 }

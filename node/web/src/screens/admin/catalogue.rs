@@ -9,6 +9,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, post},
     screens::{lists::every, names},
     server::App,
     ui::{
@@ -20,7 +21,6 @@ use crate::{
 use axum::{
     Router,
     extract::{DefaultBodyLimit, Multipart, Query},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1;

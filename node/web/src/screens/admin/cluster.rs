@@ -3,11 +3,12 @@
 use super::Admin;
 use crate::{
     error::PageResult,
+    routing::get,
     server::App,
     ui::{Language, page, parts::note, time},
     visit::Visit,
 };
-use axum::{Router, routing::get};
+use axum::Router;
 use maud::{Markup, html};
 use okno_client::{
     advice::{self, Area},

@@ -10,6 +10,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, post},
     screens::lists::every,
     server::App,
     ui::{
@@ -18,11 +19,7 @@ use crate::{
         time,
     },
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query};
 use futures::future::try_join_all;
 use maud::{Markup, html};
 use okno_client::v1::{self, AccountKind};

@@ -8,6 +8,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post, post},
     screens::url_with,
     server::App,
     ui::{
@@ -15,11 +16,7 @@ use crate::{
         parts::{Field, choice, empty_message, field, note, request},
     },
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::v1::{self, AccessMode};
 use serde::Deserialize;
@@ -31,7 +28,7 @@ const ONE: &str = "/admin/grants/one";
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route(LIST, get(list))
-        .route(ONE, get(one).post(save))
+        .route(ONE, get_post(one, save))
         .route("/admin/grants/revoke", post(revoke))
         .route("/admin/grants/mode", post(switch_mode))
 }

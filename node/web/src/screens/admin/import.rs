@@ -5,6 +5,7 @@
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post, post},
     server::App,
     ui::{
         Language, page,
@@ -16,7 +17,6 @@ use axum::{
     Extension, Form, Router,
     extract::{DefaultBodyLimit, Multipart, Query},
     response::IntoResponse,
-    routing::{get, post},
 };
 use http::header;
 use maud::{Markup, html};
@@ -42,7 +42,7 @@ pub fn routes() -> Router<Arc<App>> {
     // The other fields and the multipart framing need a little room.
     let large = DefaultBodyLimit::max(UPLOAD_BYTES_MAX + (64 << 10));
     Router::new()
-        .route(PATH, get(show).post(check).layer(large))
+        .route(PATH, get_post(show, check).layer(large))
         .route("/services/import/confirm", post(confirm))
         .route("/services/import/report", get(download))
         .layer(Extension(Arc::new(Uploads { kept: Mutex::default(), parser: Arc::new(Semaphore::new(1)) })))

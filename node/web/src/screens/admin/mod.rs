@@ -20,6 +20,7 @@ mod windows;
 
 use crate::{
     error::{PageError, PageResult},
+    routing::get,
     screens::url_with,
     server::App,
     ui::{Language, page, parts::note},
@@ -29,7 +30,6 @@ use axum::{
     Router,
     extract::{FromRef, FromRequestParts},
     response::{IntoResponse, Redirect, Response},
-    routing::get,
 };
 use fields::Fields;
 use http::request::Parts;

@@ -5,16 +5,12 @@ use super::{Admin, fields::Fields, filter_box, secret::Secret};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, post},
     screens::{lists::every, office::office_server, url_with},
     server::App,
     ui::{Language, time},
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::Redirect,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{self, MachineStage};
 use std::sync::Arc;

@@ -8,6 +8,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post, post},
     screens::{absences, lists::every, url_with},
     server::App,
     ui::{
@@ -15,11 +16,7 @@ use crate::{
         parts::{Field, choice, field, request},
     },
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;
@@ -28,8 +25,8 @@ use std::sync::Arc;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/admin/offices", get(list))
-        .route("/admin/offices/add", get(add).post(create))
-        .route("/admin/offices/one", get(one).post(save))
+        .route("/admin/offices/add", get_post(add, create))
+        .route("/admin/offices/one", get_post(one, save))
         .route("/admin/offices/remove", post(remove))
 }
 

@@ -9,6 +9,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     screens::lists::every,
     server::App,
     ui::{
@@ -17,12 +18,7 @@ use crate::{
         time,
     },
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::Response,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query, response::Response};
 use maud::{Markup, html};
 use okno_client::v1::{self, AccountKind};
 use serde::Deserialize;
@@ -35,10 +31,10 @@ const ROWS_MAX: usize = 200;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/admin/people", get(list).post(list))
-        .route("/admin/people/list", get(fragment).post(fragment))
-        .route("/admin/people/add", get(add).post(create))
-        .route("/admin/people/one", get(one).post(save))
+        .route("/admin/people", get_post(list, list))
+        .route("/admin/people/list", get_post(fragment, fragment))
+        .route("/admin/people/add", get_post(add, create))
+        .route("/admin/people/one", get_post(one, save))
         .route("/admin/people/password", post(password))
         .route("/admin/people/signatory", post(super::signatory::save))
         .route("/admin/people/esia", post(esia))

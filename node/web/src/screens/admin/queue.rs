@@ -7,6 +7,7 @@ use super::{
 use crate::{
     error::PageResult,
     forms,
+    routing::get_post,
     screens::{lists::every, names, url_with},
     server::App,
     ui::{
@@ -14,7 +15,7 @@ use crate::{
         time,
     },
 };
-use axum::{Form, Router, extract::Query, routing::get};
+use axum::{Form, Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;
@@ -27,7 +28,7 @@ use std::{
 const SERVICES_MAX: usize = 40;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/admin/queue", get(show).post(save))
+    Router::new().route("/admin/queue", get_post(show, save))
 }
 
 #[derive(Debug, Deserialize, Default)]

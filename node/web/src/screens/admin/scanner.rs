@@ -4,11 +4,12 @@ use super::{Admin, fields::Fields, offices, redirect_done};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::post,
     screens::{scanner::words, url_with},
     server::App,
     ui::parts::{Field, field, note, request},
 };
-use axum::{Form, Router, routing::post};
+use axum::{Form, Router};
 use maud::{Markup, html};
 use okno_client::v1;
 use okno_escl::{Patience, Problem, Scanner, Source};

@@ -5,6 +5,7 @@ use super::{Admin, Done};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post, post},
     screens::{names, prints, url_with},
     server::App,
     ui::{
@@ -18,7 +19,6 @@ use axum::{
     body::Bytes,
     extract::{Multipart, Path, Query},
     response::{IntoResponse, Redirect, Response},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1;
@@ -28,7 +28,7 @@ use std::{collections::BTreeMap, sync::Arc};
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/admin/forms", get(list))
-        .route("/admin/forms/{form}", get(show).post(change))
+        .route("/admin/forms/{form}", get_post(show, change))
         .route("/admin/forms/{form}/reset", post(reset))
 }
 

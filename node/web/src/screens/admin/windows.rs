@@ -8,6 +8,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     screens::{lists::every, names, url_with},
     server::App,
     ui::{
@@ -15,11 +16,7 @@ use crate::{
         parts::{Field, empty_message, field, note, request},
     },
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::{
     letters,
@@ -30,7 +27,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/admin/offices/window", get(one).post(save))
+        .route("/admin/offices/window", get_post(one, save))
         .route("/admin/offices/window/remove", post(remove))
 }
 

@@ -13,6 +13,7 @@ pub(super) use visits::hindrance_text;
 
 use crate::{
     error::{PageError, PageResult},
+    routing::get_post,
     server::App,
     ui::{
         Language,
@@ -21,7 +22,7 @@ use crate::{
     },
     visit::Visit,
 };
-use axum::{Form, Router, response::IntoResponse, routing::get};
+use axum::{Form, Router, response::IntoResponse};
 use http::StatusCode;
 use maud::{Markup, html};
 use okno_client::v1;
@@ -34,10 +35,10 @@ pub(super) const CODE_DIGITS: usize = 6;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/status", get(begin).post(show))
-        .route("/status/times", get(begin).post(super::booking::for_case))
-        .route("/status/book", get(begin).post(visits::book))
-        .route("/status/cancel", get(begin).post(visits::cancel))
+        .route("/status", get_post(begin, show))
+        .route("/status/times", get_post(begin, super::booking::for_case))
+        .route("/status/book", get_post(begin, visits::book))
+        .route("/status/cancel", get_post(begin, visits::cancel))
 }
 
 /// The fields of all forms on these pages. Every form includes the receipt's number and code.

@@ -9,6 +9,7 @@ mod unusual;
 use super::{head::csv, registers::FormPairs, url_with};
 use crate::{
     error::{PageError, PageResult},
+    routing::{get, get_post, post},
     server::App,
     ui::{
         Language, labels, page,
@@ -20,7 +21,6 @@ use crate::{
 use axum::{
     Router,
     response::{IntoResponse, Response},
-    routing::{get, post},
 };
 use http::header;
 use jiff::{civil::Date, tz::Offset};
@@ -48,7 +48,7 @@ const TABS: [(&str, &str, &str); 6] = [
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/audit", get(records::show).post(records::search))
+        .route("/audit", get_post(records::show, records::search))
         .route("/audit/records.csv", post(records::download))
         .route("/audit/affected", get(affected::show))
         .route("/audit/affected.csv", get(affected::download))

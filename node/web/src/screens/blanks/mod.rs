@@ -17,6 +17,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     server::App,
     visit::{EDITOR_ROLES, Editor},
 };
@@ -25,7 +26,6 @@ use axum::{
     body::Bytes,
     extract::{Path, Query},
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use maud::Markup;
@@ -39,7 +39,7 @@ const PREVIEW_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/services/{code}/blank", get(show).post(change))
+        .route("/services/{code}/blank", get_post(show, change))
         .route("/services/{code}/blank/remove", post(remove))
         .route("/files/blanks/{code}", files::upload_route(upload))
 }

@@ -10,6 +10,7 @@ pub mod voice;
 use crate::{
     assets,
     error::PageResult,
+    routing::get,
     server::App,
     ui::{
         page,
@@ -22,7 +23,6 @@ use axum::{
     Router,
     extract::Query,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1;

@@ -14,16 +14,13 @@ pub use choose::for_case;
 
 use crate::{
     error::PageError,
+    routing::{get, get_post, post},
     screens::names,
     server::App,
     ui::{Language, site, time},
     visit::Visit,
 };
-use axum::{
-    Router,
-    extract::FromRequestParts,
-    routing::{get, post},
-};
+use axum::{Router, extract::FromRequestParts};
 use http::{StatusCode, request::Parts};
 use maud::{Markup, html};
 use okno_client::v1;
@@ -33,10 +30,10 @@ use std::{convert::Infallible, sync::Arc};
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/public/book", get(choose::show))
-        .route("/public/book/check", get(confirm::restart).post(confirm::check))
-        .route("/public/book/confirm", get(confirm::restart).post(confirm::book))
+        .route("/public/book/check", get_post(confirm::restart, confirm::check))
+        .route("/public/book/confirm", get_post(confirm::restart, confirm::book))
         .route("/public/booking/{link}", get(manage::show))
-        .route("/public/booking/{link}/move", get(choose::for_move).post(manage::move_to))
+        .route("/public/booking/{link}/move", get_post(choose::for_move, manage::move_to))
         .route("/public/booking/{link}/cancel", post(manage::cancel))
         .route("/public/booking/{link}/visit.ics", get(calendar::serve))
         .route("/public/place/{link}", get(place::show))

@@ -4,6 +4,7 @@ use super::{CASE_ROLES, case, catalogue::edition_of};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::get_post,
     screens::admin::fields::Fields,
     server::App,
     ui::{
@@ -16,7 +17,6 @@ use axum::{
     Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_application::{Answers, Form, Problem};
@@ -24,7 +24,7 @@ use okno_client::v1::{self, CaseState};
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/application", get(show).post(save))
+    Router::new().route("/cases/{id}/application", get_post(show, save))
 }
 
 /// Reads a form that the cluster returned.

@@ -11,6 +11,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::get_post,
     screens::reception::{applicant::document_kinds, people},
     server::App,
     ui::{
@@ -23,7 +24,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_application::countries;
@@ -31,7 +31,7 @@ use okno_client::v1;
 use std::{collections::BTreeMap, sync::Arc};
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/applicants", get(show).post(save))
+    Router::new().route("/cases/{id}/applicants", get_post(show, save))
 }
 
 const WHO: Label = ("Заявитель", "Applicant");

@@ -5,6 +5,7 @@ use super::{CASE_ROLES, applicant::Label, catalogue::Catalogue};
 use crate::{
     error::PageResult,
     forms,
+    routing::post,
     screens::{corrections, scanner, scans},
     server::App,
     ui::{
@@ -18,7 +19,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::post,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, DocumentForm, DocumentHandling, DocumentNeed};

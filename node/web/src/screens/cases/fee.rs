@@ -4,6 +4,7 @@ use super::{CASE_ROLES, catalogue::Catalogue, documents::accepts_documents};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::post,
     server::App,
     ui::{
         Language, labels,
@@ -15,7 +16,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::post,
 };
 use maud::{Markup, html};
 use okno_client::{

@@ -9,6 +9,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::get_post,
     server::App,
     ui::{
         labels, page,
@@ -20,7 +21,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_application::Answers;
@@ -28,7 +28,7 @@ use okno_client::v1::{self, applicant::Kind};
 use std::{collections::BTreeMap, sync::Arc};
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/answers/{number}/fill", get(show).post(save))
+    Router::new().route("/cases/{id}/answers/{number}/fill", get_post(show, save))
 }
 
 /// The details that an answer may offer, each with the name of its field in [`applicant::groups`].

@@ -15,6 +15,7 @@ use super::{
 use crate::{
     error::PageResult,
     forms,
+    routing::get_post,
     screens::reception::people::written_phone,
     screens::{prints, region, scans, url_with},
     server::App,
@@ -29,7 +30,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use futures::future::try_join_all;
 use maud::{Markup, html};
@@ -43,9 +43,9 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/handing-out", get(show).post(show))
-        .route("/handing-out/find", get(found).post(found))
-        .route("/handing-out/{id}", get(ask).post(issue))
+        .route("/handing-out", get_post(show, show))
+        .route("/handing-out/find", get_post(found, found))
+        .route("/handing-out/{id}", get_post(ask, issue))
 }
 
 /// The page size of the list. It is small because each row's case is fetched in full for its phone number.

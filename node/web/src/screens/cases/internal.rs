@@ -5,6 +5,7 @@ use super::{CASE_ROLES, catalogue::Catalogue, people, steps::explain_conflict};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, post},
     screens::names,
     server::App,
     ui::{
@@ -18,7 +19,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, AddresseeKind, DayKind, advance_case_request::Step};

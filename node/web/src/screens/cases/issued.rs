@@ -2,11 +2,10 @@
 //! signatures. It can be reprinted.
 
 use super::{CASE_ROLES, applicant, case, catalogue::Titles, handing_out::is_ready, list::list_page};
-use crate::{error::PageResult, screens::prints, server::App, ui::page, visit::SignedIn};
+use crate::{error::PageResult, routing::get, screens::prints, server::App, ui::page, visit::SignedIn};
 use axum::{
     Router,
     extract::{Path, Query},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, case_filter::By};

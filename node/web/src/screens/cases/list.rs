@@ -3,6 +3,7 @@
 use super::find::{SearchResults, find, search_box};
 use crate::{
     error::PageResult,
+    routing::get_post,
     screens::{
         names,
         work::{self, CaseTable, Filter},
@@ -15,7 +16,6 @@ use axum::{
     Form, Router,
     extract::Query,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, case_filter::By};
@@ -23,7 +23,7 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases", get(show).post(show)).route("/cases/find", get(found).post(found))
+    Router::new().route("/cases", get_post(show, show)).route("/cases/find", get_post(found, found))
 }
 
 const ROLES: &[&str] = &["officer", "head", "director"];

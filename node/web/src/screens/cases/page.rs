@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     error::PageResult,
+    routing::get,
     screens::{
         complex, corrections, handover, names, notices, prints, region,
         registers::{guides, requests::describe_delivery},
@@ -21,7 +22,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Router, extract::Path, routing::get};
+use axum::{Router, extract::Path};
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseOutcome, CaseState, FeeStatus, Route};
 use std::{collections::BTreeMap, sync::Arc};

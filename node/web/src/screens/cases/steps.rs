@@ -15,6 +15,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     screens::{complex, region, registers::requests},
     server::App,
     ui::{Language, labels, page, parts::request},
@@ -24,7 +25,6 @@ use axum::{
     Form, Router,
     extract::{Path, RawForm},
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, Route};
@@ -33,7 +33,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/cases/{id}/steps/{step}", get(confirm).post(advance))
+        .route("/cases/{id}/steps/{step}", get_post(confirm, advance))
         .route("/cases/{id}/take-over", post(take_over))
 }
 

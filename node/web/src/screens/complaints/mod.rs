@@ -9,15 +9,12 @@ mod view;
 use super::files;
 use crate::{
     error::PageResult,
+    routing::{get, get_post, post},
     server::App,
     ui::{Language, parts::choice, time},
     visit::SignedIn,
 };
-use axum::{
-    Router,
-    response::Redirect,
-    routing::{get, post},
-};
+use axum::{Router, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{
     self, ComplaintGround as Ground, ComplaintOutcome as Outcome, ComplaintRespondent as Respondent,
@@ -63,11 +60,11 @@ const OUTCOMES: [(Outcome, &str, &str); 5] = [
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/complaints", get(list::open).post(form::record))
+        .route("/complaints", get_post(list::open, form::record))
         .route("/complaints/new", get(form::new))
         .route("/complaints/period", get(list::period))
-        .route("/complaints/{id}", get(view::show).post(decision::end))
-        .route("/complaints/{id}/correct", get(form::edit).post(form::correct))
+        .route("/complaints/{id}", get_post(view::show, decision::end))
+        .route("/complaints/{id}/correct", get_post(form::edit, form::correct))
         .route("/complaints/{id}/revoke", post(decision::revoke))
         .route("/complaints/{id}/sent", post(decision::sent))
         .route("/complaints/{id}/remove-file", post(view::remove_file))

@@ -11,6 +11,7 @@ pub use documents::is_correctable;
 use super::cases::{self, CASE_ROLES};
 use crate::{
     error::PageResult,
+    routing::{get_post, post},
     server::App,
     ui::{
         Language, labels, page,
@@ -21,7 +22,6 @@ use crate::{
 use axum::{
     Router,
     response::{IntoResponse, Redirect, Response},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};
@@ -29,10 +29,10 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/cases/{id}/corrections/revoke", get(revoke::show).post(revoke::save))
-        .route("/cases/{id}/corrections/term", get(term::show).post(term::save))
-        .route("/cases/{id}/corrections/result", get(result::show).post(result::save))
-        .route("/cases/{id}/corrections/documents/{number}", get(documents::show).post(documents::save))
+        .route("/cases/{id}/corrections/revoke", get_post(revoke::show, revoke::save))
+        .route("/cases/{id}/corrections/term", get_post(term::show, term::save))
+        .route("/cases/{id}/corrections/result", get_post(result::show, result::save))
+        .route("/cases/{id}/corrections/documents/{number}", get_post(documents::show, documents::save))
         .route("/cases/{id}/corrections/documents/{number}/strike", post(documents::strike))
 }
 

@@ -5,6 +5,7 @@ use super::{name, reference, services, tickets};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::post,
     screens::{
         reception::{draft::Reception, people},
         url_with,
@@ -15,7 +16,6 @@ use crate::{
 use axum::{
     Form, Router,
     response::{IntoResponse, Redirect},
-    routing::post,
 };
 use okno_client::v1::{self, TicketState, VisitOutcome, VisitPurpose, redirect_ticket_request::To};
 use serde::Deserialize;

@@ -19,6 +19,7 @@ pub use strip::strip;
 use super::{lists::every, names, url_with};
 use crate::{
     error::PageResult,
+    routing::{get, get_post, post},
     server::App,
     ui::{
         Language, labels, page,
@@ -27,11 +28,7 @@ use crate::{
     },
     visit::{SignedIn, Visit},
 };
-use axum::{
-    Router,
-    extract::Query,
-    routing::{get, post},
-};
+use axum::{Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::v1::{self, TicketState};
 use serde::{Deserialize, Serialize};
@@ -43,10 +40,10 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/desk/tickets", get(fragment))
         .route("/desk/services", get(services::list))
         .route("/desk/ticket", get(ticket::show))
-        .route("/desk/new", get(ticket::new).post(ticket::take))
+        .route("/desk/new", get_post(ticket::new, ticket::take))
         .route("/desk/unfinished", get(ticket::unfinished))
         .route("/desk/bookings", get(bookings::show))
-        .route("/desk/book", get(bookings::choose).post(bookings::book))
+        .route("/desk/book", get_post(bookings::choose, bookings::book))
         .route("/desk/booked", get(bookings::open_case))
         .route("/desk/came", post(bookings::check_in))
         .route("/desk/unbook", post(bookings::cancel))

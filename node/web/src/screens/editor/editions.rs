@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     error::{PageError, PageResult},
+    routing::{get, post},
     screens::{names, url_with},
     server::App,
     ui::{Language, parts::note, time},
@@ -15,7 +16,6 @@ use axum::{
     Router,
     extract::{Path, Query},
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use http::header;
 use maud::{Markup, html};

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     error::{PageError, PageResult},
+    routing::get_post,
     screens::{admin::fields::Fields, names},
     server::App,
     ui::{
@@ -26,7 +27,6 @@ use axum::{
     Router,
     extract::{Path, Query},
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_application::{Choice, Condition, FILL_SOURCES, Field, FieldType, Form, MAX_DEPTH};
@@ -34,7 +34,7 @@ use serde_json::Number;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/services/{code}/form/{path}", get(show).post(save))
+    Router::new().route("/services/{code}/form/{path}", get_post(show, save))
 }
 
 pub fn gone(l: Language) -> PageError {

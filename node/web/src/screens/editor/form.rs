@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     error::{PageError, PageResult},
+    routing::{get_post, post},
     screens::{admin::fields::Fields, names, url_with},
     server::App,
     ui::{
@@ -20,7 +21,6 @@ use axum::{
     Form, Router,
     extract::{Path, Query},
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_application::{Field, FieldType};
@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/services/{code}/form", get(show).post(add))
+        .route("/services/{code}/form", get_post(show, add))
         .route("/services/{code}/move-field", post(reorder))
 }
 

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     error::{PageError, PageResult},
+    routing::{get, get_post},
     screens::{names, url_with},
     server::App,
     ui::{
@@ -22,7 +23,6 @@ use axum::{
     Form, Router,
     extract::Query,
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -37,7 +37,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/services", get(show))
         .route("/services/find", get(found))
-        .route("/services/new", get(ask).post(create))
+        .route("/services/new", get_post(ask, create))
 }
 
 #[derive(Debug, Deserialize, Default)]

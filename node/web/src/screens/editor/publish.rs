@@ -8,6 +8,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get_post, post},
     screens::url_with,
     server::App,
     ui::{
@@ -20,7 +21,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use okno_client::v1;
@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/services/{code}/publish", get(show).post(publish))
+        .route("/services/{code}/publish", get_post(show, publish))
         .route("/services/{code}/merge", post(merge))
 }
 

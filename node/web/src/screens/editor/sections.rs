@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     error::{PageError, PageResult},
+    routing::{get_post, post},
     screens::{admin::fields::Fields, url_with},
     server::App,
     ui::{Language, parts::Field},
@@ -19,16 +20,15 @@ use axum::{
     Form, Router,
     extract::{Path, Query},
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use maud::{Markup, html};
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/services/{code}/edit/{section}", get(show).post(save))
+        .route("/services/{code}/edit/{section}", get_post(show, save))
         .route("/services/{code}/edit/{section}/move", post(reorder))
-        .route("/services/{code}/edit/{section}/{list}/{entry}", get(show_entry).post(save_entry))
+        .route("/services/{code}/edit/{section}/{list}/{entry}", get_post(show_entry, save_entry))
 }
 
 fn section(l: Language, slug: &str) -> PageResult<&'static Section> {

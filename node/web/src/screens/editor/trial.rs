@@ -3,6 +3,7 @@
 use super::{Choices, frame, problems, work::Work};
 use crate::{
     error::PageResult,
+    routing::{get, get_post},
     screens::{admin::fields::Fields, prints},
     server::App,
     ui::{
@@ -11,7 +12,7 @@ use crate::{
     },
     visit::Editor,
 };
-use axum::{Form, Router, extract::Path, routing::get};
+use axum::{Form, Router, extract::Path};
 use maud::{Markup, html};
 use okno_application::{Answers, Problem};
 use okno_client::v1;
@@ -19,7 +20,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/services/{code}/try", get(show).post(submit))
+        .route("/services/{code}/try", get_post(show, submit))
         .route("/services/{code}/printout", get(printout))
 }
 

@@ -18,16 +18,12 @@ pub use upload_form::UploadForm;
 use super::url_with;
 use crate::{
     error::PageResult,
+    routing::{get, post},
     server::App,
     ui::Language,
     visit::{EDITOR_ROLES, SignedIn},
 };
-use axum::{
-    Router,
-    extract::DefaultBodyLimit,
-    handler::Handler,
-    routing::{MethodRouter, get, post},
-};
+use axum::{Router, extract::DefaultBodyLimit, handler::Handler, routing::MethodRouter};
 use maud::{Markup, html};
 use okno_client::v1::{self, FileRef};
 use std::sync::Arc;

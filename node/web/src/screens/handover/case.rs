@@ -5,6 +5,7 @@ use super::{inbox::documents_status, lacking, line_label};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::post,
     screens::cases::{CASE_ROLES, offset},
     server::App,
     ui::{
@@ -14,7 +15,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, response::Redirect, routing::post};
+use axum::{Form, Router, extract::Path, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{
     self, CaseState,

@@ -4,6 +4,7 @@ use super::{line_label, overview::unfinished, title};
 use crate::{
     error::PageResult,
     forms,
+    routing::{get, get_post},
     screens::{cases::catalogue::Titles, region},
     server::App,
     ui::{
@@ -12,7 +13,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, response::Redirect, routing::get};
+use axum::{Form, Router, extract::Path, response::Redirect};
 use futures::future::try_join_all;
 use maud::{Markup, html};
 use okno_client::v1::{self, TransferLineState, TransferState};
@@ -20,7 +21,7 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/courier", get(show)).route("/courier/{id}", get(register).post(hand_over))
+    Router::new().route("/courier", get(show)).route("/courier/{id}", get_post(register, hand_over))
 }
 
 /// The names and addresses of the places between which registers travel.

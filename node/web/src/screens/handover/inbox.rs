@@ -2,6 +2,7 @@
 
 use crate::{
     error::PageResult,
+    routing::get,
     screens::{
         cases::{CASE_ROLES, catalogue::Titles},
         lists::every,
@@ -10,7 +11,7 @@ use crate::{
     ui::{Language, page, parts::empty_message, time},
     visit::SignedIn,
 };
-use axum::{Router, routing::get};
+use axum::Router;
 use maud::{Markup, html};
 use okno_client::v1;
 use std::sync::Arc;

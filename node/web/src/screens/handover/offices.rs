@@ -4,6 +4,7 @@ use super::{ReturnForm, ScanOutcome, overview::ready, register, scanner_field, t
 use crate::{
     error::PageResult,
     forms,
+    routing::post,
     screens::{
         cases::CASE_ROLES,
         names::{Names, named},
@@ -17,7 +18,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, routing::post};
+use axum::{Form, Router, extract::Path};
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, TransferLineState, TransferPurpose, TransferState};
 use std::{collections::BTreeMap, sync::Arc};

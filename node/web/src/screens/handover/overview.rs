@@ -5,6 +5,7 @@ use super::{ReturnForm, ScanOutcome, check_off, offices, return_form, state_labe
 use crate::{
     error::PageResult,
     forms,
+    routing::{get, get_post, post},
     screens::{
         cases::{CASE_ROLES, catalogue::Titles},
         lists::every,
@@ -20,12 +21,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::Redirect,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Query, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{self, TransferPurpose, TransferState};
 use serde::Deserialize;
@@ -33,7 +29,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/transfers", get(show).post(back))
+        .route("/transfers", get_post(show, back))
         .route("/transfers/all", get(all))
         .route("/transfers/new", post(open))
 }

@@ -8,6 +8,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, post},
     screens::{
         cases::{CASE_ROLES, catalogue::Titles, offset},
         files::{self, UploadForm},
@@ -23,12 +24,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::Redirect,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Path, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{self, TransferLineState, TransferPurpose, TransferState};
 use serde::Deserialize;

@@ -5,12 +5,13 @@ use super::{ScanOutcome, overview, register};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::post,
     screens::cases::{self, CASE_ROLES},
     server::App,
     ui::{Language, labels, parts::action_form},
     visit::SignedIn,
 };
-use axum::{Form, Router, routing::post};
+use axum::{Form, Router};
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, TransferLineState};
 use serde::Deserialize;

@@ -16,12 +16,13 @@ mod statistics;
 
 use crate::{
     error::PageResult,
+    routing::get,
     screens::url_with,
     server::App,
     ui::{page, parts::choice},
     visit::SignedIn,
 };
-use axum::{Router, routing::get};
+use axum::Router;
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;

@@ -4,13 +4,14 @@
 use super::{KioskOffice, keys, screen, tile};
 use crate::{
     error::PageResult,
+    routing::get,
     screens::names::{self, ServiceList},
     server::App,
     service_search::{Counts, SITUATIONS, Situation, icon, inexact, situation_name, too_long},
     ui::{Language, parts::request},
     visit::Device,
 };
-use axum::{Router, extract::Query, routing::get};
+use axum::{Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::v1::{self, VisitPurpose};
 use serde::Deserialize;

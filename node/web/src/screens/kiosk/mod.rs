@@ -14,6 +14,7 @@ mod ticket;
 
 use crate::{
     error::{PageError, PageResult},
+    routing::{get, get_post},
     server::App,
     service_search::icon,
     ui::{Language, labels, page, parts::request, site, time},
@@ -22,7 +23,6 @@ use crate::{
 use axum::{
     Form, Router,
     response::{IntoResponse, Redirect, Response},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, VisitPurpose};
@@ -33,7 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/kiosk", get(begin))
         .route("/kiosk/over", get(reset))
-        .route("/kiosk/setup", get(setup).post(set_up))
+        .route("/kiosk/setup", get_post(setup, set_up))
         .merge(choose::routes())
         .merge(rating::routes())
         .merge(status::routes())

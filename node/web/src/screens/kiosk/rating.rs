@@ -4,6 +4,7 @@
 use super::{frame, keys, screen};
 use crate::{
     error::PageResult,
+    routing::{get_post, post},
     screens::{
         applicant::CODE_DIGITS,
         ratings::{RatingForm, consent, questions, thanks},
@@ -12,10 +13,7 @@ use crate::{
     ui::{Language, parts::request},
     visit::Device,
 };
-use axum::{
-    Form, Router,
-    routing::{get, post},
-};
+use axum::{Form, Router};
 use maud::{Markup, html};
 use std::sync::Arc;
 
@@ -23,7 +21,7 @@ pub const PATH: &str = "/kiosk/mark";
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route(PATH, get(begin).post(show_questions))
+        .route(PATH, get_post(begin, show_questions))
         .route("/kiosk/mark/phone", post(phone))
         .route("/kiosk/mark/give", post(give))
 }

@@ -3,6 +3,7 @@
 use super::{KioskOffice, frame, keys, screen};
 use crate::{
     error::PageResult,
+    routing::get_post,
     screens::{
         applicant::{check_digits, progress::case_state},
         names,
@@ -11,7 +12,7 @@ use crate::{
     ui::{Language, labels},
     visit::Device,
 };
-use axum::{Form, Router, routing::get};
+use axum::{Form, Router};
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, VisitPurpose};
 use serde::Deserialize;
@@ -20,7 +21,7 @@ use std::sync::Arc;
 pub const PATH: &str = "/kiosk/status";
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get(begin).post(show))
+    Router::new().route(PATH, get_post(begin, show))
 }
 
 #[derive(Default, Deserialize)]

@@ -5,6 +5,7 @@ use super::{choose::title, frame, keys, office, prints, refusal, screen};
 use crate::{
     error::PageResult,
     forms,
+    routing::{get, get_post},
     screens::booking::place::{Early, ahead_text, wait_text},
     screens::names,
     screens::prints::sheet,
@@ -16,7 +17,6 @@ use axum::{
     Form, Router,
     extract::Query,
     response::{IntoResponse, Redirect, Response},
-    routing::get,
 };
 use maud::{Markup, PreEscaped, html};
 use okno_client::v1::{self, TicketState};
@@ -26,9 +26,9 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/kiosk/ticket", get(show).post(take))
+        .route("/kiosk/ticket", get_post(show, take))
         .route("/kiosk/given", get(given))
-        .route("/kiosk/booking", get(booking).post(check_in))
+        .route("/kiosk/booking", get_post(booking, check_in))
         .route("/kiosk/sorry", get(refusal::show))
 }
 

@@ -6,6 +6,7 @@ mod view;
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post},
     server::App,
     ui::Language,
     visit::SignedIn,
@@ -14,7 +15,6 @@ use axum::{
     Extension, Router,
     extract::{DefaultBodyLimit, Multipart, Path},
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use http::header;
 use jobs::{Jobs, Progress, Upload, blocking};
@@ -31,10 +31,10 @@ pub fn routes() -> Router<Arc<App>> {
     // The other field and the multipart framing need a little room.
     let large = DefaultBodyLimit::max(UPLOAD_BYTES_MAX + (64 << 10));
     Router::new()
-        .route("/migration", get(start).post(check).layer(large))
+        .route("/migration", get_post(start, check).layer(large))
         .route("/migration/templates/{table}", get(template))
         .route("/migration/exports/{table}", get(export))
-        .route("/migration/jobs/{id}", get(show).post(confirm))
+        .route("/migration/jobs/{id}", get_post(show, confirm))
         .route("/migration/jobs/{id}/progress", get(progress))
         .route("/migration/jobs/{id}/report", get(report))
         .layer(Extension(Arc::new(Jobs::new())))

@@ -12,6 +12,7 @@ use super::reception::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::post,
     server::App,
     ui::{
         Language,
@@ -25,7 +26,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::post,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};

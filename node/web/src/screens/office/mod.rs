@@ -12,11 +12,13 @@ mod tasks;
 
 pub use fallback::offline_fallback;
 
-use crate::{error::PageResult, server::App, visit::SignedIn};
-use axum::{
-    Router,
+use crate::{
+    error::PageResult,
     routing::{get, post},
+    server::App,
+    visit::SignedIn,
 };
+use axum::Router;
 use okno_client::v1;
 use serde::Deserialize;
 use std::sync::Arc;

@@ -1,11 +1,10 @@
 //! Prints everything that the parties sign at a reception in one print job.
 
 use super::{CASE_ROLES, PrintQuery, case::stored, local_path, printed};
-use crate::{error::PageResult, screens::complex, server::App, ui::Language, visit::SignedIn};
+use crate::{error::PageResult, routing::get, screens::complex, server::App, ui::Language, visit::SignedIn};
 use axum::{
     Router,
     extract::{Path, Query},
-    routing::get,
 };
 use maud::{Markup, html};
 use std::sync::Arc;

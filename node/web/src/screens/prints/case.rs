@@ -5,6 +5,7 @@ use super::{CASE_ROLES, local_path, print_url, sheet};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::post,
     screens::files::{self, UploadForm},
     server::App,
     ui::{
@@ -18,7 +19,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::post,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};

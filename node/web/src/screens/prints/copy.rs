@@ -5,6 +5,7 @@ use super::{CASE_ROLES, local_path, print_url};
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::get_post,
     screens::scans::notes,
     server::App,
     ui::{
@@ -17,7 +18,6 @@ use axum::{
     Form, Router,
     extract::{Path, Query},
     response::{IntoResponse, Redirect},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, copy_original::Of};
@@ -25,7 +25,7 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/copy", get(show).post(make))
+    Router::new().route("/cases/{id}/copy", get_post(show, make))
 }
 
 #[derive(Debug, Deserialize, Default)]

@@ -20,6 +20,7 @@ use super::url_with;
 use crate::{
     assets,
     error::PageResult,
+    routing::get,
     server::App,
     ui::{Language, page},
     visit::SignedIn,
@@ -27,7 +28,6 @@ use crate::{
 use axum::{
     Router,
     extract::{Path, Query},
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1;

@@ -8,6 +8,7 @@ mod terms;
 use super::{prints, registers::FormPairs, url_with};
 use crate::{
     error::PageResult,
+    routing::{get, get_post, post},
     server::App,
     ui::{
         Language, labels, page,
@@ -16,10 +17,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{
-    Router,
-    routing::{get, post},
-};
+use axum::Router;
 use maud::{Markup, html};
 use okno_client::v1;
 use std::sync::Arc;
@@ -41,7 +39,7 @@ const TABS: [(&str, &str, &str); 6] = [
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/privacy", get(requests::list))
-        .route("/privacy/new", get(requests::begin).post(requests::find))
+        .route("/privacy/new", get_post(requests::begin, requests::find))
         .route("/privacy/requests", post(requests::register))
         .route("/privacy/requests/{id}", get(requests::show))
         .route("/privacy/requests/{id}/extend", post(requests::extend))
@@ -55,8 +53,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/privacy/erased", get(erased::list))
         .route("/privacy/erased/act", get(erased::act))
         .route("/privacy/erased/extract", get(erased::extract))
-        .route("/privacy/terms", get(terms::show).post(terms::save))
-        .route("/privacy/operator", get(terms::operator).post(terms::save_operator))
+        .route("/privacy/terms", get_post(terms::show, terms::save))
+        .route("/privacy/operator", get_post(terms::operator, terms::save_operator))
 }
 
 /// Checks the role, and returns the region's UTC offset in minutes.

@@ -1,7 +1,7 @@
 //! Rate limits for the public pages, per address and in total. The total limit is needed because the same
 //! threads render the officers' pages. A refused request consumes no quota.
 
-use crate::listener::network_of;
+use okno_http::network_of;
 use std::{
     collections::HashMap,
     net::IpAddr,

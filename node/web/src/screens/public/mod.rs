@@ -17,6 +17,7 @@ mod services;
 
 use crate::{
     error::{PageError, PageResult},
+    routing::{get, get_post},
     server::{App, Remote},
     service_search::{SITUATIONS, too_long},
     ui::{Language, time},
@@ -25,7 +26,6 @@ use axum::{
     Extension, Form, Router,
     extract::{ConnectInfo, FromRequestParts, Path, Query},
     response::{IntoResponse, Response},
-    routing::get,
 };
 use cache::{Cache, Edition, Part, Rendering};
 use http::{HeaderValue, StatusCode, header, request::Parts};
@@ -60,7 +60,7 @@ pub fn routes(at_root: bool) -> Router<Arc<App>> {
     let root = if at_root { Router::new().route("/", get(home)) } else { Router::new() };
     root.route("/public", get(home))
         .route("/public/", get(home))
-        .route(offices::PATH, get(office_list).post(nearby))
+        .route(offices::PATH, get_post(office_list, nearby))
         .route("/public/offices/{code}", get(office))
         .route(services::PATH, get(service_list))
         .route("/public/services/{code}", get(service))

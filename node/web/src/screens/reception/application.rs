@@ -225,7 +225,7 @@ async fn prefilled(
     Ok((answers, from))
 }
 
-/// Returns the answers of the first party's latest case that has any for this form.
+/// Returns the answers of the first party's latest own case that has any for this form.
 async fn earlier(
     reception: &Reception,
     service: &v1::Service,
@@ -252,7 +252,9 @@ async fn earlier(
             };
             answers.retain(|name, _| carries_over(name, (service, form), (&other, &asked)));
         }
-        if !answers.is_empty() {
+        if !answers.is_empty()
+            && visits::is_subject(&visits::case(&reception.signed, &case.case_id).await?, number)
+        {
             return Ok(Some((answers, case)));
         }
     }

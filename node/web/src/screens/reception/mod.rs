@@ -37,13 +37,13 @@ mod visits;
 
 use crate::{
     error::{PageError, PageResult},
+    routing::{get, get_post, post},
     server::App,
     ui::page,
 };
 use axum::{
     Form, Router,
     response::{IntoResponse, Redirect, Response},
-    routing::{get, post},
 };
 use draft::{ISSUING_OFFICE, Reception, StepForm};
 use http::StatusCode;
@@ -53,16 +53,16 @@ use std::sync::Arc;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/reception", get(begin))
-        .route("/reception/service", get(service::show).post(service::choose))
+        .route("/reception/service", get_post(service::show, service::choose))
         .route("/reception/services", get(service::list))
-        .route("/reception/applicant", get(applicant::show).post(applicant::next))
-        .route("/reception/addresses", axum::routing::post(addresses::suggest))
-        .route("/reception/known", get(visits::show).post(visits::show))
-        .route("/reception/application", get(application::show).post(application::next))
-        .route("/reception/fee", get(fee::show).post(fee::next))
+        .route("/reception/applicant", get_post(applicant::show, applicant::next))
+        .route("/reception/addresses", post(addresses::suggest))
+        .route("/reception/known", get_post(visits::show, visits::show))
+        .route("/reception/application", get_post(application::show, application::next))
+        .route("/reception/fee", get_post(fee::show, fee::next))
         .route("/reception/parked", get(parking::list))
-        .route("/reception/documents", get(documents::show).post(documents::next))
-        .route("/reception/check", get(check::show).post(accept::accept))
+        .route("/reception/documents", get_post(documents::show, documents::next))
+        .route("/reception/check", get_post(check::show, accept::accept))
         .route("/reception/scans", get(scans::show))
         .route("/files/reception", super::files::upload_route(scans::change))
         .route("/files/reception/scanner", post(scans::scan))

@@ -120,6 +120,13 @@ pub async fn known(signed: &SignedIn, area: Area, name: &str, text: &str) -> Pag
     Ok(known)
 }
 
+/// Returns true if the person with this number is the case's first party, whom its application describes. A
+/// representative is not.
+pub fn is_subject(case: &v1::Case, number: &str) -> bool {
+    let party = case.applicants.first().map(people::write).unwrap_or_default();
+    NUMBERS.iter().any(|name| is_same(party.get(name), number))
+}
+
 /// Compares two numbers, ignoring separators and case.
 fn is_same(one: &str, other: &str) -> bool {
     let counts = |text: &str| {

@@ -4,6 +4,7 @@ use super::{office_choices, office_names, works_in};
 use crate::{
     error::PageResult,
     forms,
+    routing::post,
     screens::{
         cases::CASE_ROLES,
         names::{Names, named},
@@ -15,7 +16,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, response::Redirect, routing::post};
+use axum::{Form, Router, extract::Path, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, Route};
 use serde::Deserialize;

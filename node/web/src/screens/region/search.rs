@@ -7,6 +7,7 @@ use super::{
 };
 use crate::{
     error::PageResult,
+    routing::get_post,
     screens::cases::{
         CASE_ROLES,
         catalogue::Titles,
@@ -20,7 +21,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, response::Redirect, routing::get};
+use axum::{Form, Router, extract::Path, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;
@@ -28,8 +29,8 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/region", get(async |signed: SignedIn| results(&signed, "").await).post(search))
-        .route("/region/cases/{id}", get(card).post(collect_here))
+        .route("/region", get_post(async |signed: SignedIn| results(&signed, "").await, search))
+        .route("/region/cases/{id}", get_post(card, collect_here))
 }
 
 #[derive(Debug, Deserialize, Default)]

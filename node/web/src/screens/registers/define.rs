@@ -5,6 +5,7 @@ use super::{ADMIN_ROLES, FormPairs, attach_to_field, registers, services::Listed
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post},
     screens::names,
     server::App,
     ui::{
@@ -17,7 +18,6 @@ use axum::{
     Form, Router,
     extract::{Path, Query},
     response::Redirect,
-    routing::get,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, ColumnKind, ColumnSource};
@@ -52,7 +52,7 @@ const KINDS: [(ColumnKind, &str, &str); 3] = [
 ];
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get(all).post(save)).route("/admin/registers/{code}", get(one))
+    Router::new().route(PATH, get_post(all, save)).route("/admin/registers/{code}", get(one))
 }
 
 async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {

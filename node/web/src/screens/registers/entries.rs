@@ -4,6 +4,7 @@ use super::{CASE_ROLES, FormPairs, ListQuery, attach_to_field, display_value, li
 use crate::{
     error::PageResult,
     forms,
+    routing::{get, get_post, post},
     screens::names,
     server::App,
     ui::{
@@ -13,12 +14,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::Redirect,
-    routing::{get, post},
-};
+use axum::{Form, Router, extract::Path, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{self, ColumnKind};
 use std::{collections::BTreeMap, sync::Arc};
@@ -31,9 +27,9 @@ type Values = BTreeMap<String, String>;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/registers", get(all))
-        .route("/registers/{code}", get(one).post(add))
-        .route("/registers/{code}/find", get(one).post(one))
-        .route("/registers/{code}/{number}", get(entry).post(correct))
+        .route("/registers/{code}", get_post(one, add))
+        .route("/registers/{code}/find", get_post(one, one))
+        .route("/registers/{code}/{number}", get_post(entry, correct))
         .route("/registers/{code}/{number}/strike", post(strike))
 }
 

@@ -5,6 +5,7 @@ use super::{ADMIN_ROLES, CASE_ROLES, FormPairs, attach_to_field, next_page_link,
 use crate::{
     error::PageResult,
     forms,
+    routing::{get, get_post},
     screens::{names, url_with},
     server::App,
     ui::{
@@ -14,7 +15,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Query, response::Redirect, routing::get};
+use axum::{Form, Router, extract::Query, response::Redirect};
 use maud::{Markup, html};
 use okno_client::v1::{self, ArticleKind};
 use std::{collections::BTreeMap, sync::Arc};
@@ -26,7 +27,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/guides", get(browse))
         .route("/admin/guides", get(all))
-        .route(EDIT, get(edit).post(save))
+        .route(EDIT, get_post(edit, save))
 }
 
 async fn guide(signed: &SignedIn, service: &str) -> PageResult<v1::Guide> {

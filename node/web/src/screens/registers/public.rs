@@ -3,11 +3,12 @@
 use super::{ListQuery, listing, registers};
 use crate::{
     error::{PageError, PageResult},
+    routing::{get, get_post},
     server::App,
     ui::{Language, site},
     visit::Visit,
 };
-use axum::{Form, Router, extract::Path, routing::get};
+use axum::{Form, Router, extract::Path};
 use maud::{Markup, html};
 use okno_client::v1;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route(PATH, get(all))
         .route("/open/{code}", get(one))
-        .route("/open/{code}/find", get(one).post(one))
+        .route("/open/{code}/find", get_post(one, one))
 }
 
 /// Returns options for reading from the node's local store, so that anonymous requests put no load on the

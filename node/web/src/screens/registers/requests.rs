@@ -4,6 +4,7 @@
 use super::{CASE_ROLES, ListQuery, next_page_link};
 use crate::{
     error::{PageError, PageResult},
+    routing::get,
     screens::names,
     server::App,
     ui::{
@@ -13,7 +14,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{Router, extract::Query, routing::get};
+use axum::{Router, extract::Query};
 use maud::{Markup, html};
 use okno_client::v1::{self, RequestMeans, advance_case_request::Step};
 use serde::Deserialize;

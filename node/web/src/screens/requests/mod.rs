@@ -21,6 +21,7 @@ use super::cases::CASE_ROLES;
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, get_post, post},
     server::App,
     ui::{Language, time},
     visit::SignedIn,
@@ -29,7 +30,6 @@ use axum::{
     Form, Router,
     extract::Path,
     response::{IntoResponse, Redirect},
-    routing::{get, post},
 };
 use confirm::{CONFIRMED, Pending};
 use maud::{Markup, html};
@@ -39,12 +39,12 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/cases/{id}/asks", get(case::follow).post(send_needed))
+        .route("/cases/{id}/asks", get_post(case::follow, send_needed))
         .route("/cases/{id}/asks/again", post(again))
         .route("/cases/{id}/asks/give-up", post(give_up))
         .route("/cases/{id}/asks/restart", post(restart::post))
-        .route("/cases/{id}/ask/{kind}/{applicant}", get(form::show).post(form::send))
-        .route("/cases/{id}/ask/{kind}/{applicant}/check", get(form::check).post(form::check))
+        .route("/cases/{id}/ask/{kind}/{applicant}", get_post(form::show, form::send))
+        .route("/cases/{id}/ask/{kind}/{applicant}/check", get_post(form::check, form::check))
         .route("/files/asks/{id}/{kind}/{applicant}", super::files::upload_route(signed::send))
         .route("/cases/{id}/answers/{number}", get(answer::show))
         .route("/cases/{id}/answers/{number}/part", get(answer::follow))

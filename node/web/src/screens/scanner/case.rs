@@ -3,6 +3,7 @@
 use super::{FORM, Options, Order, Placed, batch::file_name, patiently};
 use crate::{
     error::{PageError, PageResult},
+    routing::post,
     screens::{
         cases::{self, CASE_ROLES, documents::accepts_documents},
         reception::documents::sheets,
@@ -11,7 +12,7 @@ use crate::{
     server::App,
     visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, routing::post};
+use axum::{Form, Router, extract::Path};
 use http::HeaderMap;
 use maud::{Markup, html};
 use okno_client::v1::{self, FileRef};

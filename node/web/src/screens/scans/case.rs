@@ -9,6 +9,7 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
+    routing::{get, post},
     screens::{
         cases::{self, CASE_ROLES, catalogue::Catalogue, documents::accepts_documents},
         files::{self, SCANS, UploadForm, named},
@@ -26,7 +27,6 @@ use axum::{
     Router,
     extract::{Path, Query},
     response::{IntoResponse, Redirect, Response},
-    routing::{get, post},
 };
 use http::StatusCode;
 use maud::{Markup, html};

@@ -18,11 +18,12 @@ pub use list::{filtered, offices};
 pub use table::CaseTable;
 pub use today::reminder;
 
-use crate::{server::App, visit::SignedIn};
-use axum::{
-    Router,
+use crate::{
     routing::{get, post},
+    server::App,
+    visit::SignedIn,
 };
+use axum::Router;
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};
 use std::sync::Arc;

@@ -4,14 +4,14 @@
 //! at the end, because a later grant may be the reason for the restore.
 
 use okno_domain::{
-    account::{self, Account},
+    account::Account,
     catalogue::Catalogue,
-    channel::{self, Settings},
-    directory::{self, Directory, Office, Person, Role, Window},
+    channel::Settings,
+    directory::{Directory, Office, Person, Role, Window},
     grant::{Grant, Grantee, Quotas},
-    office_sync::{self, OfficeSync, Stage},
-    registry::AnyCommand,
-    signatory::{self, Signatory},
+    office_sync::{OfficeSync, Stage},
+    signatory::Signatory,
+    withdrawal,
 };
 use std::collections::BTreeSet;
 
@@ -21,42 +21,46 @@ const NO_CONNECTOR: &str = "withdrawn";
 /// One withdrawal, with what the operator is told about it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Withdrawal {
-    pub command: AnyCommand,
+    pub command: withdrawal::Command,
     /// The account, person or device that loses access.
     pub holder: String,
     pub effect: &'static str,
 }
 
 pub fn of_account(id: &str, then: &Account, later: &Account, moment_ms: i64) -> Vec<Withdrawal> {
-    let withdrawal =
-        |command, effect| Withdrawal { command: AnyCommand::Account(command), holder: id.to_owned(), effect };
+    let withdrawal = |command, effect| Withdrawal {
+        command: withdrawal::Command::Account(command),
+        holder: id.to_owned(),
+        effect,
+    };
     let (old, new) = (then.head(), later.head());
     if !then.is_open() {
         return Vec::new();
     }
     if !later.is_open() {
-        return vec![withdrawal(account::Command::Close, "the account is closed")];
+        return vec![withdrawal(withdrawal::Account::Close, "the account is closed")];
     }
     if old.record.is_some() && (new.record != old.record || new.recovery_used != old.recovery_used) {
         let effect =
             "the account is closed, because its password or code was replaced or used up: open it again";
-        return vec![withdrawal(account::Command::Close, effect)];
+        return vec![withdrawal(withdrawal::Account::Close, effect)];
     }
     let ended = then
         .sessions()
         .filter(|own| own.is_open(moment_ms) && later.sessions().all(|other| other.id != own.id));
-    let ended = ended
-        .map(|own| withdrawal(account::Command::SignOut { session: own.id.clone() }, "a session is ended"));
+    let ended = ended.map(|own| {
+        withdrawal(withdrawal::Account::SignOut { session: own.id.clone() }, "a session is ended")
+    });
     let unlinked = (old.esia != 0 && new.esia != old.esia)
-        .then(|| withdrawal(account::Command::SetEsiaLink { oid: 0 }, "the link to ESIA is removed"));
+        .then(|| withdrawal(withdrawal::Account::SetEsiaLink { oid: 0 }, "the link to ESIA is removed"));
     ended.chain(unlinked).collect()
 }
 
 pub fn of_directory(then: &Directory, later: &Directory, catalogue: &Catalogue) -> Vec<Withdrawal> {
-    use directory::Command;
+    use withdrawal::Directory as Command;
     let mut all = Vec::new();
     let mut push = |command, holder: String, effect| {
-        all.push(Withdrawal { command: AnyCommand::Directory(command), holder, effect });
+        all.push(Withdrawal { command: withdrawal::Command::Directory(command), holder, effect });
     };
     for person in then.people() {
         let holder = format!("operator:{}", person.id);
@@ -185,7 +189,7 @@ pub fn of_channel(code: &str, then: &Settings, later: &Settings) -> Option<Withd
     }
     let settings = Box::new(Settings { connectors, ..then.clone() });
     Some(Withdrawal {
-        command: AnyCommand::Channel(channel::Command::Configure { settings }),
+        command: withdrawal::Command::Channel(withdrawal::Channel::Configure { settings }),
         holder: format!("channel:{code}"),
         effect: "connectors are removed: install the channel's current file again",
     })
@@ -193,7 +197,7 @@ pub fn of_channel(code: &str, then: &Settings, later: &Settings) -> Option<Withd
 
 pub fn of_signatory(person: &str, then: &Signatory, later: &Signatory) -> Option<Withdrawal> {
     (!then.snils().is_empty() && then.snils() != later.snils()).then(|| Withdrawal {
-        command: AnyCommand::Signatory(signatory::Command::Put { snils: String::new() }),
+        command: withdrawal::Command::Signatory(withdrawal::Signatory::Put { snils: String::new() }),
         holder: format!("operator:{person}"),
         effect: "the link to signing certificates is removed",
     })
@@ -203,7 +207,7 @@ pub fn of_office_server(then: &OfficeSync, later: &OfficeSync) -> Option<Withdra
     let server = then.servers().find(|server| matches!(server.stage, Stage::Invited | Stage::InCharge))?;
     // An invitation that was claimed later must not work a second time.
     (later.server(server.generation)?.stage != server.stage).then(|| Withdrawal {
-        command: AnyCommand::Outpost(office_sync::Command::GiveUp),
+        command: withdrawal::Command::Outpost(withdrawal::Outpost::GiveUp),
         holder: format!("office:{}", then.office()),
         effect: "the office's server is given up: invite one again",
     })

@@ -34,7 +34,7 @@ fn account(record: Option<u64>, sessions: &[&str], change: impl FnOnce(&mut acco
 fn an_account_keeps_only_the_credentials_and_sessions_that_lasted() {
     use account::Command::{Close, SetEsiaLink, SignOut};
     let commands = |then: &Account, later: Account| -> Vec<AnyCommand> {
-        access::of_account(ID, then, &later, 5).into_iter().map(|one| one.command).collect()
+        access::of_account(ID, then, &later, 5).into_iter().map(sent).collect()
     };
     let person = account(Some(1), &["a", "b"], |root| root.esia = 7);
     assert_eq!(commands(&person, account(Some(1), &["a", "b", "c"], |root| root.esia = 7)), []);
@@ -63,7 +63,7 @@ fn region(strict: bool, parts: Vec<Part>) -> Directory {
 
 fn commands(then: &Directory, later: &Directory) -> Vec<directory::Command> {
     let all = access::of_directory(then, later, &Catalogue::default()).into_iter();
-    all.map(|one| Directory::command_of(&one.command).expect("a command of the directory").clone()).collect()
+    all.map(|one| Directory::command_of(&sent(one)).expect("a command of the directory").clone()).collect()
 }
 
 fn strings<T: FromIterator<String>>(items: &[&str]) -> T {
@@ -174,9 +174,8 @@ fn a_grant_is_narrowed_and_never_widened() {
 #[test]
 fn connectors_signatories_and_office_servers_stay_withdrawn() {
     let settings = |connectors: &[&str]| Settings { connectors: strings(connectors), ..Settings::default() };
-    let channel = |later: &[&str]| {
-        access::of_channel("smev", &settings(&["a", "b"]), &settings(later)).map(|one| one.command)
-    };
+    let channel =
+        |later: &[&str]| access::of_channel("smev", &settings(&["a", "b"]), &settings(later)).map(sent);
     let configure =
         |kept| AnyCommand::Channel(channel::Command::Configure { settings: Box::new(settings(kept)) });
     assert_eq!(channel(&["c", "b", "a"]), None);
@@ -227,4 +226,12 @@ fn connectors_signatories_and_office_servers_stay_withdrawn() {
 fn an_outside_id_is_neither_a_formula_nor_an_escape_sequence() {
     assert_eq!(plain("=1+1\u{1b}[2J\n"), "'=1+1 [2J ");
     assert_eq!(plain("10000000027"), "10000000027");
+}
+
+/// Returns the command that a node sends, and checks that the JSON is what released programs write and read.
+fn sent(withdrawal: access::Withdrawal) -> AnyCommand {
+    let written = serde_json::to_value(&withdrawal.command).unwrap();
+    let command = AnyCommand::from(withdrawal.command);
+    assert_eq!(written, serde_json::to_value(&command).unwrap());
+    command
 }

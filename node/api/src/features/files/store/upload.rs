@@ -510,7 +510,7 @@ impl Backend {
         // Office servers and connectors pass on files that were already accepted, and nobody can act on their refusal.
         let is_relayed = from_office || context.caller().kind == okno_infra::identity::Kind::Connector;
         let found = match found {
-            Err(Refused(why @ Why::MissingProgram { .. })) if is_relayed => {
+            Err(Refused(why @ (Why::MissingProgram { .. } | Why::UnfitDecoder { .. }))) if is_relayed => {
                 return Err(unavailable(why.to_string()));
             }
             Err(Refused(Why::Portfolio | Why::Xfa | Why::Unsupported { .. }))

@@ -16,12 +16,11 @@ mod params;
 mod view;
 
 use super::{StatsQuery, early_warnings, layout};
-use crate::{error::PageResult, screens::url_with, server::App, ui::Language, visit::SignedIn};
+use crate::{error::PageResult, routing::get, screens::url_with, server::App, ui::Language, visit::SignedIn};
 use axum::{
     Router,
     extract::{Path, Query},
     response::{IntoResponse, Response},
-    routing::get,
 };
 use http::header;
 use maud::{Markup, html};

@@ -1,0 +1,25 @@
+#!/bin/sh
+# Runs scripts/setup.sh as an ordinary user in a clean root, and then the demo with this host's development programs.
+# Usage: check-setup.sh FOLDER_OF_PROGRAMS FOLDER_OF_LIBRARIES
+set -eu
+. "$(dirname "$0")/common.sh"
+clean_root
+cp "$scripts/setup.sh" "$root/setup.sh"
+inside useradd --create-home developer
+as_developer() { inside runuser -u developer -- "$@" >"$work/log" 2>&1; }
+
+! as_developer sh /setup.sh || fail "set-up succeeded without rights"
+grep -qF "run this as root: sh '/setup.sh' run" "$work/log" || fail "no command for root: $(cat "$work/log")"
+apt_install sudo
+echo 'developer ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/developer"
+for group in run test; do
+    as_developer sh /setup.sh $group || fail "$group: $(tail "$work/log")"
+    as_developer sh /setup.sh $group || fail "$group, again: $(tail "$work/log")"
+    ! grep installing "$work/log" || fail "a second set-up installs again"
+done
+
+cp "$1/okno" "$1/okno-signer" "$1/okno-state" "$1/okno-smev" "$root/usr/bin"
+cp -a --parents "$2" "$root"
+inside okno dev --once >"$work/log" 2>&1 || fail "okno dev --once: $(tail -n 30 "$work/log")"
+grep 'СМЭВ' "$work/log" || fail "the demo neither used СМЭВ nor said why"
+echo "check-setup: passed"
