@@ -30,6 +30,8 @@ SHIPPED = {
     "README.md": "project/README.md",
     "ARCHITECTURE.md": "project/ARCHITECTURE.md",
     "CHANGELOG.md": "project/CHANGELOG.md",
+    "CONTRIBUTING.md": "project/CONTRIBUTING.md",
+    "SECURITY.md": "project/SECURITY.md",
     "chaos/README.md": "project/chaos.md",
     "ops/catalogue/README.md": "project/catalogue.md",
     "ops/former-catalogue/README.md": "project/former-catalogue.md",
