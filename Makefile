@@ -305,6 +305,10 @@ contracts: $(BUF)
 docs: $(BUF) ## regenerate the API reference from the comments in proto/okno/v1
 	$(BUF) build proto -o '-#format=json' | python3 scripts/api-reference.py
 
+.PHONY: pictures
+pictures: setup-test build ## regenerate the manuals' pictures from the demo
+	python3 -B scripts/pictures.py $(BIN)
+
 links: ## find dead links and anchors in the manuals, in the checkout and as packaged
 	@sh scripts/setup.sh python
 	python3 -B -m unittest discover -q -s scripts -p test_manuals.py
