@@ -10,9 +10,8 @@ use std::{collections::BTreeSet, fs, path::PathBuf, process::Command};
 const INSTALLED_RUNBOOKS: &str = "file:///usr/share/doc/okno/runbooks/";
 
 /// The sections of every runbook, in English and in Russian.
-const HEADINGS: [&str; 5] = ["Meaning", "Impact", "Diagnosis", "Mitigation", "Testing"];
-const HEADINGS_RU: [&str; 5] =
-    ["Что произошло", "Последствия", "Диагностика", "Что делать", "Как проверялось"];
+const HEADINGS: [&str; 4] = ["Meaning", "Impact", "Diagnosis", "Mitigation"];
+const HEADINGS_RU: [&str; 4] = ["Что произошло", "Последствия", "Диагностика", "Что делать"];
 
 pub fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
