@@ -19,7 +19,8 @@ for group in run test; do
 done
 
 cp "$1/okno" "$1/okno-signer" "$1/okno-state" "$1/okno-smev" "$root/usr/bin"
-cp -a --parents "$2" "$root"
+mkdir -p "$root$2"
+cp -a "$2/." "$root$2"
 inside okno dev --once >"$work/log" 2>&1 || fail "okno dev --once: $(tail -n 30 "$work/log")"
 grep 'СМЭВ' "$work/log" || fail "the demo neither used СМЭВ nor said why"
 echo "check-setup: passed"
