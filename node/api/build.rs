@@ -20,7 +20,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             .flat_map(|message| &message.field)
             .any(|field| field.name() == "meta" && field.type_name() == ".okno.v1.RequestMeta")
     };
-    let (mut paths, mut code) = (String::new(), String::new());
+    let mut code = String::new();
     for service in files().flat_map(|file| &file.service) {
         for method in &service.method {
             let path = format!("/okno.v1.{}/{}", service.name(), method.name());
@@ -32,11 +32,11 @@ fn main() -> Result<(), Box<dyn Error>> {
                 (true, true) => "Duplex",
                 (true, false) => return Err(format!("{path}: client streams have no adapter").into()),
             };
-            writeln!(paths, "    {path:?},")?;
+            let name = method.name();
             writeln!(
                 code,
                 "impl Rpc for v1::{request} {{
-    const PATH: &'static str = {path:?};
+    const METHOD: &'static Method = Method::{name};
     type Response = v1::{response};
 }}
 impl {kind} for v1::{request} {{}}"
@@ -55,7 +55,6 @@ impl {kind} for v1::{request} {{}}"
     }
     let messages: Vec<_> = files().flat_map(|file| &file.message_type).collect();
     names_cases(&messages, &mut code)?;
-    writeln!(code, "/// The path of every method.\npub const PATHS: &[&str] = &[\n{paths}];")?;
     fs::write(PathBuf::from(env::var("OUT_DIR")?).join("methods.rs"), code)?;
     Ok(())
 }

@@ -11,6 +11,7 @@ use crate::{
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
+    method::Method,
     refusal::{DRILL_RUNNING, TIMER_UNKNOWN, refuse},
     register::{decision_of, invalid_field, unexpected},
 };
@@ -55,7 +56,7 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Write(_) => begins(&["/okno.v1.DrillService/WriteCanary"], &["admin"]).since(level::DRILLS),
+    Self::Write(_) => begins(&[Method::WriteCanary]).since(level::DRILLS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

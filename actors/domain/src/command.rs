@@ -10,25 +10,8 @@ use crate::{
     access,
     entity::{Context, Refusal},
     level,
+    method::{Callers, Method},
 };
-
-/// The certificate kinds that may issue a command, as named in [`Principal::kind`](crate::entity::Principal).
-pub type Callers = &'static [&'static str];
-
-/// Callers that operate a service window.
-pub const WINDOW: Callers = &["operator", "workstation"];
-/// Callers that can issue a ticket to a visitor.
-pub const HALL: Callers = &["operator", "workstation", "kiosk"];
-/// Callers that can book an appointment for a visitor.
-pub const BOOKING: Callers = &["operator", "workstation", "kiosk", "connector", "portal"];
-/// Callers that act on an applicant's behalf.
-pub const APPLICANT: Callers = &["operator", "portal", "connector"];
-pub const OPERATOR: Callers = &["operator"];
-pub const CONNECTOR: Callers = &["connector"];
-/// Callers that manage the directory, catalogue and channels. An operator also needs the appropriate role.
-pub const ADMINS: Callers = &["operator", "admin"];
-/// The cluster's own nodes. No client certificate has this kind.
-pub const NODE: Callers = &["node"];
 
 /// Classifies a command as adding work or helping to finish it. When a disk fills up or power fails, new work
 /// is rejected, but work in progress can still be finished.
@@ -43,8 +26,9 @@ pub enum Class {
 /// The specification of a command: its methods, permitted callers, class and feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CommandSpec {
-    /// The paths of the gRPC methods that issue the command. Empty if no client issues it.
-    pub methods: &'static [&'static str],
+    /// The gRPC methods that issue the command, which all have the same callers.
+    pub methods: &'static [&'static Method],
+    /// The methods' callers. Without a method, they are the cluster's own nodes.
     pub callers: Callers,
     pub class: Class,
     /// The required feature level. Below it, the command is refused and never forwarded to another node,
@@ -53,16 +37,22 @@ pub struct CommandSpec {
 }
 
 /// Returns the specification of a command that begins new work.
-pub const fn begins(methods: &'static [&'static str], callers: Callers) -> CommandSpec {
+pub const fn begins(methods: &'static [&'static Method]) -> CommandSpec {
+    let callers: Callers = if let [first, ..] = methods { first.callers } else { &["node"] };
     CommandSpec { methods, callers, class: Class::New, level: level::BASE }
 }
 
 /// Returns the specification of a command that continues or completes existing work.
-pub const fn completes(methods: &'static [&'static str], callers: Callers) -> CommandSpec {
-    CommandSpec { methods, callers, class: Class::Completion, level: level::BASE }
+pub const fn completes(methods: &'static [&'static Method]) -> CommandSpec {
+    CommandSpec { class: Class::Completion, ..begins(methods) }
 }
 
 impl CommandSpec {
+    /// Sets the callers of a command that has no method of its own.
+    pub const fn by(self, callers: Callers) -> Self {
+        Self { callers, ..self }
+    }
+
     /// Sets the required feature level, for a command introduced after the base level.
     pub const fn since(self, level: u32) -> Self {
         Self { level, ..self }
@@ -76,7 +66,7 @@ impl CommandSpec {
         }
         if let Some(grant) = access::rights(context)
             && !self.methods.is_empty()
-            && !self.methods.iter().any(|method| grant.may_call(method, false))
+            && !self.methods.iter().any(|method| grant.may_call(method))
         {
             return Err(access::not_granted(context));
         }

@@ -10,12 +10,13 @@
 
 use crate::{
     access,
-    command::{ADMINS, begins, completes, rows},
+    command::{begins, completes, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     erasure::{self, Category, Summary, Tombstone},
     exchange::sha256,
     level,
     message::Message,
+    method::Method,
     privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions},
     refusal::{
         ENTRY_CHANGED, OFFICE_UNKNOWN, REGISTER_CLOSED, REGISTER_ENTRY_STRUCK, REGISTER_ENTRY_UNKNOWN,
@@ -111,12 +112,10 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Add { .. } => begins(&["/okno.v1.RegisterService/AddRegisterEntry"], ADMINS).since(level::DOCUMENTS),
-    Self::Correct { .. } =>
-        begins(&["/okno.v1.RegisterService/CorrectRegisterEntry"], ADMINS).since(level::DOCUMENTS),
+    Self::Add { .. } => begins(&[Method::AddRegisterEntry]).since(level::DOCUMENTS),
+    Self::Correct { .. } => begins(&[Method::CorrectRegisterEntry]).since(level::DOCUMENTS),
     // An entry published by mistake must be removable even when the disk is full.
-    Self::Strike { .. } =>
-        completes(&["/okno.v1.RegisterService/StrikeRegisterEntry"], ADMINS).since(level::DOCUMENTS),
+    Self::Strike { .. } => completes(&[Method::StrikeRegisterEntry]).since(level::DOCUMENTS),
     Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
 } }

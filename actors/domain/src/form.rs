@@ -11,7 +11,7 @@
 
 use crate::{
     access,
-    command::{ADMINS, begins, completes, rows},
+    command::{begins, completes, rows},
     entity::{
         BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Principal,
         Refusal, Row,
@@ -20,6 +20,7 @@ use crate::{
     file::{self, FileRef, Media},
     level,
     message::Message,
+    method::Method,
     refusal::{
         BODY_TOO_LARGE, FIELD_INVALID, FORM_CHANGED, FORM_LIMIT, MESSAGE_UNEXPECTED, TIMER_UNKNOWN, refuse,
     },
@@ -87,11 +88,11 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Put { .. } => begins(&["/okno.v1.FormService/PutForm"], ADMINS).since(level::DOCUMENTS),
+    Self::Put { .. } => begins(&[Method::PutForm]).since(level::DOCUMENTS),
     // A bad template can be reset even when the disk is full.
-    Self::Reset => completes(&["/okno.v1.FormService/ResetForm"], ADMINS).since(level::DOCUMENTS),
-    Self::PutBlank { .. } => begins(&["/okno.v1.BlankService/PutBlank"], ADMINS).since(level::SERVICES),
-    Self::RemoveBlank => completes(&["/okno.v1.BlankService/RemoveBlank"], ADMINS).since(level::SERVICES),
+    Self::Reset => completes(&[Method::ResetForm]).since(level::DOCUMENTS),
+    Self::PutBlank { .. } => begins(&[Method::PutBlank]).since(level::SERVICES),
+    Self::RemoveBlank => completes(&[Method::RemoveBlank]).since(level::SERVICES),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

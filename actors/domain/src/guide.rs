@@ -9,10 +9,11 @@
 
 use crate::{
     access,
-    command::{ADMINS, begins, rows},
+    command::{begins, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
+    method::Method,
     refusal::{ENTRY_CHANGED, SERVICE_UNKNOWN, TIMER_UNKNOWN, refuse},
     register::{decision_of, invalid_field, unexpected},
     rows as keys,
@@ -116,7 +117,7 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Put { .. } => begins(&["/okno.v1.GuideService/PutGuide"], ADMINS).since(level::DOCUMENTS),
+    Self::Put { .. } => begins(&[Method::PutGuide]).since(level::DOCUMENTS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

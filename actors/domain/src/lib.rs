@@ -38,6 +38,7 @@ pub mod ids;
 pub mod kinds;
 pub mod level;
 pub mod message;
+pub mod method;
 pub mod mutants;
 pub mod notice;
 pub mod number;

@@ -10,13 +10,14 @@
 use crate::{
     access,
     channel::by_holder,
-    command::{ADMINS, NODE, begins, rows},
+    command::{begins, rows},
     entity::{
         BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row, Send,
     },
     exchange::{BODY_BYTES_MAX, BodyRef, ChannelRequest, Content, LINE_MAX, Outcome},
     level,
     message::Message,
+    method::Method,
     refusal::{BODY_TOO_LARGE, REPORT_UNKNOWN, TIMER_UNKNOWN, refuse},
     register::{decision_of, invalid_field, unexpected},
     time::{DAY_MS, MINUTE_MS},
@@ -117,8 +118,8 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Put { .. } => begins(&["/okno.v1.ReportService/PutReportSetting"], ADMINS).since(level::STATE),
-    Self::Offer { .. } => begins(&[], NODE).since(level::STATE),
+    Self::Put { .. } => begins(&[Method::PutReportSetting]).since(level::STATE),
+    Self::Offer { .. } => begins(&[]).since(level::STATE),
 } }
 
 /// A change to the reporting state. The first two variants have the same indexes as those of [`Part`], so a

@@ -6,10 +6,11 @@
 
 use crate::{
     access,
-    command::{ADMINS, completes, rows},
+    command::{completes, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
+    method::Method,
     refusal::{TIMER_UNKNOWN, refuse},
     register::{decision_of, invalid_field, unexpected},
     typed, validators,
@@ -35,7 +36,7 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Put { .. } => completes(&["/okno.v1.SignatureService/PutSignatory"], ADMINS).since(level::STATE),
+    Self::Put { .. } => completes(&[Method::PutSignatory]).since(level::STATE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,10 @@
 //! Queries about files stored outside the log, and the two rules for a node's blob store: when a file may be
 //! committed, and when a replica may be deleted.
 
-use crate::query::Snapshot;
+use crate::{query::Snapshot, work::entity_ref};
 use okno_domain::{
-    file::{Cold, File, FileId, Reader},
-    registry::Kind,
+    file::{Cold, Event, File, FileId, Reader},
+    registry::{AnyEvent, Kind},
     rows::{self, Table},
 };
 use okno_storage::{
@@ -12,8 +12,13 @@ use okno_storage::{
     error::StorageError,
     mutants::{self, Mutant},
 };
+use std::collections::BTreeSet;
 
 const PAGE: usize = 1_024;
+/// The number of a file's first commits that are traced to cases. A file that more cases share describes no person.
+const TRACED_MAX: usize = 64;
+/// The distances, in log entries, within which the commit that asked for a hold is sought. It is usually the previous one.
+const HOLD_DISTANCES: [u64; 3] = [8, 128, 4_096];
 
 /// The status of a file in the replicated state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +54,34 @@ pub type ColdPage = (Vec<(FileId, u64, Cold)>, Option<EntityKey>);
 pub type AgeCursor = (bytes::Bytes, EntityKey);
 
 impl Snapshot {
+    /// Returns the ids of the cases that hold or once held a file. A file only counts its holds, so this looks in the
+    /// journal before each hold for the events that name the file.
+    pub fn cases_of_file(&self, id: FileId) -> Result<BTreeSet<String>, StorageError> {
+        let (mut holders, mut searched) = (BTreeSet::new(), 0);
+        for hold in self.history(&id.entity(), 0, TRACED_MAX)? {
+            if !hold.events.iter().any(|event| matches!(event, AnyEvent::File(Event::Held { .. }))) {
+                continue;
+            }
+            let known = holders.len();
+            for distance in HOLD_DISTANCES {
+                let after = hold.index.saturating_sub(distance).max(searched);
+                for row in self.view.journal(after, (hold.index - after) as usize)? {
+                    if row.events.iter().any(|event| event.body.windows(id.0.len()).any(|seen| seen == id.0))
+                    {
+                        holders.extend(row.entity.as_ref().and_then(entity_ref));
+                    }
+                }
+                if holders.len() > known {
+                    break;
+                }
+            }
+            if holders.len() == known {
+                searched = hold.index;
+            }
+        }
+        Ok(holders.into_iter().filter(|holder| holder.kind == Kind::Case).map(|case| case.id).collect())
+    }
+
     pub fn file_status(&self, id: FileId) -> Result<FileStatus, StorageError> {
         Ok(match self.entity::<File>(&id.to_string())? {
             Some(file) if file.value.head().kept.is_some() => FileStatus::Stored,

@@ -13,6 +13,7 @@ use okno_domain::{
     account::{Account, AuthMethod, Holder, account_id},
     directory::{Directory, Role},
     entity::RefusalClass,
+    method::Flag,
     refusal::SESSION_OVER,
 };
 use okno_infra::identity::{Caller, Kind};
@@ -31,13 +32,6 @@ use std::{
 const CONFIRMED_FOR: Duration = Duration::from_secs(2);
 /// An office server calls as the web server with this prefix and its office's code.
 const OFFICE_SERVER: &str = "office.";
-/// The methods that a session may call while its account still needs a password change or a second factor.
-const SETUP_METHODS: [&str; 4] = [
-    "/okno.v1.AccountService/GetSession",
-    "/okno.v1.AccountService/SignOut",
-    "/okno.v1.AccountService/SetPassword",
-    "/okno.v1.AccountService/SetSecondFactor",
-];
 /// The maximum length of the `okno-session` header, in bytes.
 const TOKEN_BYTES_MAX: usize = 160;
 /// The length of a session secret, in hexadecimal digits.
@@ -153,7 +147,7 @@ impl Sessions {
                 self.pending_setup(&token)?.ok_or_else(session_over)?
             }
         };
-        if pending_setup != PendingSetup::default() && !SETUP_METHODS.contains(&method) {
+        if pending_setup != PendingSetup::default() && !Flag::BeforeSetup.is_on(method) {
             return Err(Failure::refused(
                 RefusalClass::PermissionDenied,
                 "ACCOUNT_UNFINISHED",

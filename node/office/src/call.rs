@@ -7,7 +7,7 @@ use http_body::Frame;
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
 use okno_api::failure::{Failure, Language};
 use okno_client::{Effect, MAX_MESSAGE, PATHS, Problem, classify};
-use okno_domain::entity::RefusalClass;
+use okno_domain::{entity::RefusalClass, method::Flag};
 use okno_proto::v1;
 use prost::Message;
 use std::time::Duration;
@@ -25,8 +25,6 @@ const DEADLINE_MAX: Duration = Duration::from_secs(600);
 /// A margin subtracted from the caller's deadline, so that the caller receives the error before its own timer
 /// fires.
 const RESPONSE_MARGIN: Duration = Duration::from_millis(40);
-/// The methods with a request stream. A stream is not buffered, so it can be sent only once.
-const BIDI_METHODS: [&str; 2] = ["/okno.v1.WorkstationService/Attach", "/okno.v1.Connectors/AttachConnector"];
 
 /// A protobuf message with only field 1, which is `meta` in the request of every mutating method. It gives
 /// access to `meta` without knowing the method.
@@ -61,7 +59,7 @@ impl Call {
         let path = head.uri.path().to_owned();
         let language = language_of(&head.headers);
         let deadline = Instant::now() + requested_timeout(&head.headers).saturating_sub(RESPONSE_MARGIN);
-        let (message, stream) = if BIDI_METHODS.contains(&path.as_str()) {
+        let (message, stream) = if Flag::Duplex.is_on(path.as_str()) {
             (Bytes::new(), Some(body))
         } else {
             let whole = Limited::new(body, MAX_MESSAGE + PREFIX_BYTES).collect();
@@ -114,7 +112,7 @@ impl Call {
 
     /// Returns true if the request stream has been consumed, so that the call cannot be retried.
     pub fn is_consumed(&self) -> bool {
-        BIDI_METHODS.contains(&self.path.as_str()) && self.stream.lock().is_none()
+        Flag::Duplex.is_on(self.path.as_str()) && self.stream.lock().is_none()
     }
 
     /// Returns the caller's headers with the timeout set to the remaining time. A streaming call keeps its

@@ -13,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 use futures::{StreamExt, stream::FuturesUnordered};
 use http_body_util::{BodyExt, Full};
 use okno_client::{Class, Effect, classify};
-use okno_domain::level;
+use okno_domain::{level, method::Method};
 use okno_proto::{metadata, v1};
 use okno_runtime::office::{Asked, RESPONSE_BYTES_MAX, SyncRequest, SyncResponse};
 use parking_lot::Mutex;
@@ -27,7 +27,7 @@ use std::{
 use tokio::time::{Instant, sleep_until};
 use tonic::{Code, Status, body::Body};
 
-const PATH: &str = "/okno.v1.OfficeLineService/ExchangeWithOffice";
+const PATH: &str = Method::ExchangeWithOffice.path;
 /// The minimum silence before the request is also sent to a second node. It covers a long poll and a round
 /// trip. The delay grows on a link that is consistently slow.
 const HEDGE_DELAY_MIN: Duration = Duration::from_millis(700);

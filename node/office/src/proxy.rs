@@ -7,6 +7,7 @@ use crate::{
 use http::{HeaderValue, Response};
 use http_body_util::Full;
 use okno_client::Call as _;
+use okno_domain::method::Method;
 use okno_proto::{metadata, v1};
 use std::{
     sync::{
@@ -18,7 +19,7 @@ use std::{
 use tokio::{sync::Mutex, time::Instant};
 use tonic::body::Body;
 
-pub const FILE_CONTENT: &str = "/okno.v1.FileService/GetFileContent";
+pub const FILE_CONTENT: &str = Method::GetFileContent.path;
 /// The minimum size of an upload slice, the part of an upload that is in flight at one time. The size is
 /// halved or doubled so that a slice takes about [`SLICE_TIME`], which bounds how long it delays sync
 /// requests and commands.

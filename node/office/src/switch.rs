@@ -9,7 +9,7 @@ use crate::{
     nodes::Nodes,
     proxy::{FILE_CONTENT, Proxied, Proxy},
     report::{ServerStatus, State},
-    services::{Routing, Services, is_declined, is_world_read},
+    services::{Routing, Services, is_declined},
 };
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, Request, Response};
@@ -22,6 +22,7 @@ use okno_api::{
 use okno_client::Call as _;
 use okno_domain::{
     entity::RefusalClass,
+    method,
     refusal::{LINE_NEEDED, OFFICE_MACHINE_FENCED},
 };
 use okno_infra::{identity::Kind, tls::ConnectionInfo};
@@ -184,7 +185,7 @@ impl SwitchInner {
     /// Returns `None` if the call must go to the cluster, which includes any local error.
     async fn try_replica(&self, call: &Call) -> Option<Response<Body>> {
         let fresh = |report: &ServerStatus| report.state == State::Linked && report.ready && report.line_up;
-        if !is_world_read(&call.path) || !fresh(&self.report.borrow()) {
+        if method::Routing::of(&call.path) != method::Routing::Replica || !fresh(&self.report.borrow()) {
             return None;
         }
         Some(self.call_local(call).await).filter(|answer| problem_of(answer.headers()).is_none())

@@ -2,18 +2,14 @@
 
 use super::{KeyedLock, Lock};
 use crate::{
-    command::{ADMINS, NODE, completes, rows},
+    command::{completes, rows},
     exchange::{BodyRef, Content},
     level,
+    method::Method,
     since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-
-/// The certificate kind of web servers, through which people and devices sign in.
-const WEB: crate::command::Callers = &["web"];
-/// The certificate kinds that can hold an account. Each caller may act only on its own account.
-const HOLDER: crate::command::Callers = &["operator", "workstation", "kiosk", "board"];
 
 /// The kind of an account's holder. The names match the certificate kinds that do the same work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -150,22 +146,19 @@ pub enum Command {
 // All account commands are allowed while new work is blocked by a full disk or a power failure: former
 // employees must be locked out, and staff must sign in to finish their work.
 rows! { Command {
-    Self::Put { .. } => completes(&["/okno.v1.AccountService/PutAccount"], ADMINS).since(level::NUMBERS),
-    Self::Close => completes(&["/okno.v1.AccountService/CloseAccount"], ADMINS).since(level::NUMBERS),
-    Self::SignIn(_) => completes(&["/okno.v1.AccountService/SignIn"], WEB).since(level::NUMBERS),
-    Self::Fail { .. } => completes(&[], NODE).since(level::NUMBERS),
-    Self::SignOut { .. } => completes(&["/okno.v1.AccountService/SignOut"], HOLDER).since(level::NUMBERS),
-    Self::Use { .. } => completes(&[], NODE).since(level::NUMBERS),
-    Self::Change { .. } => completes(
-        &["/okno.v1.AccountService/SetPassword", "/okno.v1.AccountService/SetSecondFactor"],
-        &["operator"],
-    ).since(level::NUMBERS),
-    Self::SignInByEsia(_) => completes(&["/okno.v1.EsiaService/SignInByEsia"], WEB).since(level::STATE),
-    Self::LinkEsia { .. } => completes(&["/okno.v1.EsiaService/LinkEsia"], &["operator"]).since(level::STATE),
-    Self::SetEsiaLink { .. } => completes(&["/okno.v1.EsiaService/SetEsiaLink"], ADMINS).since(level::STATE),
-    Self::FailInBrowser { .. } => completes(&[], NODE).since(level::ACCESS),
-    Self::FailUnknown { .. } => completes(&[], NODE).since(level::ACCESS),
-    Self::Unlock => completes(&["/okno.v1.AccountService/UnlockAccount"], ADMINS).since(level::ACCESS),
+    Self::Put { .. } => completes(&[Method::PutAccount]).since(level::NUMBERS),
+    Self::Close => completes(&[Method::CloseAccount]).since(level::NUMBERS),
+    Self::SignIn(_) => completes(&[Method::SignIn]).since(level::NUMBERS),
+    Self::Fail { .. } => completes(&[]).since(level::NUMBERS),
+    Self::SignOut { .. } => completes(&[Method::SignOut]).since(level::NUMBERS),
+    Self::Use { .. } => completes(&[]).since(level::NUMBERS),
+    Self::Change { .. } => completes(&[Method::SetPassword, Method::SetSecondFactor]).since(level::NUMBERS),
+    Self::SignInByEsia(_) => completes(&[Method::SignInByEsia]).since(level::STATE),
+    Self::LinkEsia { .. } => completes(&[Method::LinkEsia]).since(level::STATE),
+    Self::SetEsiaLink { .. } => completes(&[Method::SetEsiaLink]).since(level::STATE),
+    Self::FailInBrowser { .. } => completes(&[]).since(level::ACCESS),
+    Self::FailUnknown { .. } => completes(&[]).since(level::ACCESS),
+    Self::Unlock => completes(&[Method::UnlockAccount]).since(level::ACCESS),
 } }
 
 /// An open session.

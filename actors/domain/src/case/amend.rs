@@ -19,14 +19,6 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-pub(super) const METHODS: &[&str] = &[
-    "/okno.v1.CorrectionService/RevokeStep",
-    "/okno.v1.CorrectionService/ExtendTerm",
-    "/okno.v1.CorrectionService/CorrectDocument",
-    "/okno.v1.CorrectionService/StrikeDocument",
-    "/okno.v1.CorrectionService/CorrectResult",
-];
-
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
     pub action: Action,

@@ -2,78 +2,58 @@
 
 use super::Command;
 use crate::{
-    command::{APPLICANT, NODE, OPERATOR, begins, completes, rows},
+    command::{begins, completes, rows},
     erasure, level,
+    method::Method,
     privacy::HoldChange,
 };
 
 // The case itself decides which documents and steps a portal or connector may change.
 rows! { Command {
-    Self::Open(_) => begins(&["/okno.v1.CaseService/OpenCase"], APPLICANT),
+    Self::Open(_) => begins(&[Method::OpenCase]),
     // These are allowed while new work is blocked, so that an applicant whose documents are being taken is
     // not turned away and an accepted case can meet its deadline.
-    Self::AddDocument { .. } => completes(&["/okno.v1.CaseService/AddDocument"], APPLICANT),
-    Self::RemoveDocument { .. } => completes(&["/okno.v1.CaseService/RemoveDocument"], APPLICANT),
-    Self::Advance { .. } => completes(&["/okno.v1.CaseService/AdvanceCase"], APPLICANT),
-    Self::TakeOver => completes(&["/okno.v1.CaseService/TakeOverCase"], OPERATOR),
-    Self::Ask { .. } => completes(&["/okno.v1.ExchangeService/AskChannels"], OPERATOR),
-    Self::AskKinds(_) => completes(&["/okno.v1.DeskService/AskKinds"], OPERATOR).since(level::STATE),
-    Self::GiveUpAsk { .. } => completes(&["/okno.v1.ExchangeService/GiveUpAsk"], OPERATOR),
+    Self::AddDocument { .. } => completes(&[Method::AddDocument]),
+    Self::RemoveDocument { .. } => completes(&[Method::RemoveDocument]),
+    Self::Advance { .. } => completes(&[Method::AdvanceCase]),
+    Self::TakeOver => completes(&[Method::TakeOverCase]),
+    Self::Ask { .. } => completes(&[Method::AskChannels]),
+    Self::AskKinds(_) => completes(&[Method::AskKinds]).since(level::STATE),
+    Self::GiveUpAsk { .. } => completes(&[Method::GiveUpAsk]),
     // Upgrading older cases can wait while new work is blocked.
-    Self::BringUpToDate => begins(&[], NODE).since(level::NUMBERS),
+    Self::BringUpToDate => begins(&[]).since(level::NUMBERS),
     // This is allowed while new work is blocked, so that a result need not be handed out under a wrong name.
-    Self::CorrectApplicants { .. } =>
-        completes(&["/okno.v1.CaseService/CorrectApplicants"], OPERATOR).since(level::NUMBERS),
-    Self::Correspond { .. } => completes(
-        &["/okno.v1.CorrespondenceService/RecordRequest", "/okno.v1.CorrespondenceService/RecordAnswer"],
-        OPERATOR,
-    )
+    Self::CorrectApplicants { .. } => completes(&[Method::CorrectApplicants]).since(level::NUMBERS),
+    Self::Correspond { .. } => completes(&[Method::RecordRequest, Method::RecordAnswer])
     .since(level::DOCUMENTS),
-    Self::SendSet(_) => completes(&["/okno.v1.HandoverService/SendDocumentSet"], OPERATOR).since(level::DOCUMENTS),
-    Self::Review(_) => completes(&["/okno.v1.HandoverService/ReviewApplication"], OPERATOR).since(level::DOCUMENTS),
+    Self::SendSet(_) => completes(&[Method::SendDocumentSet]).since(level::DOCUMENTS),
+    Self::Review(_) => completes(&[Method::ReviewApplication]).since(level::DOCUMENTS),
     // This counts as new work, because a hundred thousand cases may need it at once.
-    Self::Recount => begins(&[], NODE).since(level::CALENDARS),
+    Self::Recount => begins(&[]).since(level::CALENDARS),
     // These are allowed while new work is blocked, because the files are already stored.
-    Self::Scan(_) => completes(
-        &[
-            "/okno.v1.ScanService/AddScan",
-            "/okno.v1.ScanService/ArrangeScan",
-            "/okno.v1.ScanService/ComposeScan",
-            "/okno.v1.ScanService/AttachSignature",
-            "/okno.v1.ScanService/CertifyScan",
-        ],
-        APPLICANT,
-    )
+    Self::Scan(_) => completes(&[
+        Method::AddScan, Method::ArrangeScan, Method::ComposeScan, Method::AttachSignature, Method::CertifyScan,
+    ])
     .since(level::DOCUMENTS),
-    Self::RecordPrint { .. } => completes(
-        &["/okno.v1.FormService/PrintCaseForm", "/okno.v1.DeskService/PrintPaymentDocument"],
-        OPERATOR,
-    )
+    Self::RecordPrint { .. } => completes(&[Method::PrintCaseForm, Method::PrintPaymentDocument])
     .since(level::DOCUMENTS),
-    Self::AttachSigned { .. } =>
-        completes(&["/okno.v1.FormService/AttachSignedSheet"], OPERATOR).since(level::DOCUMENTS),
-    Self::SignStatement(_) => completes(&["/okno.v1.SignatureService/SignStatement"], OPERATOR).since(level::STATE),
-    Self::AskSigned(_) => completes(&["/okno.v1.SignatureService/AskSigned"], OPERATOR).since(level::STATE),
-    Self::NoteCheck(_) => completes(&[], NODE).since(level::STATE),
-    Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::DOCUMENTS),
-    Self::PutAnswers(_) => completes(&["/okno.v1.CaseService/PutAnswers"], APPLICANT).since(level::SERVICES),
-    Self::RecordFee(_) => completes(&["/okno.v1.CaseService/RecordFee"], OPERATOR).since(level::SERVICES),
-    Self::Complex(_) => completes(
-        &["/okno.v1.ComplexRequestService/JoinComplexRequest", "/okno.v1.ComplexRequestService/StopWaiting"],
-        OPERATOR,
-    )
+    Self::AttachSigned { .. } => completes(&[Method::AttachSignedSheet]).since(level::DOCUMENTS),
+    Self::SignStatement(_) => completes(&[Method::SignStatement]).since(level::STATE),
+    Self::AskSigned(_) => completes(&[Method::AskSigned]).since(level::STATE),
+    Self::NoteCheck(_) => completes(&[]).since(level::STATE),
+    Self::ChooseNotices(_) => completes(&[Method::ChooseNotices]).since(level::DOCUMENTS),
+    Self::PutAnswers(_) => completes(&[Method::PutAnswers]).since(level::SERVICES),
+    Self::RecordFee(_) => completes(&[Method::RecordFee]).since(level::SERVICES),
+    Self::Complex(_) => completes(&[Method::JoinComplexRequest, Method::StopWaiting])
     .since(level::SERVICES),
     Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
-    Self::Amend(_) => completes(super::amend::METHODS, OPERATOR).since(level::SERVICES),
-    Self::Import(_) =>
-        begins(&["/okno.v1.MigrationService/ImportCase"], crate::command::ADMINS).since(level::SERVICES),
-    Self::Work(_) => completes(
-        &["/okno.v1.WorkService/AssignCase", "/okno.v1.WorkService/AddComment", "/okno.v1.WorkService/MarkCommentRead"],
-        OPERATOR,
-    )
+    Self::Amend(_) => completes(&[
+        Method::RevokeStep, Method::ExtendTerm, Method::CorrectDocument, Method::StrikeDocument, Method::CorrectResult,
+    ]).since(level::SERVICES),
+    Self::Import(_) => begins(&[Method::ImportCase]).since(level::SERVICES),
+    Self::Work(_) => completes(&[Method::AssignCase, Method::AddComment, Method::MarkCommentRead])
     .since(level::SERVICES),
-    Self::ChooseIssuer { .. } =>
-        completes(&["/okno.v1.RegionService/ChooseIssuingOffice"], OPERATOR).since(level::SERVICES),
-    Self::Authority(_) => completes(&["/okno.v1.AuthorityService/HandleAuthoritySet"], OPERATOR).since(level::SERVICES),
+    Self::ChooseIssuer { .. } => completes(&[Method::ChooseIssuingOffice]).since(level::SERVICES),
+    Self::Authority(_) => completes(&[Method::HandleAuthoritySet]).since(level::SERVICES),
 } }

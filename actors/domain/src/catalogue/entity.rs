@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     access,
-    command::{ADMINS, NODE, begins, rows},
+    command::{begins, rows},
     entity::{
         BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
     },
@@ -32,6 +32,7 @@ use crate::{
     kinds::KindsModule,
     level,
     message::Message,
+    method::Method,
     notice::Rules,
     refusal::{MESSAGE_UNEXPECTED, TIMER_UNKNOWN, refuse},
     register::Definition,
@@ -101,15 +102,15 @@ pub enum Command {
 
 // Loads count as new work: they may be megabytes, and can wait.
 rows! { Command {
-    Self::Load(_) => begins(&["/okno.v1.CatalogueService/LoadCatalogue"], ADMINS),
-    Self::LoadProcesses(_) => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS),
-    Self::ClaimProcesses(_) => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS),
-    Self::DaysCounted(_) => begins(&[], NODE).since(level::CALENDARS),
-    Self::PutRegister(_) => begins(&["/okno.v1.RegisterService/PutRegister"], ADMINS).since(level::DOCUMENTS),
-    Self::LoadNotices(_) => begins(&["/okno.v1.NoticeService/LoadNoticeRules"], ADMINS).since(level::DOCUMENTS),
-    Self::LoadKinds(_) => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS).since(level::STATE),
-    Self::LoadMarks(_) => begins(&["/okno.v1.MarkService/LoadMarkRules"], ADMINS).since(level::STATE),
-    Self::Publish(_) => begins(&["/okno.v1.CatalogueService/PublishServices"], ADMINS).since(level::SERVICES),
+    Self::Load(_) => begins(&[Method::LoadCatalogue]),
+    Self::LoadProcesses(_) => begins(&[Method::InstallModule]),
+    Self::ClaimProcesses(_) => begins(&[Method::InstallModule]),
+    Self::DaysCounted(_) => begins(&[]).since(level::CALENDARS),
+    Self::PutRegister(_) => begins(&[Method::PutRegister]).since(level::DOCUMENTS),
+    Self::LoadNotices(_) => begins(&[Method::LoadNoticeRules]).since(level::DOCUMENTS),
+    Self::LoadKinds(_) => begins(&[Method::InstallModule]).since(level::STATE),
+    Self::LoadMarks(_) => begins(&[Method::LoadMarkRules]).since(level::STATE),
+    Self::Publish(_) => begins(&[Method::PublishServices]).since(level::SERVICES),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,11 +9,12 @@ use super::{
     settings::Settings,
 };
 use crate::{
-    command::{ADMINS, CONNECTOR, NODE, begins, completes, rows},
+    command::{begins, completes, rows},
     entity::{EntityRef, Principal},
     exchange::{BodyRef, Content, Outcome},
     file::FileId,
     level,
+    method::Method,
     since::Since,
 };
 use serde::{Deserialize, Serialize};
@@ -101,23 +102,22 @@ pub enum Command {
 
 rows! { Command {
     // An operator must be able to change and to stop a channel at any time.
-    Self::Configure { .. } => completes(&["/okno.v1.ChannelService/InstallModule"], ADMINS),
+    Self::Configure { .. } => completes(&[Method::InstallModule]),
     // This is allowed while new work is blocked, because dispatching empties the backlog.
-    Self::Exchange { .. } =>
-        completes(&["/okno.v1.Connectors/PullMessages", "/okno.v1.Connectors/SettleMessages"], CONNECTOR),
-    Self::Lapse { .. } => completes(&[], NODE),
+    Self::Exchange { .. } => completes(&[Method::PullMessages, Method::SettleMessages]),
+    Self::Lapse { .. } => completes(&[]),
     // Inbound messages can wait, because their sender retains them until we accept them.
-    Self::Receive { .. } => begins(&["/okno.v1.Connectors/BringLetters"], CONNECTOR),
-    Self::Steer { mode: Mode::Paused, .. } => completes(&["/okno.v1.ChannelService/PauseChannel"], ADMINS),
-    Self::Steer { mode: Mode::Open, .. } => completes(&["/okno.v1.ChannelService/ResumeChannel"], ADMINS),
-    Self::Steer { mode: Mode::Draining, .. } => completes(&["/okno.v1.ChannelService/DrainChannel"], ADMINS),
-    Self::Redrive { .. } => completes(&["/okno.v1.ChannelService/RedriveDeadLetters"], ADMINS),
-    Self::Discard { .. } => completes(&["/okno.v1.ChannelService/DiscardDeadLetters"], ADMINS),
-    Self::AssignLetter { .. } => completes(&["/okno.v1.ChannelService/AssignLetter"], ADMINS),
-    Self::DropLetter { .. } => completes(&["/okno.v1.ChannelService/DropLetter"], ADMINS),
-    Self::Note { .. } => completes(&["/okno.v1.Connectors/NoteMessages"], CONNECTOR).since(level::STATE),
-    Self::AskAgain => completes(&[], NODE).since(level::RECOVERY),
-    Self::RecheckLetters => completes(&["/okno.v1.ChannelService/RecheckLetters"], ADMINS).since(level::RECHECKS),
+    Self::Receive { .. } => begins(&[Method::BringLetters]),
+    Self::Steer { mode: Mode::Paused, .. } => completes(&[Method::PauseChannel]),
+    Self::Steer { mode: Mode::Open, .. } => completes(&[Method::ResumeChannel]),
+    Self::Steer { mode: Mode::Draining, .. } => completes(&[Method::DrainChannel]),
+    Self::Redrive { .. } => completes(&[Method::RedriveDeadLetters]),
+    Self::Discard { .. } => completes(&[Method::DiscardDeadLetters]),
+    Self::AssignLetter { .. } => completes(&[Method::AssignLetter]),
+    Self::DropLetter { .. } => completes(&[Method::DropLetter]),
+    Self::Note { .. } => completes(&[Method::NoteMessages]).since(level::STATE),
+    Self::AskAgain => completes(&[]).since(level::RECOVERY),
+    Self::RecheckLetters => completes(&[Method::RecheckLetters]).since(level::RECHECKS),
 } }
 
 /// The number and size of the messages that a connector wants to take.

@@ -23,7 +23,7 @@ pub use terms::{DeadlineStatus, Recipient};
 use crate::{
     access,
     catalogue::{Deadline, Term},
-    command::{OPERATOR, completes, rows},
+    command::{completes, rows},
     directory::{Directory, Role},
     entity::{
         Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row, Send,
@@ -32,6 +32,7 @@ use crate::{
     file::{FileId, FileRef},
     level,
     message::Message,
+    method::Method,
     number::CaseNumber,
     privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions},
     refusal::{
@@ -231,20 +232,15 @@ pub enum Command {
 
 // Recording is allowed while new work is blocked, so that a complainant is not turned away.
 rows! { Command {
-    Self::Record { .. } => completes(&["/okno.v1.ComplaintService/RecordComplaint"], OPERATOR).since(level::DOCUMENTS),
-    Self::End { .. } => completes(&["/okno.v1.ComplaintService/EndComplaint"], OPERATOR).since(level::DOCUMENTS),
+    Self::Record { .. } => completes(&[Method::RecordComplaint]).since(level::DOCUMENTS),
+    Self::End { .. } => completes(&[Method::EndComplaint]).since(level::DOCUMENTS),
     Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
-    Self::Correct { .. } =>
-        completes(&["/okno.v1.ComplaintService/CorrectComplaint"], OPERATOR).since(level::SERVICES),
-    Self::Revoke { .. } =>
-        completes(&["/okno.v1.ComplaintService/RevokeComplaintDecision"], OPERATOR).since(level::SERVICES),
-    Self::Attach(_) =>
-        completes(&["/okno.v1.ComplaintService/AttachComplaintFiles"], OPERATOR).since(level::SERVICES),
-    Self::RemoveFile { .. } =>
-        completes(&["/okno.v1.ComplaintService/RemoveComplaintFile"], OPERATOR).since(level::SERVICES),
-    Self::RecordSent { .. } =>
-        completes(&["/okno.v1.ComplaintService/RecordComplaintAnswerSent"], OPERATOR).since(level::SERVICES),
+    Self::Correct { .. } => completes(&[Method::CorrectComplaint]).since(level::SERVICES),
+    Self::Revoke { .. } => completes(&[Method::RevokeComplaintDecision]).since(level::SERVICES),
+    Self::Attach(_) => completes(&[Method::AttachComplaintFiles]).since(level::SERVICES),
+    Self::RemoveFile { .. } => completes(&[Method::RemoveComplaintFile]).since(level::SERVICES),
+    Self::RecordSent { .. } => completes(&[Method::RecordComplaintAnswerSent]).since(level::SERVICES),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

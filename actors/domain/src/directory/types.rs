@@ -2,10 +2,11 @@
 
 use super::{Absence, Absences, OfficeDetails, Position, queue_settings::QueueSettings, scanner::Scanner};
 use crate::{
-    command::{ADMINS, NODE, completes, rows},
+    command::{completes, rows},
     entity::PartName,
     grant::{Grant, Grantee},
     level,
+    method::Method,
     privacy::{self, RetentionRule},
     secret::{ClusterKey, KeyBytes},
     since::Since,
@@ -292,35 +293,31 @@ pub(super) fn special_part(code: &str) -> PartName {
 // be locked out at once.
 rows! { Command {
     // Needed to correct an office's kiosks or UTC offset.
-    Self::PutOffice(_) => completes(&["/okno.v1.DirectoryService/PutOffice"], ADMINS),
+    Self::PutOffice(_) => completes(&[Method::PutOffice]),
     // Needed to move a group away from a failed window, or to replace a workstation.
-    Self::PutWindow(_) => completes(&["/okno.v1.DirectoryService/PutWindow"], ADMINS),
+    Self::PutWindow(_) => completes(&[Method::PutWindow]),
     // Needed when an officer replaces one who is ill.
-    Self::PutPerson(_) => completes(&["/okno.v1.DirectoryService/PutPerson"], ADMINS),
+    Self::PutPerson(_) => completes(&[Method::PutPerson]),
     // A removal ends work and takes no more space.
-    Self::RemoveOffice { .. } => completes(&["/okno.v1.DirectoryService/RemoveOffice"], ADMINS),
-    Self::RemoveWindow { .. } => completes(&["/okno.v1.DirectoryService/RemoveWindow"], ADMINS),
-    Self::RemovePerson { .. } => completes(&["/okno.v1.DirectoryService/RemovePerson"], ADMINS),
+    Self::RemoveOffice { .. } => completes(&[Method::RemoveOffice]),
+    Self::RemoveWindow { .. } => completes(&[Method::RemoveWindow]),
+    Self::RemovePerson { .. } => completes(&[Method::RemovePerson]),
     // Needed to reduce load by closing earlier or stopping bookings.
-    Self::PutQueueSettings(_) => completes(&["/okno.v1.DirectoryService/PutQueueSettings"], ADMINS),
-    Self::CasesUpToDate { .. } => completes(&[], NODE).since(level::NUMBERS),
-    Self::CreateKey(_) => completes(&[], NODE).since(level::ACCESS),
+    Self::PutQueueSettings(_) => completes(&[Method::PutQueueSettings]),
+    Self::CasesUpToDate { .. } => completes(&[]).since(level::NUMBERS),
+    Self::CreateKey(_) => completes(&[]).since(level::ACCESS),
     // This arrives through the methods of the command that it wraps.
-    Self::Resting { .. } => completes(&[], ADMINS).since(level::CALENDARS),
-    Self::PutTimetable { .. } =>
-        completes(&["/okno.v1.DirectoryService/PutQueueSettings"], ADMINS).since(level::CALENDARS),
+    Self::Resting { .. } => completes(&[]).by(&["operator", "admin"]).since(level::CALENDARS),
+    Self::PutTimetable { .. } => completes(&[Method::PutQueueSettings]).since(level::CALENDARS),
     // A stolen certificate must be stopped at once.
-    Self::PutGrant(_) => completes(&["/okno.v1.AccessService/PutGrant"], ADMINS).since(level::ACCESS),
-    Self::RevokeGrant { .. } => completes(&["/okno.v1.AccessService/RevokeGrant"], ADMINS).since(level::ACCESS),
-    Self::SetMode { .. } => completes(&["/okno.v1.AccessService/SetAccessMode"], ADMINS).since(level::ACCESS),
+    Self::PutGrant(_) => completes(&[Method::PutGrant]).since(level::ACCESS),
+    Self::RevokeGrant { .. } => completes(&[Method::RevokeGrant]).since(level::ACCESS),
+    Self::SetMode { .. } => completes(&[Method::SetAccessMode]).since(level::ACCESS),
     // A term frees space.
-    Self::PutRetention { .. } =>
-        completes(&["/okno.v1.PrivacyService/PutRetentionTerm"], ADMINS).since(level::LIFE_CYCLE),
-    Self::PutPrivacySettings(_) =>
-        completes(&["/okno.v1.PrivacyService/PutPrivacySettings"], ADMINS).since(level::LIFE_CYCLE),
-    Self::PutAbsence { .. } => completes(&["/okno.v1.DirectoryService/PutAbsence"], ADMINS).since(level::SERVICES),
-    Self::RemoveAbsence { .. } =>
-        completes(&["/okno.v1.DirectoryService/RemoveAbsence"], ADMINS).since(level::SERVICES),
+    Self::PutRetention { .. } => completes(&[Method::PutRetentionTerm]).since(level::LIFE_CYCLE),
+    Self::PutPrivacySettings(_) => completes(&[Method::PutPrivacySettings]).since(level::LIFE_CYCLE),
+    Self::PutAbsence { .. } => completes(&[Method::PutAbsence]).since(level::SERVICES),
+    Self::RemoveAbsence { .. } => completes(&[Method::RemoveAbsence]).since(level::SERVICES),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

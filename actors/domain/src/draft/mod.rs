@@ -14,7 +14,7 @@ mod replay;
 
 use crate::{
     access,
-    command::{OPERATOR, completes, rows},
+    command::{completes, rows},
     entity::{
         BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
         TimerChange,
@@ -23,6 +23,7 @@ use crate::{
     exchange::{BODY_BYTES_MAX, BodyRef, Content, sha256},
     level,
     message::Message,
+    method::Method,
     office_sync::{Precondition, Replay, SyncedEntry},
     refusal::{BODY_TOO_LARGE, DRAFT_CHANGED, MESSAGE_UNEXPECTED, QUOTA_EXCEEDED, TIMER_UNKNOWN, refuse},
     rows as keys,
@@ -95,8 +96,8 @@ pub enum Command {
 
 // These are allowed while new work is blocked, because typed text is work in progress.
 rows! { Command {
-    Self::Put { .. } => completes(&["/okno.v1.DraftService/PutDraft"], OPERATOR).since(level::NUMBERS),
-    Self::Remove => completes(&["/okno.v1.DraftService/RemoveDraft"], OPERATOR).since(level::NUMBERS),
+    Self::Put { .. } => completes(&[Method::PutDraft]).since(level::NUMBERS),
+    Self::Remove => completes(&[Method::RemoveDraft]).since(level::NUMBERS),
     Self::Erase(_) => erasure::SPEC,
 } }
 

@@ -40,7 +40,7 @@ pub const PART: &str = "erased:0001";
 pub const TIMER: &str = "erase";
 
 /// The specification of every `Erase` command. It is allowed while new work is blocked, because it frees space.
-pub const SPEC: CommandSpec = completes(&[], &["operator", "admin", "node"]).since(level::LIFE_CYCLE);
+pub const SPEC: CommandSpec = completes(&[]).by(&["operator", "admin", "node"]).since(level::LIFE_CYCLE);
 
 /// Why a record is erased.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,11 @@
 //! The commands, events and state of a feed.
 
 use crate::{
-    command::{ADMINS, NODE, begins, rows},
+    command::{begins, rows},
     entity::{EntityRef, Kind},
     exchange::{BodyRef, Content},
     level,
+    method::Method,
     since::Since,
 };
 use serde::{Deserialize, Serialize};
@@ -66,8 +67,8 @@ pub enum Command {
 
 // Both count as new work and can wait, because the journal retains the events.
 rows! { Command {
-    Self::Configure { .. } => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS).since(level::STATE),
-    Self::Take(_) => begins(&[], NODE).since(level::STATE),
+    Self::Configure { .. } => begins(&[Method::InstallModule]).since(level::STATE),
+    Self::Take(_) => begins(&[]).since(level::STATE),
 } }
 
 /// The messages produced from a range of the journal.

@@ -17,7 +17,7 @@ pub(crate) use reference::level_of;
 pub use reference::{FileId, FileRef, Media, NAME_MAX, case_readers, held, plain_name, released, shared};
 
 use crate::{
-    command::{NODE, completes, rows},
+    command::{completes, rows},
     entity::{
         Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row, Send,
         TimerChange,
@@ -129,8 +129,8 @@ pub enum Command {
 
 // This is allowed while new work is blocked, because free space was checked before the upload began.
 rows! { Command {
-    Self::Stored { .. } => completes(&[], NODE).since(level::DOCUMENTS),
-    Self::Moved { .. } => completes(&[], NODE).since(level::LIFE_CYCLE),
+    Self::Stored { .. } => completes(&[]).since(level::DOCUMENTS),
+    Self::Moved { .. } => completes(&[]).since(level::LIFE_CYCLE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,7 +13,6 @@
 //! - Nobody changes their own grant.
 
 mod actions;
-mod methods;
 
 pub use actions::Action;
 

@@ -2,18 +2,15 @@
 
 use super::{Conflict, Entry};
 use crate::{
-    command::{ADMINS, Callers, NODE, OPERATOR, completes, rows},
+    command::{completes, rows},
     exchange::{BodyRef, Content},
     level,
+    method::Method,
     since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 use uuid::Uuid;
-
-/// The certificate kind of office servers. The certificate's id is the office code.
-const OFFICE: Callers = &["office"];
-const LINK: &[&str] = &["/okno.v1.OfficeLineService/ExchangeWithOffice"];
 
 /// The credential with which a running process proves that it is the office's server.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,12 +110,12 @@ pub enum Command {
 // All of these are allowed while new work is blocked, so that an office's offline work is synced even when
 // disks are full or power fails.
 rows! { Command {
-    Self::Invite { .. } => completes(&["/okno.v1.OfficeService/InviteMachine"], ADMINS).since(level::OFFICES),
-    Self::GiveUp => completes(&["/okno.v1.OfficeService/GiveUpMachine"], ADMINS).since(level::OFFICES),
-    Self::Admit { .. } => completes(&["/okno.v1.OfficeService/AdmitMachine"], ADMINS).since(level::OFFICES),
-    Self::Claim { .. } | Self::Attach { .. } | Self::Tell(_) => completes(LINK, OFFICE).since(level::OFFICES),
-    Self::Lapse { .. } => completes(&[], NODE).since(level::OFFICES),
-    Self::CloseTask { .. } => completes(&["/okno.v1.OfficeService/CloseOfficeTask"], OPERATOR).since(level::OFFICES),
+    Self::Invite { .. } => completes(&[Method::InviteMachine]).since(level::OFFICES),
+    Self::GiveUp => completes(&[Method::GiveUpMachine]).since(level::OFFICES),
+    Self::Admit { .. } => completes(&[Method::AdmitMachine]).since(level::OFFICES),
+    Self::Claim { .. } | Self::Attach { .. } | Self::Tell(_) => completes(&[Method::ExchangeWithOffice]).since(level::OFFICES),
+    Self::Lapse { .. } => completes(&[]).since(level::OFFICES),
+    Self::CloseTask { .. } => completes(&[Method::CloseOfficeTask]).since(level::OFFICES),
 } }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

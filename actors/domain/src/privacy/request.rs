@@ -11,13 +11,14 @@
 use super::{PrivacyMessage, day_of, expect_line, expect_responsible};
 use crate::{
     catalogue::{Catalogue, Deadline, Term},
-    command::{ADMINS, completes, rows},
+    command::{completes, rows},
     directory::Directory,
     entity::{
         Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Principal, Refusal, Row, Send,
     },
     level,
     message::Message,
+    method::Method,
     refusal::{PRIVACY_REQUEST_CLOSED, PRIVACY_REQUEST_UNKNOWN, TIMER_UNKNOWN, refuse},
     register::{RegisterMessage, decision_of, invalid_field, number_wanted, unexpected},
     rows as keys,
@@ -135,10 +136,9 @@ pub enum Command {
 
 // The legal terms run while new work is blocked.
 rows! { Command {
-    Self::Register { .. } =>
-        completes(&["/okno.v1.PrivacyService/RegisterPrivacyRequest"], ADMINS).since(level::LIFE_CYCLE),
-    Self::Extend { .. } => completes(&["/okno.v1.PrivacyService/ExtendPrivacyRequest"], ADMINS).since(level::LIFE_CYCLE),
-    Self::Close { .. } => completes(&["/okno.v1.PrivacyService/ClosePrivacyRequest"], ADMINS).since(level::LIFE_CYCLE),
+    Self::Register { .. } => completes(&[Method::RegisterPrivacyRequest]).since(level::LIFE_CYCLE),
+    Self::Extend { .. } => completes(&[Method::ExtendPrivacyRequest]).since(level::LIFE_CYCLE),
+    Self::Close { .. } => completes(&[Method::ClosePrivacyRequest]).since(level::LIFE_CYCLE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

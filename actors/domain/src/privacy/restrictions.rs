@@ -5,10 +5,11 @@
 
 use super::expect_line;
 use crate::{
-    command::{ADMINS, CommandSpec, completes},
+    command::{CommandSpec, completes},
     entity::{Context, Decision, Entity, EntityRef, Principal, Refusal, Row, Send},
     level,
     message::{Message, MessageRole},
+    method::Method,
     refusal::{HOLD_ABSENT, HOLD_PRESENT, QUOTA_EXCEEDED, RECORD_BLOCKED, refuse},
     register::{decision_of, unexpected},
     rows,
@@ -44,8 +45,7 @@ pub struct HoldChange {
 
 impl HoldChange {
     /// The specification of every `Hold` command. A court's order must be followed even while new work is blocked.
-    pub const SPEC: CommandSpec =
-        completes(&["/okno.v1.PrivacyService/PutHold"], ADMINS).since(level::LIFE_CYCLE);
+    pub const SPEC: CommandSpec = completes(&[Method::PutHold]).since(level::LIFE_CYCLE);
 }
 
 /// An event that changes a record's restrictions.

@@ -22,8 +22,9 @@ use super::{
     windows::WindowRecord,
 };
 use crate::{
-    command::{BOOKING, CONNECTOR, HALL, NODE, OPERATOR, WINDOW, begins, completes, rows},
+    command::{begins, completes, rows},
     level,
+    method::Method,
     since::Since,
 };
 use jiff::civil::Date;
@@ -186,41 +187,39 @@ pub enum Command {
 
 rows! { Command {
     // A node sends these as the portal `RECEIPT_PORTAL`, for the callers of `AppointmentService`.
-    Self::Guest(GuestCommand::Cancel { .. }) => completes(&[], &["portal"]).since(level::VISITORS),
-    Self::Guest(_) => begins(&[], &["portal"]).since(level::VISITORS),
-    Self::ReviewBookings => completes(&[], NODE).since(level::VISITORS),
-    Self::ImportBooking(_) =>
-        begins(&["/okno.v1.MigrationService/ImportBooking"], crate::command::ADMINS).since(level::SERVICES),
-    Self::TakeTicket { .. } => begins(&["/okno.v1.QueueService/TakeTicket"], HALL),
+    Self::Guest(GuestCommand::Cancel { .. }) => completes(&[]).by(&["portal"]).since(level::VISITORS),
+    Self::Guest(_) => begins(&[]).by(&["portal"]).since(level::VISITORS),
+    Self::ReviewBookings => completes(&[]).since(level::VISITORS),
+    Self::ImportBooking(_) => begins(&[Method::ImportBooking]).since(level::SERVICES),
+    Self::TakeTicket { .. } => begins(&[Method::TakeTicket]),
     // Visitors already in the hall are still called and served while the kiosk turns others away.
-    Self::CallNext { .. } => completes(&["/okno.v1.QueueService/CallNext"], WINDOW),
-    Self::Begin { .. } => completes(&["/okno.v1.QueueService/BeginService"], WINDOW),
-    Self::Finish { .. } => completes(&["/okno.v1.QueueService/FinishService"], WINDOW),
-    Self::CallNumber { .. } => completes(&["/okno.v1.QueueService/CallNumber"], WINDOW),
-    Self::CallAgain { .. } => completes(&["/okno.v1.QueueService/CallAgain"], WINDOW),
-    Self::PutOff { .. } => completes(&["/okno.v1.QueueService/PutOffTicket"], WINDOW),
-    Self::Redirect { .. } => completes(&["/okno.v1.QueueService/RedirectTicket"], WINDOW),
-    Self::Bind { .. } => completes(&["/okno.v1.QueueService/BindTicket"], WINDOW),
-    Self::ReturnToQueue { .. } => completes(&["/okno.v1.QueueService/ReturnTicket"], WINDOW),
-    Self::Leave { .. } => completes(&["/okno.v1.QueueService/LeaveQueue"], WINDOW),
-    Self::OpenWindow { .. } => completes(&["/okno.v1.QueueService/OpenWindow"], WINDOW),
-    Self::CloseWindow { .. } => completes(&["/okno.v1.QueueService/CloseWindow"], WINDOW),
-    Self::StartBreak { .. } => completes(&["/okno.v1.QueueService/StartBreak"], WINDOW),
-    Self::Unattended { .. } => completes(&[], NODE),
-    Self::Attended { .. } => completes(&[], NODE),
-    Self::Book { .. } => begins(&["/okno.v1.QueueService/BookSlot"], BOOKING),
-    Self::CancelBooking { .. } => completes(&["/okno.v1.QueueService/CancelBooking"], BOOKING),
+    Self::CallNext { .. } => completes(&[Method::CallNext]),
+    Self::Begin { .. } => completes(&[Method::BeginService]),
+    Self::Finish { .. } => completes(&[Method::FinishService]),
+    Self::CallNumber { .. } => completes(&[Method::CallNumber]),
+    Self::CallAgain { .. } => completes(&[Method::CallAgain]),
+    Self::PutOff { .. } => completes(&[Method::PutOffTicket]),
+    Self::Redirect { .. } => completes(&[Method::RedirectTicket]),
+    Self::Bind { .. } => completes(&[Method::BindTicket]),
+    Self::ReturnToQueue { .. } => completes(&[Method::ReturnTicket]),
+    Self::Leave { .. } => completes(&[Method::LeaveQueue]),
+    Self::OpenWindow { .. } => completes(&[Method::OpenWindow]),
+    Self::CloseWindow { .. } => completes(&[Method::CloseWindow]),
+    Self::StartBreak { .. } => completes(&[Method::StartBreak]),
+    Self::Unattended { .. } => completes(&[]),
+    Self::Attended { .. } => completes(&[]),
+    Self::Book { .. } => begins(&[Method::BookSlot]),
+    Self::CancelBooking { .. } => completes(&[Method::CancelBooking]),
     // A visitor who has an appointment and has come is not turned away.
-    Self::CheckIn { .. } => completes(&["/okno.v1.QueueService/CheckIn"], HALL),
-    Self::CloseDay => completes(&["/okno.v1.QueueService/CloseDay"], OPERATOR),
+    Self::CheckIn { .. } => completes(&[Method::CheckIn]),
+    Self::CloseDay => completes(&[Method::CloseDay]),
     // Only the registration of a new visitor counts as new work.
     Self::Outside(ExternalEvent { happened: ExternalEventKind::Registered { .. }, .. }) =>
-        begins(&["/okno.v1.QueueService/TellOutsideEvent"], CONNECTOR),
-    Self::Outside(_) => completes(&["/okno.v1.QueueService/TellOutsideEvent"], CONNECTOR),
-    Self::SetNote { .. } => completes(&["/okno.v1.QueueService/SetTicketNote"], WINDOW).since(4),
+        begins(&[Method::TellOutsideEvent]),
+    Self::Outside(_) => completes(&[Method::TellOutsideEvent]),
+    Self::SetNote { .. } => completes(&[Method::SetTicketNote]).since(4),
     // The consultation has already been given, and only needs recording.
-    Self::Consult { .. } =>
-        completes(&["/okno.v1.QueueService/RecordConsultation"], WINDOW).since(level::NUMBERS),
+    Self::Consult { .. } => completes(&[Method::RecordConsultation]).since(level::NUMBERS),
 } }
 
 impl Command {

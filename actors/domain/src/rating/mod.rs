@@ -29,6 +29,7 @@ use crate::{
     exchange::Content,
     level,
     message::Message,
+    method::Method,
     refusal::{MARK_EARLY, MARK_GIVEN, MARK_OFFICE_FOREIGN, TIMER_UNKNOWN, refuse},
     register::{decision_of, invalid_field},
     rows::Table,
@@ -105,8 +106,8 @@ pub enum Command {
 
 // No certificate kind used by officers is allowed here.
 rows! { Command {
-    Self::Give { .. } => begins(&["/okno.v1.MarkService/GiveMark"], &["kiosk", "web"]).since(level::STATE),
-    Self::Bring { .. } => begins(&["/okno.v1.MarkService/BringMark"], &["connector"]).since(level::STATE),
+    Self::Give { .. } => begins(&[Method::GiveMark]).since(level::STATE),
+    Self::Bring { .. } => begins(&[Method::BringMark]).since(level::STATE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,10 +2,11 @@
 
 use crate::{
     case::Stamp,
-    command::{OPERATOR, begins, completes, rows},
+    command::{begins, completes, rows},
     entity::{Origin, Refusal},
     file::FileRef,
     level::DOCUMENTS,
+    method::Method,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -69,15 +70,15 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Open { .. } => begins(&["/okno.v1.HandoverService/OpenTransfer"], OPERATOR).since(DOCUMENTS),
+    Self::Open { .. } => begins(&[Method::OpenTransfer]).since(DOCUMENTS),
     // These are allowed while new work is blocked, because the terms of accepted cases are running.
-    Self::Add { .. } => completes(&["/okno.v1.HandoverService/AddToTransfer"], OPERATOR).since(DOCUMENTS),
-    Self::Remove { .. } => completes(&["/okno.v1.HandoverService/RemoveFromTransfer"], OPERATOR).since(DOCUMENTS),
-    Self::KeepPrint { .. } => completes(&["/okno.v1.HandoverService/PrintTransfer"], OPERATOR).since(DOCUMENTS),
-    Self::HandOver { .. } => completes(&["/okno.v1.HandoverService/HandOverTransfer"], OPERATOR).since(DOCUMENTS),
-    Self::AttachScan { .. } => completes(&["/okno.v1.HandoverService/AttachTransferScan"], OPERATOR).since(DOCUMENTS),
-    Self::CheckOff { .. } => completes(&["/okno.v1.HandoverService/CheckOffCase"], OPERATOR).since(DOCUMENTS),
-    Self::Cancel => completes(&["/okno.v1.HandoverService/CancelTransfer"], OPERATOR).since(DOCUMENTS),
+    Self::Add { .. } => completes(&[Method::AddToTransfer]).since(DOCUMENTS),
+    Self::Remove { .. } => completes(&[Method::RemoveFromTransfer]).since(DOCUMENTS),
+    Self::KeepPrint { .. } => completes(&[Method::PrintTransfer]).since(DOCUMENTS),
+    Self::HandOver { .. } => completes(&[Method::HandOverTransfer]).since(DOCUMENTS),
+    Self::AttachScan { .. } => completes(&[Method::AttachTransferScan]).since(DOCUMENTS),
+    Self::CheckOff { .. } => completes(&[Method::CheckOffCase]).since(DOCUMENTS),
+    Self::Cancel => completes(&[Method::CancelTransfer]).since(DOCUMENTS),
 } }
 
 /// The result or refusal that the authority returned for a case.

@@ -14,6 +14,7 @@ use okno_domain::{
     exchange::Content,
     grant::{Action, Grant, Grantee, OUTSIDE_DOCUMENTS_MAX, Quotas},
     level,
+    method::Method,
     queue::{self, Purpose},
     time::MINUTE_MS,
 };
@@ -246,16 +247,15 @@ fn an_admin_who_runs_the_cluster_cannot_give_anybody_rights() {
     assert_eq!(reason(put(&mut world, full.clone())), "GRANT_OWN");
     let night = Grant { actions: [Action::RunCluster].into(), ..Grant::empty(Grantee::Admin, "night") };
     put(&mut world, night.clone()).unwrap();
-    assert!(night.may_call("/okno.v1.ClusterService/TransferLeader", false));
+    assert!(night.may_call(Method::TransferLeader));
     for method in [
-        "OperationsService/GetSupportData",
-        "ReportService/ListJournalLines",
-        "BackupService/CreateBackup",
-        "ChannelService/InstallModule",
-        "AccountService/PutAccount",
-        "NewService/NewMethod",
+        Method::GetSupportData,
+        Method::ListJournalLines,
+        Method::CreateBackup,
+        Method::InstallModule,
+        Method::PutAccount,
     ] {
-        assert!(!night.may_call(&format!("/okno.v1.{method}"), false), "{method}");
+        assert!(!night.may_call(method), "{}", method.path);
     }
 
     world.origin = origin("admin", "night", "");

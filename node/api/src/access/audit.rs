@@ -1,6 +1,6 @@
 //! The audit record of a call (R-S3).
 //!
-//! The gRPC adapter writes one record when a call ends. [`super::actions`] gives the record's action, the call's messages
+//! The gRPC adapter writes one record when a call ends. The method's [`AuditClass`] gives the record's action, the call's messages
 //! give its cases, and its command or [`super::subjects`] gives its subject, so most handlers do nothing for it.
 //!
 //! A method marked `personal` in [`super::RULES`] must take two steps, in this order, before it answers:
@@ -10,15 +10,13 @@
 //!
 //! The adapter replaces the response with an error if either step is missing, or if a read cannot be recorded.
 
-use super::{
-    Rule,
-    actions::{self, Recorded},
-    recorder::Recorder,
-    scope::Scope,
-    subjects,
-};
+use super::{Rule, recorder::Recorder, scope::Scope, subjects};
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, rpc::methods::NamesCases};
-use okno_domain::entity::{EntityRef, Kind, RefusalClass};
+use okno_domain::{
+    entity::{EntityRef, Kind, RefusalClass},
+    file::FileId,
+    method::AuditClass,
+};
 use okno_infra::{
     security_log::{Action, Event, EventKind},
     tls::ConnectionInfo,
@@ -45,7 +43,8 @@ pub struct Audit(Arc<Shared>);
 
 struct Shared {
     rule: &'static Rule,
-    recorded: Recorded,
+    /// The action of a successful call, unless it depends on what the call disclosed.
+    action: Option<Action>,
     connection: Arc<ConnectionInfo>,
     recorder: Recorder,
     notes: Mutex<Notes>,
@@ -84,8 +83,17 @@ fn unavailable() -> Failure {
 
 impl Audit {
     pub fn new(rule: &'static Rule, connection: Arc<ConnectionInfo>, recorder: Recorder) -> Self {
-        let recorded = actions::of(rule);
-        Self(Arc::new(Shared { rule, recorded, connection, recorder, notes: Mutex::default() }))
+        let action = match rule.spec.audit {
+            AuditClass::Never | AuditClass::Reads | AuditClass::Deliveries => None,
+            AuditClass::Inquiry => Some(Action::Read),
+            AuditClass::SignIn => Some(Action::SignIn),
+            AuditClass::SignOut => Some(Action::SignOut),
+            AuditClass::Changed => Some(Action::Changed),
+            AuditClass::Exported => Some(Action::Exported),
+            AuditClass::RightsChanged => Some(Action::RightsChanged),
+            AuditClass::SettingsChanged => Some(Action::SettingsChanged),
+        };
+        Self(Arc::new(Shared { rule, action, connection, recorder, notes: Mutex::default() }))
     }
 
     /// Notes that the caller has passed the access check for the data that it reads.
@@ -121,7 +129,7 @@ impl Audit {
         self.complete(&mut notes)?;
         notes.read = true;
         notes.cases.extend(Uuid::try_parse(subject.strip_prefix("case/").unwrap_or(subject)).ok());
-        // A file does not know its cases, so an inquiry about a case looks for the case's files.
+        // A file may join a case later, so an inquiry about a case also looks for the case's files.
         notes.searched.extend(subject.starts_with("file/").then(|| subject.to_owned()));
         if notes.subject.is_empty() {
             subject.clone_into(&mut notes.subject);
@@ -136,14 +144,14 @@ impl Audit {
 
     /// Notes the cases that a message or an id names. The adapter does this for the request and the response.
     pub fn note_cases(&self, message: &dyn NamesCases) {
-        if self.0.recorded != Recorded::Never {
+        if self.0.rule.spec.audit != AuditClass::Never {
             message.cases(&mut self.0.notes.lock().cases);
         }
     }
 
     pub(crate) fn note_request<M: NamesCases + Any>(&self, request: &M) {
         self.note_cases(request);
-        if matches!(self.0.recorded, Recorded::As(_)) {
+        if self.0.action.is_some() {
             self.0.notes.lock().subject = subjects::of(request);
         }
     }
@@ -217,13 +225,14 @@ impl Audit {
         }
         let unknown =
             notes.attempted && failure.is_some_and(|one| matches!(one.class(), "unknown" | "internal"));
-        let action = match (self.0.recorded, failure) {
-            (Recorded::Never, _) => return Ok(()),
+        let class = self.0.rule.spec.audit;
+        let action = match (self.0.action, failure) {
+            _ if class == AuditClass::Never => return Ok(()),
             // A retry of a sign-in names no account, and its first attempt has been recorded.
-            (Recorded::As(Action::SignIn), _) if notes.account.is_none() => return Ok(()),
-            (Recorded::As(action), None) => action,
-            (Recorded::As(action), Some(_)) if unknown => action,
-            (Recorded::Deliveries, None) if !notes.cases.is_empty() => Action::Read,
+            (Some(Action::SignIn), _) if notes.account.is_none() => return Ok(()),
+            (Some(action), None) => action,
+            (Some(action), Some(_)) if unknown => action,
+            (None, None) if class == AuditClass::Deliveries && !notes.cases.is_empty() => Action::Read,
             // Even a refusal such as "not found" reveals something about a person.
             _ if notes.read && (failure.is_none() || !notes.denied) => Action::Read,
             _ => return Ok(()),
@@ -286,7 +295,7 @@ impl ShownCases {
     /// Records the cases in `message` that the stream has not recorded recently. An error must end the stream.
     pub fn record(&mut self, message: &dyn NamesCases) -> Result<(), Failure> {
         let shared = &self.audit.0;
-        if !shared.rule.personal && shared.recorded != Recorded::Deliveries {
+        if !shared.rule.personal && shared.rule.spec.audit != AuditClass::Deliveries {
             return Ok(());
         }
         if self.recorded.len() >= SHOWN_MAX || self.since.elapsed() >= SHOWN_FOR {
@@ -325,6 +334,17 @@ impl Backend {
         context.audit.note_read(subject)
     }
 
+    /// Does the same for a file, and names the cases that the file belongs to.
+    pub fn record_file_read(&self, context: &CallContext, id: FileId) -> Result<(), Failure> {
+        // An office server's replica has no journal.
+        if self.platform.office().is_none() {
+            for case in self.blocking_read(|| self.query.snapshot()?.cases_of_file(id))? {
+                context.audit.note_cases(&case);
+            }
+        }
+        self.record_read(context, &id.entity().to_string())
+    }
+
     /// Records a denial. The adapter records every `PermissionDenied` refusal by itself, so a handler needs this only to add
     /// details or if it answers with another class of refusal.
     pub fn record_denial(&self, context: &CallContext, reason: &str) {
@@ -335,10 +355,7 @@ impl Backend {
     /// be recorded.
     pub fn record_operated(&self, context: &CallContext, subject: &str) -> Result<(), Failure> {
         let audit = &context.audit;
-        let action = match audit.0.recorded {
-            Recorded::As(action) => action,
-            _ => Action::SettingsChanged,
-        };
+        let action = audit.0.action.unwrap_or(Action::SettingsChanged);
         let mut notes = audit.0.notes.lock();
         notes.finished = true;
         audit.0.recorder.record(audit.event(&notes, action, subject)).map_err(|_| unavailable())

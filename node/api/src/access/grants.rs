@@ -18,11 +18,7 @@ pub fn not_granted() -> Failure {
 /// Checks that the caller's grant, if one limits it, allows the method.
 pub fn check_method(caller: &Caller, rule: &Rule, directory: &Directory) -> Result<(), Failure> {
     let rights = directory.rights(caller.kind.name(), &caller.id);
-    if rights.is_none_or(|grant| grant.may_call(rule.method, rule.personal)) {
-        Ok(())
-    } else {
-        Err(not_granted())
-    }
+    if rights.is_none_or(|grant| grant.may_call(rule.spec)) { Ok(()) } else { Err(not_granted()) }
 }
 
 /// Returns the grant that limits the caller, if it is a portal or connector.

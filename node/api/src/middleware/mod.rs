@@ -398,7 +398,7 @@ impl MiddlewareState {
             ));
         }
         if let Some(sessions) = self.sessions.as_ref().filter(|_| caller.kind == Kind::Operator) {
-            access::roles::check_method(caller, rule.method, &sessions.query().world().directory)
+            access::grants::check_role(caller, rule.spec, &sessions.query().world().directory)
                 .inspect_err(|failure| self.denied(&connection, method, failure.reason()))?;
         }
         if let Err(failure) = self.serving().and_then(|()| self.site.check(request.headers())) {

@@ -21,6 +21,7 @@ use okno_domain::{
     account::account_id,
     directory::Directory,
     entity::RefusalClass,
+    method::Method,
     office_sync::{Pass, PassStatus, has_account},
     refusal::{OFFICE_MACHINE_FENCED, refuse},
 };
@@ -41,7 +42,7 @@ use tower::Service;
 
 /// The only method that needs no pass header. Its request contains the pass, and gets a response even if the
 /// pass is invalid.
-const EXCHANGE: &str = "/okno.v1.OfficeLineService/ExchangeWithOffice";
+const EXCHANGE: &str = Method::ExchangeWithOffice.path;
 /// The interval between checks of an open stream's pass.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -1,6 +1,7 @@
 //! The methods of `okno.v1` as types. `build.rs` generates the implementations from the contract, so a handler's request type
 //! determines its path, its response type and its streaming mode.
 
+use okno_domain::method::Method;
 use okno_proto::v1;
 use uuid::Uuid;
 
@@ -18,8 +19,9 @@ impl NamesCases for String {
 
 /// A gRPC method, identified by its request message.
 pub trait Rpc: prost::Message + NamesCases + Default + 'static {
+    const METHOD: &'static Method;
     /// The HTTP/2 path, such as `/okno.v1.CaseService/GetCase`.
-    const PATH: &'static str;
+    const PATH: &'static str = Self::METHOD.path;
     type Response: prost::Message + NamesCases + 'static;
 }
 

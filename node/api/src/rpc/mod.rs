@@ -16,7 +16,7 @@ pub(crate) use adapter::Unframed;
 
 use self::{
     adapter::{Adapter, Endpoint},
-    methods::{Duplex, PATHS, Rpc, ServerStream, Unary, Write},
+    methods::{Duplex, Rpc, ServerStream, Unary, Write},
 };
 use crate::{
     backend::{Backend, WriteRequest},
@@ -28,6 +28,7 @@ use futures::{
     FutureExt, Stream,
     future::{self, BoxFuture, Either},
 };
+use okno_domain::method::{Method, Routing};
 use std::{
     collections::{BTreeSet, HashMap},
     convert::Infallible,
@@ -62,9 +63,13 @@ impl Routes {
         Group { state: NodeBackend::of(&self.backend), adapter: self.adapter, endpoints: &mut self.endpoints }
     }
 
-    /// Returns the methods of the contract that have no handler. A node must have none.
-    pub fn missing(&self) -> Vec<&'static str> {
-        PATHS.iter().copied().filter(|path| !self.endpoints.contains_key(path)).collect()
+    /// Returns the methods of the contract whose handlers disagree with the registry: a node serves all methods, and an
+    /// office server those that work offline.
+    pub fn misrouted(&self) -> Vec<&'static str> {
+        let is_served = |method: &Method| !self.adapter.in_office || method.routing != Routing::Online;
+        let wrong =
+            Method::all().filter(|method| is_served(method) != self.endpoints.contains_key(method.path));
+        wrong.map(|method| method.path).filter(|path| path.starts_with("/okno.v1.")).collect()
     }
 
     /// Builds the router. `fallback` receives the calls that have no handler, such as health checks and reflection.
@@ -199,5 +204,6 @@ impl tower::Service<http::Request<Body>> for Router {
 
 /// Returns the full names of the services of `okno.v1`, for health checks and reflection.
 pub fn service_names() -> impl Iterator<Item = &'static str> {
-    PATHS.iter().filter_map(|path| path.split('/').nth(1)).collect::<BTreeSet<_>>().into_iter()
+    let paths = Method::all().map(|method| method.path).filter(|path| path.starts_with("/okno.v1."));
+    paths.filter_map(|path| path.split('/').nth(1)).collect::<BTreeSet<_>>().into_iter()
 }

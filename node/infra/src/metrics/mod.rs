@@ -23,19 +23,6 @@ use std::{
 /// The number of gRPC status codes (0 to 16).
 const CODES: usize = 17;
 
-/// The methods that the shipped rules and dashboards select by name. Their series exist from the start, because `rate`
-/// cannot see the first increase of a new series.
-const WATCHED: [&str; 8] = [
-    "OpenCase",
-    "AddDocument",
-    "RemoveDocument",
-    "AdvanceCase",
-    "TakeTicket",
-    "CallNext",
-    "BeginService",
-    "FinishService",
-];
-
 /// A latency histogram and status code counters for each gRPC method. A series is created at its first use, after which
 /// recording a call takes only atomic updates.
 #[derive(Clone)]
@@ -53,10 +40,11 @@ struct MethodSeries {
 }
 
 impl MethodMetrics {
-    /// Registers the metrics of `methods`, which are gRPC paths.
+    /// Registers the metrics of `methods`, which are gRPC paths. The series of those marked true exist from the
+    /// start, because `rate` cannot see the first increase of a new series.
     pub fn register<'a>(
         registry: &Registry,
-        methods: impl Iterator<Item = &'a str>,
+        methods: impl Iterator<Item = (&'a str, bool)>,
     ) -> prometheus::Result<Self> {
         // The buckets range from a commit on a fast disk to a failover.
         let buckets = vec![
@@ -73,10 +61,12 @@ impl MethodMetrics {
         )?;
         registry.register(Box::new(seconds.clone()))?;
         registry.register(Box::new(ended.clone()))?;
-        let methods = methods.map(|path| MethodSeries { path: path.to_owned(), ..MethodSeries::default() });
+        let (paths, watched): (Vec<_>, Vec<_>) = methods.unzip();
+        let methods =
+            paths.into_iter().map(|path| MethodSeries { path: path.to_owned(), ..MethodSeries::default() });
         let metrics = Self { seconds, ended, methods: Arc::new(methods.collect()) };
-        for method in metrics.methods.iter() {
-            if method.path.rsplit('/').next().is_some_and(|name| WATCHED.contains(&name)) {
+        for (method, watched) in metrics.methods.iter().zip(watched) {
+            if watched {
                 for code in 0..CODES {
                     metrics.series(method, code);
                 }
@@ -192,7 +182,8 @@ mod tests {
     fn only_watched_methods_have_series_before_their_first_call() {
         let metrics = Metrics::new().expect("registry");
         let paths = ["/okno.v1.CaseService/OpenCase", "/okno.v1.CaseService/GetCase"];
-        let calls = MethodMetrics::register(&metrics.registry, paths.into_iter()).expect("registered");
+        let calls = MethodMetrics::register(&metrics.registry, paths.into_iter().zip([true, false]))
+            .expect("registered");
         let counters = |method: &str| {
             let text = metrics.render();
             text.lines().filter(|line| line.starts_with("okno_calls_total") && line.contains(method)).count()
@@ -206,9 +197,11 @@ mod tests {
     #[test]
     fn calls_and_sources_are_shown() {
         let mut metrics = Metrics::new().expect("registry");
-        let calls =
-            MethodMetrics::register(&metrics.registry, ["/okno.v1.CaseService/AddDocument"].into_iter())
-                .expect("registered");
+        let calls = MethodMetrics::register(
+            &metrics.registry,
+            [("/okno.v1.CaseService/AddDocument", true)].into_iter(),
+        )
+        .expect("registered");
         metrics
             .add("cluster", Box::new(|| vec![("raft_fsyncs_total", 3.0), ("raft_entries_per_fsync", 1.5)]));
         metrics.add("storage", Box::new(|| vec![("rocksdb_writes", 7.0), ("rocksdb_l0_files_log", 1.0)]));

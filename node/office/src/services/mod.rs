@@ -6,12 +6,10 @@
 //! - No plain text is written outside the encrypted store.
 //! - A file stays on disk until the cluster has committed it.
 
-mod methods;
 mod routing;
 mod security_log;
 mod serve;
 mod upload;
 
-pub use methods::is_world_read;
 pub use routing::Routing;
 pub use serve::{Services, ServicesConfig, is_declined};

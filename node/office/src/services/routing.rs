@@ -1,31 +1,23 @@
 //! Coordinates locally stored files with calls that are proxied to the cluster, so that a clerk can continue
 //! a reception whether its scans are here or in the cluster.
 
-use super::{Services, methods};
+use super::Services;
 use http::{HeaderMap, HeaderValue, Response};
 use okno_api::{
     failure::{Failure, Language},
     features::files::store::in_transit,
 };
 use okno_client::Call as _;
-use okno_domain::file::{FileId, FileRef, Media};
+use okno_domain::{
+    file::{FileId, FileRef, Media},
+    method::{self, Flag},
+};
 use okno_proto::v1;
 use okno_runtime::office::Route;
 use prost::Message;
 use std::time::Duration;
 use tonic::body::Body;
 
-/// The methods whose commands refer to files that the cluster must already have.
-const FILE_COMMANDS: [&str; 8] = [
-    "/okno.v1.FormService/AttachSignedSheet",
-    "/okno.v1.HandoverService/AttachTransferScan",
-    "/okno.v1.ScanService/AddScan",
-    "/okno.v1.ScanService/AttachSignature",
-    "/okno.v1.ScanService/CertifyScan",
-    "/okno.v1.ScanService/ComposeScan",
-    "/okno.v1.SignatureService/AskSigned",
-    "/okno.v1.SignatureService/SignStatement",
-];
 /// How long a call waits for its files to be uploaded. It is shorter than a page's deadline.
 const UPLOAD_WAIT: Duration = Duration::from_secs(8);
 /// The size of the gRPC message prefix: a compression flag and the length.
@@ -57,7 +49,7 @@ fn needed_files(path: &str, body: &[u8]) -> Option<Vec<FileId>> {
         let request = v1::ArrangeScanRequest::decode(body.get(PREFIX_BYTES..)?).ok()?;
         return Some(request.more.iter().filter_map(|file| FileId::parse(&file.id)).collect());
     }
-    FILE_COMMANDS.contains(&path).then(|| file_ids(body).collect())
+    Flag::NeedsFiles.is_on(path).then(|| file_ids(body).collect())
 }
 
 impl Services {
@@ -65,7 +57,9 @@ impl Services {
     /// to a file that is pending here, the file is uploaded first, and the call is refused with
     /// `FILE_ON_ITS_WAY` if that takes over 8 s. Returns [`Routing::Local`] if the route changes meanwhile.
     pub async fn route_call(&self, path: &str, headers: &HeaderMap, body: &[u8]) -> Routing {
-        if methods::is_file_read(path) && file_ids(body).any(|id| self.pending_files.is_waiting(id)) {
+        if method::Routing::of(path) == method::Routing::PendingFile
+            && file_ids(body).any(|id| self.pending_files.is_waiting(id))
+        {
             return Routing::Local;
         }
         let Some(mut wanted) = needed_files(path, body) else { return Routing::Cluster };
@@ -128,6 +122,5 @@ mod tests {
             ids.iter().map(|id| v1::NamedFile { id: id.to_string(), name: "паспорт.pdf".into() });
         let request = v1::AddScanRequest { files: files.collect(), ..Default::default() };
         assert_eq!(file_ids(&request.encode_to_vec()).collect::<Vec<_>>(), ids);
-        assert!(FILE_COMMANDS.iter().all(|path| okno_api::access::find(path).is_some()));
     }
 }

@@ -1,6 +1,6 @@
 //! Runs the handlers, middleware and sessions of `okno-api` over an office's replica.
 
-use super::{methods, security_log::EventBuffer, upload::STATUS_ADDRESS};
+use super::{security_log::EventBuffer, upload::STATUS_ADDRESS};
 use anyhow::Context as _;
 use arc_swap::ArcSwap;
 use futures::{FutureExt, future::BoxFuture};
@@ -30,6 +30,7 @@ use okno_api::{
     web::settings::WebSection,
 };
 use okno_cluster::NodePhase;
+use okno_domain::method;
 use okno_infra::{
     identity::{Caller, Kind},
     metrics::MethodMetrics,
@@ -148,6 +149,8 @@ impl Services {
         let mut routes =
             Routes::new(backend.clone(), usize::try_from(message_bytes_max).unwrap_or(usize::MAX));
         okno_api::features::routes(&mut routes, &sessions, &web);
+        let misrouted = routes.misrouted();
+        anyhow::ensure!(misrouted.is_empty(), "the registry routes these methods otherwise: {misrouted:?}");
         let router = routes.finish(tonic::service::Routes::default());
         let state = MiddlewareState {
             listener: Listener::Clients,
@@ -228,7 +231,9 @@ impl Service<Request<Body>> for Services {
         let (shared, path) = (self.shared.clone(), request.uri().path());
         // Read the offline period before the route, so that a period that ends in between is detected.
         let (period, route) = (shared.offline_period(), shared.route());
-        let local_read = methods::is_file_read(path) || (methods::is_world_read(path) && shared.is_ready());
+        let routing = method::Routing::of(path);
+        let local_read = routing == method::Routing::PendingFile
+            || (routing == method::Routing::Replica && shared.is_ready());
         if route != Route::Local && !(local_read && route == Route::Cluster) {
             return std::future::ready(refused(declined())).boxed();
         }

@@ -103,7 +103,7 @@ impl Node {
         proofs::routes(&mut routes, self.notary.clone());
         crate::features::backups::routes(&mut routes, self.backups.clone(), message_bytes_max);
         crate::features::operations::routes(&mut routes, ops, self.home.clone());
-        let missing = routes.missing();
+        let missing = routes.misrouted();
         ensure!(missing.is_empty(), "these methods have no handler: {missing:?}");
         let services = routes.finish(
             tonic::service::Routes::new(health).add_service(reflection_v1).add_service(reflection_v1alpha),

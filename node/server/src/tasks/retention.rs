@@ -11,6 +11,7 @@ use okno_domain::{
     entity::{EntityRef, Kind},
     erasure::Order,
     level,
+    method::Method,
     privacy::RecordClass,
 };
 use okno_infra::security_log::{Action, Event};
@@ -141,8 +142,7 @@ async fn erase(backend: &NodeBackend, records: Vec<EntityRef>, scanned: &mut Sca
     }
     scanned.erased += count;
     if count > 0 {
-        let (principal, method) =
-            (format!("node/{}", backend.node_id), "/okno.v1.PrivacyService/EraseRecord");
+        let (principal, method) = (format!("node/{}", backend.node_id), Method::EraseRecord.path);
         let subject = format!("ground=term records={count}");
         let mut event = Event::new(Action::Changed, principal, String::new(), method.to_owned(), subject);
         event.cases = cases;

@@ -2,7 +2,7 @@
 
 use super::{Inquiry, PAGE, State, audit_case, describe, period_ms, timestamp};
 use crate::{failure::Failure, middleware::CallContext, wire::required};
-use okno_domain::people::Applicant;
+use okno_domain::{method::Disclosure, people::Applicant};
 use okno_infra::security_log::{Action, Record, trail::Filter};
 use okno_proto::v1;
 use prost::Message;
@@ -11,20 +11,6 @@ use uuid::Uuid;
 
 /// The maximum number of cases in an answer. They take about 50 MiB.
 const CASES_MAX: usize = 1_000_000;
-/// The methods that show a case only as a line of a list.
-const LISTS: &[&str] = &[
-    "ListCases",
-    "ListInternalRequests",
-    "ListWork",
-    "ListReadyCases",
-    "ListInbox",
-    "ListWaitingRequests",
-    "ListOfficeTasks",
-    "ListDeadLetters",
-    "ListAffectedPeople",
-    "ListReportFacts",
-    "GetTransfer",
-];
 
 /// How a caller reached one case.
 #[derive(Debug, PartialEq, Eq)]
@@ -37,8 +23,10 @@ struct Reach {
 
 fn add(cases: &mut BTreeMap<Uuid, Reach>, record: &Record) {
     let event = &record.event;
-    let (listed, at) =
-        (LISTS.contains(&describe::method(event)), describe::happened_ms(event).unwrap_or(record.time_ms));
+    let (listed, at) = (
+        describe::discloses(event, Disclosure::Rows),
+        describe::happened_ms(event).unwrap_or(record.time_ms),
+    );
     for id in event.cases.iter().filter_map(|id| Uuid::try_parse(id).ok()) {
         let reach =
             cases.entry(id).or_insert(Reach { listed_only: true, changed: false, first_ms: at, last_ms: at });
@@ -127,20 +115,20 @@ impl Inquiry {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use okno_domain::method::Method;
     use okno_infra::security_log::Event;
 
     #[test]
     fn a_case_is_listed_only_until_it_is_opened() {
         let (id, mut cases) = (Uuid::from_u128(1), BTreeMap::new());
         let record = |action, method: &str, time_ms| {
-            let mut event =
-                Event::new(action, String::new(), String::new(), format!("/s/{method}"), String::new());
+            let mut event = Event::new(action, String::new(), String::new(), method.into(), String::new());
             event.cases = vec![id.to_string(), "not an id".into()];
             Record { node: 1, sequence: 1, time_ms, event }
         };
-        add(&mut cases, &record(Action::Read, "ListCases", 20));
+        add(&mut cases, &record(Action::Read, Method::ListCases.path, 20));
         assert_eq!(cases[&id], Reach { listed_only: true, changed: false, first_ms: 20, last_ms: 20 });
-        add(&mut cases, &record(Action::Changed, "AdvanceCase", 10));
+        add(&mut cases, &record(Action::Changed, Method::AdvanceCase.path, 10));
         assert_eq!(cases[&id], Reach { listed_only: false, changed: true, first_ms: 10, last_ms: 20 });
         assert_eq!(cases.len(), 1);
     }

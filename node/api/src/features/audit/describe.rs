@@ -1,148 +1,14 @@
 //! Describes audit records in words that need no knowledge of the API.
 
 use crate::{access::recorder::SUPPRESSED, failure::Language};
-use okno_domain::directory::Directory;
+use okno_domain::{
+    directory::Directory,
+    method::{Disclosure, Method},
+};
 use okno_infra::security_log::{Action, Event};
 
 /// Russian and English texts by key. A key may be several names separated by spaces.
 type Texts = &'static [(&'static str, &'static str, &'static str)];
-
-/// What each method does. A method that is missing here is described by its action.
-const METHODS: Texts = &[
-    ("SignIn", "Вход", "Sign-in"),
-    ("SignInByEsia", "Вход через Госуслуги", "Sign-in through ЕСИА"),
-    ("GetCase", "Просмотр дела", "Viewing a case"),
-    ("SearchRegion", "Поиск во всех офисах", "Searching all offices"),
-    ("GetRegionCase", "Просмотр заявителя из другого офиса", "Viewing another office's applicant"),
-    ("ChooseIssuingOffice", "Выбор офиса выдачи", "Choosing the issuing office"),
-    ("FindCaseStatus", "Поиск дела по звонку", "Finding a case for a caller"),
-    ("ListAuthoritySets GetAuthoritySet", "Просмотр комплектов ведомством", "An authority viewing its sets"),
-    ("HandleAuthoritySet", "Отметка ведомства о комплекте", "An authority's entry about a set"),
-    ("PutAbsence RemoveAbsence", "Изменение отсутствий сотрудника", "Changing an employee's absences"),
-    ("GetAnswers", "Просмотр заявления", "Viewing an application"),
-    ("ImportCase ImportBooking", "Перенос из прежней системы", "Import from the previous system"),
-    ("ExportCases", "Выгрузка открытых дел", "Exporting open cases"),
-    ("GetCaseHistory", "Просмотр истории дела", "Viewing a case's history"),
-    ("GetCaseProof", "Выгрузка истории дела с доказательством", "Exporting a case's history with its proof"),
-    ("ListCases FindCaseByNumber", "Поиск или список дел", "Searching or listing cases"),
-    ("ListReadyCases ListInbox ListInternalRequests ListWaitingRequests", "Список дел", "Listing cases"),
-    ("WatchCases", "Слежение за изменениями дел", "Watching changes of cases"),
-    ("ListScans GetDocumentSet ListPrints", "Просмотр списка документов", "Listing documents"),
-    ("ListSignatures GetStatement CheckSignature", "Просмотр подписей", "Viewing signatures"),
-    ("GetPicture", "Просмотр скана", "Viewing a scan"),
-    ("GetFileContent", "Скачивание файла", "Downloading a file"),
-    ("GetSheet PrintCaseForm PrintPaymentDocument PrintTransfer", "Печать документа", "Printing a document"),
-    ("ProposeRequests", "Просмотр дела: какие сведения нужны", "Viewing a case: the data that it needs"),
-    ("CheckRequest", "Подготовка запроса в ведомство", "Preparing a request to an authority"),
-    ("AskKinds AskSigned AskChannels RecordRequest", "Запрос в ведомство", "Request to an authority"),
-    ("ListKindRequests ListExchanges", "Просмотр запросов в ведомства", "Viewing requests to authorities"),
-    (
-        "GetAnswer GetMessageBody GetChannelBody FetchParkedLetters",
-        "Чтение сообщения или ответа",
-        "Reading a message or an answer",
-    ),
-    (
-        "AttachConnector PullMessages SettleMessages FetchBody",
-        "Передача во внешнюю систему",
-        "Delivery to an outside system",
-    ),
-    ("ListCaseNotices", "Просмотр уведомлений заявителю", "Viewing an applicant's notices"),
-    ("GetProgress", "Проверка хода дела по коду расписки", "Checking a case by its receipt code"),
-    ("GetCaseByTelephone ListCallerCases", "Справка по телефону", "Inquiry by telephone"),
-    ("SendAppointmentCode", "Отправка кода для записи", "Sending a code for a booking"),
-    ("BookAppointment MoveAppointment CancelAppointment", "Запись на сайте", "Booking on the site"),
-    ("GetDraft", "Просмотр черновика", "Viewing a draft"),
-    (
-        "ListBookings ListConsultations",
-        "Просмотр записи или консультаций",
-        "Viewing bookings or consultations",
-    ),
-    ("GetTransfer", "Просмотр реестра передачи", "Viewing a transfer"),
-    ("GetComplaint ListComplaints", "Просмотр жалоб", "Viewing complaints"),
-    ("GetRegisterEntry ListRegisterEntries", "Просмотр реестра", "Viewing a register"),
-    ("OpenCase", "Создание дела", "Creating a case"),
-    ("AdvanceCase", "Изменение состояния дела", "Changing a case's state"),
-    ("CorrectApplicants", "Исправление данных заявителя", "Correcting an applicant's data"),
-    ("PutAnswers", "Заполнение заявления", "Filling in an application"),
-    ("ListWork", "Рабочий список дел", "Listing cases for work"),
-    ("AssignCase", "Назначение специалиста по делу", "Assigning a case"),
-    ("AddComment", "Комментарий к делу", "Commenting on a case"),
-    (
-        "ListComments ListUnreadComments MarkCommentRead",
-        "Чтение комментариев к делу",
-        "Reading comments on a case",
-    ),
-    ("TakeOverCase", "Принятие дела от другого специалиста", "Taking over a case"),
-    ("AddDocument AddScan AttachSignedSheet FinishUpload", "Добавление документа", "Adding a document"),
-    ("RemoveDocument", "Удаление документа", "Removing a document"),
-    ("RevokeStep", "Отмена шага дела", "Revoking a case's step"),
-    ("ExtendTerm", "Продление срока", "Extending a term"),
-    ("CorrectDocument StrikeDocument", "Исправление списка документов", "Correcting the list of documents"),
-    ("CorrectResult", "Исправление результата", "Correcting a result"),
-    ("ChooseNotices", "Выбор уведомлений заявителю", "Choosing an applicant's notices"),
-    ("RecordComplaint", "Регистрация жалобы", "Recording a complaint"),
-    ("EndComplaint", "Решение по жалобе", "Deciding a complaint"),
-    ("CorrectComplaint RevokeComplaintDecision", "Исправление жалобы", "Correcting a complaint"),
-    ("AttachComplaintFiles RemoveComplaintFile", "Приложения к жалобе", "Changing a complaint's attachments"),
-    ("RecordComplaintAnswerSent", "Отправка ответа на жалобу", "Sending the answer to a complaint"),
-    ("RenderComplaint", "Печать по жалобе", "Printing for a complaint"),
-    ("JoinComplexRequest StopWaiting", "Изменение комплексного запроса", "Changing a complex request"),
-    ("GetComplexRequest RenderComplexReceipt", "Просмотр комплексного запроса", "Viewing a complex request"),
-    ("AddRegisterEntry CorrectRegisterEntry StrikeRegisterEntry", "Изменение реестра", "Changing a register"),
-    ("PutPerson", "Назначение роли и офисов", "Assigning a role and offices"),
-    ("RemovePerson", "Удаление сотрудника", "Removing an employee"),
-    ("PutAccount", "Выдача пароля или кода устройства", "Issuing a password or a device code"),
-    ("CloseAccount", "Закрытие входа", "Closing an account"),
-    ("UnlockAccount", "Снятие блокировки входа", "Unlocking an account"),
-    ("SetPassword", "Смена пароля", "Changing a password"),
-    ("SetSecondFactor", "Настройка второго фактора", "Setting up a second factor"),
-    ("LinkEsia SetEsiaLink", "Привязка к Госуслугам", "Linking to ЕСИА"),
-    ("PutGrant", "Выдача прав сертификату", "Granting rights to a certificate"),
-    ("RevokeGrant", "Отзыв прав сертификата", "Revoking a certificate's rights"),
-    ("SetAccessMode", "Смена режима доступа", "Changing the access mode"),
-    (
-        "InviteMachine AdmitMachine GiveUpMachine ExchangeWithOffice",
-        "Допуск сервера офиса",
-        "An office server's access",
-    ),
-    (
-        "PutOffice RemoveOffice PutWindow RemoveWindow PutQueueSettings",
-        "Настройка офиса",
-        "Configuring an office",
-    ),
-    ("LoadCatalogue PublishServices", "Изменение каталога услуг", "Changing the catalogue"),
-    ("GetReport ListReportFacts", "Просмотр отчёта", "Viewing a report"),
-    ("GetReportFile", "Скачивание отчёта", "Downloading a report"),
-    ("ListJournalLines", "Выгрузка журнала событий", "Exporting the journal"),
-    ("CreateBackup", "Резервное копирование", "Making a backup"),
-    ("RestartConnector", "Перезапуск коннектора", "Restarting a connector"),
-    ("GetSupportData", "Выгрузка данных для поддержки", "Exporting support data"),
-    (
-        "ListAuditRecords ListUnusualActivity CheckAuditTrail",
-        "Просмотр журнала аудита",
-        "Viewing the audit trail",
-    ),
-    ("ListAffectedPeople", "Список затронутых людей", "Listing affected people"),
-    ("GetPrivacyPolicy PreviewRetentionTerm", "Просмотр сроков хранения", "Viewing retention terms"),
-    ("PutRetentionTerm", "Изменение срока хранения", "Changing a retention term"),
-    ("PutPrivacySettings", "Изменение сведений об операторе", "Changing the operator's details"),
-    ("PutHold", "Удержание записи или его снятие", "Placing or releasing a legal hold"),
-    (
-        "ListHolds PreviewErasure ListErasures",
-        "Просмотр удержаний и уничтожений",
-        "Viewing holds and erasures",
-    ),
-    ("EraseRecord", "Уничтожение персональных данных", "Erasing personal data"),
-    ("PurgeNode", "Очистка диска от уничтоженных данных", "Purging erased data from a disk"),
-    ("FindPersonRecords", "Поиск записей человека", "Finding a person's records"),
-    ("RegisterPrivacyRequest", "Регистрация обращения о данных", "Registering a person's request"),
-    ("ExtendPrivacyRequest", "Продление срока обращения о данных", "Extending a person's request"),
-    ("ClosePrivacyRequest", "Закрытие обращения о данных", "Closing a person's request"),
-    ("ListPrivacyRequests GetPrivacyRequest", "Просмотр обращений о данных", "Viewing people's requests"),
-    ("GetPersonExport", "Выгрузка сведений для человека", "Exporting a person's data"),
-    ("WriteCanary GetCanary", "Контрольные записи учения", "A drill's canary records"),
-    ("ListRights", "Просмотр прав", "Viewing rights"),
-];
 
 const ACTIONS: Texts = &[
     ("sign_in", "Вход", "Sign-in"),
@@ -232,9 +98,9 @@ fn text(texts: Texts, key: &str, language: Language) -> Option<&'static str> {
     found.map(|(_, russian, english)| language.pick(russian, english))
 }
 
-/// Returns the name of the event's method without its service.
-pub fn method(event: &Event) -> &str {
-    event.method.rsplit('/').next().unwrap_or_default()
+/// Returns true if the event's method discloses this much.
+pub fn discloses(event: &Event, disclosure: Disclosure) -> bool {
+    Method::find(&event.method).is_some_and(|method| method.discloses == disclosure)
 }
 
 /// Splits the subject of an office server's record, `in office/<code> at <time>: <subject>`, into the last two parts.
@@ -280,7 +146,8 @@ pub fn name(principal: &str, directory: &Directory) -> String {
 
 pub fn record(event: &Event, directory: &Directory, language: Language) -> String {
     let (action, subject) = (event.action(), subject(event));
-    let what = text(METHODS, method(event), language).or_else(|| text(ACTIONS, action.name(), language));
+    let what = Method::find(&event.method).map(|Method { description: (ru, en), .. }| language.pick(ru, en));
+    let what = what.or_else(|| text(ACTIONS, action.name(), language));
     let mut words = subject.split(' ');
     let mut parts = vec![what.unwrap_or_default().to_owned()];
     if action == Action::Denied {
@@ -326,7 +193,7 @@ mod tests {
     use okno_domain::entity::Entity;
 
     fn event(action: Action, method: &str, subject: &str) -> Event {
-        Event::new(action, String::new(), String::new(), format!("/okno.v1.S/{method}"), subject.into())
+        Event::new(action, String::new(), String::new(), method.into(), subject.into())
     }
 
     #[test]
@@ -335,11 +202,11 @@ mod tests {
         let said =
             |action, method, subject| record(&event(action, method, subject), &directory, Language::Russian);
         assert_eq!(
-            said(Action::RightsChanged, "PutPerson", "person=anna role=auditor offices="),
+            said(Action::RightsChanged, Method::PutPerson.path, "person=anna role=auditor offices="),
             "Назначение роли и офисов; сотрудник: anna; роль: аудитор"
         );
         assert_eq!(
-            said(Action::Denied, "SignIn", "SIGN_IN_WRONG operator:anna"),
+            said(Action::Denied, Method::SignIn.path, "SIGN_IN_WRONG operator:anna"),
             "Вход; отказано: неверный пароль или код; сотрудник: anna"
         );
         assert_eq!(said(Action::Changed, "SomethingNew", "case/1"), "Изменение данных");
@@ -349,21 +216,15 @@ mod tests {
     fn callers_and_addresses_have_one_form() {
         assert_eq!(["okno://dev/admin/night", "admin/night"].map(principal), ["admin/night"; 2]);
         assert_eq!(["127.0.0.1:0", "[::1]:0", "[::1]:7"].map(address), ["127.0.0.1", "::1", "[::1]:7"]);
-        let tried = |subject| tried_account(&event(Action::Denied, "SignIn", subject));
+        let tried = |subject| tried_account(&event(Action::Denied, Method::SignIn.path, subject));
         assert_eq!(tried("SIGN_IN_WRONG operator:anna").as_deref(), Some("operator/anna"));
         assert_eq!((tried("SIGN_IN_WRONG"), tried("ACCESS_DENIED account/operator:anna")), (None, None));
     }
 
     #[test]
-    fn every_described_method_exists() {
-        for name in METHODS.iter().flat_map(|(names, ..)| names.split(' ')) {
-            assert!(crate::access::methods().any(|path| path.ends_with(&format!("/{name}"))), "{name}");
-        }
-    }
-
-    #[test]
     fn an_office_servers_record_has_its_own_time_and_subject() {
-        let event = event(Action::Read, "GetCase", "in office/tikhaya at 1970-01-01T00:00:02Z: a: b");
+        let event =
+            event(Action::Read, Method::GetCase.path, "in office/tikhaya at 1970-01-01T00:00:02Z: a: b");
         assert_eq!((happened_ms(&event), subject(&event)), (Some(2_000), "a: b"));
     }
 }

@@ -6,6 +6,7 @@ use jiff::{Timestamp, civil::Date, tz::Offset};
 use okno_domain::{
     case::{self, Case},
     directory::Directory,
+    method::{Disclosure, Flag, Method},
 };
 use okno_infra::security_log::{Action, Event, trail::Filter};
 use okno_proto::v1;
@@ -73,14 +74,11 @@ impl Day {
     }
 
     fn opens(event: &Event) -> bool {
-        matches!(
-            describe::method(event),
-            "GetCase" | "OpenCase" | "GetAnswers" | "GetCaseHistory" | "ListScans"
-        )
+        describe::discloses(event, Disclosure::Person) || event.method == Method::OpenCase.path
     }
 
     fn asks(event: &Event) -> bool {
-        matches!(describe::method(event), "AskKinds" | "AskSigned" | "AskChannels")
+        Flag::AsksAuthority.is_on(&event.method)
     }
 
     /// Adds an event that [`Self::counts`], and returns the number of new entries.
@@ -91,8 +89,9 @@ impl Day {
             self.refusals = self.refusals.saturating_add(count.unwrap_or(1));
             return 0;
         }
-        let cases = if Self::asks(event) { &mut self.asked } else { &mut self.opened };
-        event.cases.iter().filter_map(|id| Uuid::try_parse(id).ok()).filter(|id| cases.insert(*id)).count()
+        let cases = || event.cases.iter().filter_map(|id| Uuid::try_parse(id).ok());
+        cases().filter(|id| Self::opens(event) && self.opened.insert(*id)).count()
+            + cases().filter(|id| Self::asks(event) && self.asked.insert(*id)).count()
     }
 }
 
@@ -129,7 +128,7 @@ pub(super) async fn list(
     let work = move |inquiry: &mut Inquiry| {
         let world = inquiry.backend.query.world();
         let (mut days, mut entries) = (BTreeMap::<(Date, String), Day>::new(), 0);
-        let actions = vec![Action::Read, Action::Changed, Action::Denied];
+        let actions = vec![Action::Read, Action::Changed, Action::Exported, Action::Denied];
         // Half of the time is left for loading the cases.
         let (now, until) = (Instant::now(), inquiry.scan_until);
         inquiry.scan_until = now + until.saturating_duration_since(now) / 2;
@@ -245,22 +244,18 @@ mod tests {
     fn a_day_counts_distinct_cases_and_suppressed_refusals() {
         let event = |action, method: &str, subject: &str| Event {
             cases: vec![Uuid::from_u128(1).to_string()],
-            ..Event::new(
-                action,
-                "operator/anna".into(),
-                String::new(),
-                format!("/s/{method}"),
-                subject.into(),
-            )
+            ..Event::new(action, "operator/anna".into(), String::new(), method.into(), subject.into())
         };
         let events = [
-            event(Action::Read, "GetCase", ""),
-            event(Action::Read, "GetCase", ""),
-            event(Action::Changed, "AskKinds", ""),
-            event(Action::Denied, "GetCase", "OFFICE_FOREIGN"),
+            event(Action::Read, Method::GetCase.path, ""),
+            event(Action::Read, Method::GetCase.path, ""),
+            event(Action::Changed, Method::AskKinds.path, ""),
+            event(Action::Denied, Method::GetCase.path, "OFFICE_FOREIGN"),
             event(Action::Denied, "", "SUPPRESSED 40 OFFICE_FOREIGN"),
         ];
-        assert!(events.iter().all(Day::counts) && !Day::counts(&event(Action::Read, "ListCases", "")));
+        assert!(
+            events.iter().all(Day::counts) && !Day::counts(&event(Action::Read, Method::ListCases.path, ""))
+        );
         let mut day = Day::default();
         assert_eq!(events.iter().map(|event| day.add(event)).sum::<usize>(), 2);
         assert_eq!((day.opened.len(), day.asked.len(), day.refusals), (1, 1, 41));

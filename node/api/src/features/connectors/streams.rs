@@ -22,6 +22,7 @@ use crate::{
 use futures::{Stream, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use okno_domain::{
     channel::{Lapse, MessageState, Outgoing, Take, Token},
+    method::Method,
     refusal::{DELIVERY_LOST, MESSAGE_UNKNOWN},
 };
 use okno_proto::v1::{
@@ -550,7 +551,7 @@ impl Session {
 
 /// The method under which verdicts on a stream are hashed, so that they count as the same request as the
 /// unary call.
-const SETTLE: &str = "/okno.v1.Connectors/SettleMessages";
+const SETTLE: &str = Method::SettleMessages.path;
 /// The time limit for submitting verdicts from a stream. It is longer than a leader election.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
 

@@ -128,9 +128,9 @@ async fn get_file_content(
             known(&backend, &context, named, &message.case_id).await?
         }
     };
-    let (file, entity) = (Some(file_ref(&known.file)), known.file.id.entity());
+    let (file, id) = (Some(file_ref(&known.file)), known.file.id);
     let content = RangeReader::new(backend.clone(), known, message.offset, message.length)?;
-    backend.record_read(&context, &entity.to_string())?;
+    backend.record_file_read(&context, id)?;
     // One slot is reserved for the error that explains why a stream was cut off.
     let (to, stream) = mpsc::channel(3);
     let last = to.clone().try_reserve_owned().map_err(|_| crate::backend::unexpected_reply())?;

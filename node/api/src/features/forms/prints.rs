@@ -375,7 +375,7 @@ pub(crate) async fn get(
     let id = file_id("file", &message.file)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, sheet) = (backend.read_meta(), backend.sheet(&context, id).await?);
-    backend.record_read(&context, &id.entity().to_string())?;
+    backend.record_file_read(&context, id)?;
     Ok(v1::GetSheetResponse { meta, sheet })
 }
 

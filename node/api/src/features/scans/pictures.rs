@@ -206,7 +206,7 @@ async fn get_picture(
         let refusal = okno_scans::Refusal::NoSuchPage { pages: file.pages };
         return Err(Failure::field("page", &refusal.russian(), &refusal.to_string()));
     }
-    backend.record_read(&context, &id.entity().to_string())?;
+    backend.record_file_read(&context, id)?;
     if message.check_blank {
         let blank = is_blank(&backend, &context, &file, message.page).await?;
         return Ok(v1::GetPictureResponse { meta: backend.read_meta(), blank, ..Default::default() });

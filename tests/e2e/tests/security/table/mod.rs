@@ -3,6 +3,7 @@
 //!
 //! Whatever the table says, no caller may receive foreign data beyond its reach or change a foreign office.
 
+mod disclosure;
 pub mod fixture;
 mod requests;
 
