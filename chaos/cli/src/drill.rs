@@ -101,7 +101,7 @@ pub fn write_report(folder: &Path, reports: &[DrillReport]) -> anyhow::Result<()
     let mut files = vec![("report.json".to_owned(), json), ("report.html".to_owned(), page.into_bytes())];
     if reports.iter().any(|report| report.live.is_some()) {
         files.extend([Language::Russian, Language::English].map(|language| {
-            (format!("summary.{}.html", language.code()), summary::render(reports, language).into_bytes())
+            (format!("summary.{}.html", language.tag()), summary::render(reports, language).into_bytes())
         }));
     }
     for (name, bytes) in files {

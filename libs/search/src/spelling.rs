@@ -1,6 +1,6 @@
 //! Other readings of what was typed: the wrong keyboard layout, Latin letters, and spelling by ear.
 
-use crate::words::{is_russian, lookalike};
+use crate::words::is_russian;
 
 const LATIN_KEYS: &str = "qwertyuiop[]asdfghjkl;'zxcvbnm,.`{}:\"<>~";
 const RUSSIAN_KEYS: &str = "йцукенгшщзхъфывапролджэячсмитьбюёхъжэбюё";
@@ -19,7 +19,7 @@ pub fn readings(typed: &str) -> Vec<String> {
     }
     let russian = |typed| switched(typed, LATIN_KEYS, RUSSIAN_KEYS);
     let mut readings = vec![russian(typed), russian(typed.trim_end_matches([',', '.']))];
-    let alike: String = typed.chars().map(lookalike).collect();
+    let alike: String = typed.chars().map(okno_text::lower_look_alike).collect();
     if !alike.chars().any(|letter| letter.is_ascii_alphabetic()) {
         readings.push(alike);
     }

@@ -26,7 +26,7 @@ pub fn split(text: &str) -> Vec<String> {
     let word = |word: &str| {
         let is_russian = word.chars().any(is_russian);
         let letters = word.chars().take(LETTERS_MAX);
-        letters.map(|letter| if is_russian { lookalike(letter) } else { letter }).collect()
+        letters.map(|letter| if is_russian { okno_text::lower_look_alike(letter) } else { letter }).collect()
     };
     text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).map(word).collect()
 }
@@ -37,15 +37,6 @@ pub fn is_russian(letter: char) -> bool {
 
 pub fn is_number(word: &str) -> bool {
     word.chars().all(char::is_numeric)
-}
-
-/// Returns the Russian letter that a Latin one resembles in either case, or else the letter itself.
-pub fn lookalike(letter: char) -> char {
-    "abcehkmoptxy"
-        .chars()
-        .zip("авсенкмортху".chars())
-        .find(|pair| pair.0 == letter)
-        .map_or(letter, |pair| pair.1)
 }
 
 pub fn stem(word: &str) -> String {

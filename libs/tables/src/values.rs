@@ -4,11 +4,7 @@ use jiff::civil::Date;
 
 /// Returns the text as one line: without control and invisible characters, and with single spaces.
 pub fn clean(text: &str) -> String {
-    let is_invisible = |letter: char| matches!(letter, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}' | '\u{feff}');
-    // Some systems store «й» and «ё» as a letter and an accent.
-    let composed = [("и\u{306}", "й"), ("И\u{306}", "Й"), ("е\u{308}", "ё"), ("Е\u{308}", "Ё")];
-    let text =
-        composed.iter().fold(text.replace(is_invisible, ""), |text, (from, to)| text.replace(from, to));
+    let text = okno_text::composed(text.replace(okno_text::is_invisible, ""));
     let words = text.split(|letter: char| letter.is_whitespace() || letter.is_control());
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
@@ -16,47 +12,26 @@ pub fn clean(text: &str) -> String {
 /// Returns the form in which texts are compared: lower-case words between single spaces, with «е» for «ё» and
 /// Russian letters for their Latin lookalikes.
 pub fn fold(text: &str) -> String {
-    let same = |letter: char| match "abcehkmoptxyё".chars().position(|one| one == letter) {
-        Some(at) => "авсенкмортхуе".chars().nth(at).unwrap_or(letter),
-        None => letter,
-    };
-    let text: String = clean(text).to_lowercase().chars().map(same).collect();
+    let text = okno_text::fold(&clean(text));
     let words = text.split(|letter: char| !letter.is_alphanumeric());
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// Reads a sum of roubles, such as `1 200,50 руб.`, as kopecks. `1,200` and `1.200` are ambiguous and give
-/// `None`.
+/// Reads a sum of roubles as kopecks. In a table, `50-80` or `200, 600` may be two sums, and gives `None`.
 pub fn kopecks(text: &str) -> Option<u64> {
-    let text = clean(text).to_lowercase();
-    let units = ["рублей", "рубля", "рубль", "руб.", "руб", "р.", "р", "₽", "rub"];
-    let number = units.iter().find_map(|unit| text.strip_suffix(unit)).unwrap_or(&text).trim();
-    let (whole, fraction) = number.rsplit_once([',', '.']).unwrap_or((number, "0"));
-    let groups: Vec<&str> = whole.split([' ', ',', '.']).collect();
-    let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-    let is_grouped =
-        groups.iter().all(|group| is_digits(group)) && groups[1..].iter().all(|group| group.len() == 3);
-    if !is_grouped || !is_digits(fraction) || fraction.len() > 2 {
-        return None;
-    }
-    groups
-        .concat()
-        .parse::<u64>()
-        .ok()?
-        .checked_mul(100)?
-        .checked_add(format!("{fraction:0<2}").parse().ok()?)
+    let text = okno_text::normalise(&clean(text));
+    let number = text.split(|letter: char| letter.is_alphabetic() || letter == '₽').next()?.trim_end();
+    let is_one =
+        number.rsplit_once([',', '.']).is_none_or(|(_, cents)| cents.len() <= 2 && !cents.contains(' '));
+    okno_text::kopecks(&text).filter(|sum| is_one && (!text.contains('-') || sum / 100 >= sum % 100))
 }
 
 /// Reads a date cell, or a date typed as `01.03.2026` or `2026-03-01`. A time after it is ignored. `01/03/2026`
 /// and two-digit years are ambiguous and give `None`.
 pub fn date(text: &str) -> Option<Date> {
     let text = text.trim().split([' ', 'T', 'г']).next()?.trim_end_matches('.');
-    let parts: Vec<&str> = text.split(['.', '-']).collect();
-    let (year, month, day) = match parts[..] {
-        [year, month, day] | [day, month, year] if year.len() == 4 => (year, month, day),
-        _ => return None,
-    };
-    Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok()
+    okno_text::date(text)
+        .filter(|_| text.matches(['.', '-']).count() == 2 && !text.contains(char::is_alphabetic))
 }
 
 /// Returns a date cell's text without the time of day that follows the date.
@@ -82,11 +57,33 @@ mod tests {
 
     #[test]
     fn sums_are_read_in_every_unambiguous_spelling() {
-        for text in ["1200.5", "1200,50", "1 200,50 руб.", "1\u{a0}200,5 ₽", "1,200.50", "1.200,50"] {
+        for text in [
+            "1200.5",
+            "1200,50",
+            "1 200,50 руб.",
+            "1\u{a0}200,5 ₽",
+            "1,200.50",
+            "1.200,50",
+            "1200 руб. 50 коп.",
+            "1200-50",
+        ] {
             assert_eq!(kopecks(text), Some(120_050), "{text}");
         }
         assert_eq!(kopecks("300 рублей"), Some(30_000));
-        for text in ["1,200", "1.200", "-5", "300 500 20", "от 300", "", "1E5", "999999999999999999999"] {
+        for text in [
+            "1,200",
+            "1.200",
+            "-5",
+            "50-80",
+            "200,1000",
+            "200, 60",
+            "300-500",
+            "300 500 20",
+            "от 300",
+            "",
+            "1E5",
+            "999999999999999999999",
+        ] {
             assert_eq!(kopecks(text), None, "{text}");
         }
     }

@@ -6,24 +6,54 @@ use rust_xlsxwriter::{Format, Workbook, XlsxError};
 /// The least and the greatest width of a column, in characters.
 const WIDTH: (usize, usize) = (14, 70);
 
-/// Returns CSV as Excel opens it in Russia: UTF-8 with a byte order mark, and semicolons.
-pub fn csv(rows: &[Vec<String>]) -> Vec<u8> {
-    let quoted = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
-    let cell = |text: &String| {
-        if text.trim_start().starts_with(['=', '+', '-', '@']) {
-            quoted(&format!("={}", quoted(text)))
-        } else if text.contains([';', ',', '\t', '"', '\n', '\r']) {
-            quoted(text)
-        } else {
-            text.clone()
-        }
-    };
-    let mut text = String::from('\u{feff}');
-    for row in rows {
-        text.push_str(&row.iter().map(cell).collect::<Vec<_>>().join(";"));
-        text.push_str("\r\n");
+/// Who reads a CSV file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Csv {
+    /// Excel in Russia opens it: it has a byte order mark and semicolons. What looks like a formula gets an apostrophe.
+    Sheet,
+    /// It is a sheet that is edited and imported again. What looks like a formula becomes `="…"`, which keeps its text.
+    Editable,
+    /// A program reads it: it has commas and no byte order mark.
+    Plain,
+}
+
+impl Csv {
+    /// Returns a line of `texts` followed by `numbers`, which may begin with a minus.
+    pub fn line(self, texts: impl IntoIterator<Item = impl AsRef<str>>, numbers: &[String]) -> String {
+        let quoted = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
+        // An import guesses the separator, so an editable sheet quotes all of them.
+        let separators = match self {
+            Self::Sheet => ";",
+            Self::Editable => ";,\t",
+            Self::Plain => ",",
+        };
+        let escaped = |text: &str| match self {
+            _ if !text.trim_start().starts_with(['=', '+', '-', '@']) && !text.starts_with(['\t', '\r']) => {
+                text.to_owned()
+            }
+            Self::Editable => format!("={}", quoted(text)),
+            Self::Sheet | Self::Plain => format!("'{text}"),
+        };
+        let is_special = |letter| separators.contains(letter) || "\"\r\n".contains(letter);
+        let cells = texts.into_iter().map(|text| escaped(text.as_ref())).chain(numbers.iter().cloned());
+        let cells: Vec<_> =
+            cells.map(|cell| if cell.contains(is_special) { quoted(&cell) } else { cell }).collect();
+        cells.join(&separators[..1]) + "\r\n"
     }
-    text.into_bytes()
+
+    /// Returns a line of texts.
+    pub fn row(self, texts: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+        self.line(texts, &[])
+    }
+
+    pub fn file(self, lines: impl IntoIterator<Item = String>) -> String {
+        (self != Self::Plain).then(|| "\u{feff}".to_owned()).into_iter().chain(lines).collect()
+    }
+}
+
+/// Returns the rows as an editable sheet.
+pub fn csv(rows: &[Vec<String>]) -> Vec<u8> {
+    Csv::Editable.file(rows.iter().map(|row| Csv::Editable.row(row))).into_bytes()
 }
 
 /// Returns a workbook of named sheets, whose first rows are headers. The columns have the text format, so that what is
@@ -54,4 +84,16 @@ pub fn xlsx(sheets: &[(&str, &[Vec<String>])]) -> Result<Vec<u8>, Error> {
         book.save_to_buffer()
     };
     write().map_err(Error::damaged)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cells_stay_text_and_in_their_place() {
+        let cells = ["МФЦ «Тихая»", "=1+1", "-5", "a;b", "say \"hi\"", "12,5", ""];
+        assert_eq!(Csv::Sheet.row(cells), "МФЦ «Тихая»;'=1+1;'-5;\"a;b\";\"say \"\"hi\"\"\";12,5;\r\n");
+        assert!(Csv::Sheet.file([Csv::Sheet.row(["a"])]).as_bytes().starts_with(&[0xef, 0xbb, 0xbf]));
+    }
 }

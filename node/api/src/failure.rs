@@ -27,46 +27,7 @@ const MESSAGE_BYTES_MAX: usize = 3_500;
 /// message.
 const DETAIL_BYTES_MAX: usize = 400;
 
-/// The language of human-readable messages.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Language {
-    #[default]
-    Russian,
-    English,
-}
-
-impl Language {
-    /// Parses an `accept-language` header. Returns English if it is listed before Russian, and Russian
-    /// otherwise.
-    pub fn from_header(value: Option<&[u8]>) -> Self {
-        let Some(value) = value else { return Self::Russian };
-        for language in value.split(|byte| *byte == b',') {
-            let language = language.trim_ascii_start();
-            if language.len() >= 2 {
-                match language[..2].to_ascii_lowercase().as_slice() {
-                    b"en" => return Self::English,
-                    b"ru" => return Self::Russian,
-                    _ => {}
-                }
-            }
-        }
-        Self::Russian
-    }
-
-    fn tag(self) -> &'static str {
-        match self {
-            Self::Russian => "ru",
-            Self::English => "en",
-        }
-    }
-
-    pub fn pick<'a>(self, russian: &'a str, english: &'a str) -> &'a str {
-        match self {
-            Self::Russian => russian,
-            Self::English => english,
-        }
-    }
-}
+pub use okno_text::Language;
 
 /// The reason why a call returned no result.
 #[derive(Debug, Clone, PartialEq)]
@@ -169,19 +130,19 @@ impl Failure {
                     RefusalClass::FailedPrecondition => Code::FailedPrecondition,
                     RefusalClass::PermissionDenied => Code::PermissionDenied,
                 };
-                let text = language.pick(&refusal.text_ru, &refusal.text_en).to_owned();
+                let text = language.t(&refusal.text_ru, &refusal.text_en).to_owned();
                 (code, refusal.reason.as_str(), &refusal.details, text)
             }
             Self::NotApplied { reason, exhausted, retry_after, detail } => {
                 details.set_retry_info(Some(*retry_after));
                 let code = if *exhausted { Code::ResourceExhausted } else { Code::Unavailable };
                 let text = language
-                    .pick("Запрос не выполнен, его можно безопасно повторить", "not applied, safe to retry");
+                    .t("Запрос не выполнен, его можно безопасно повторить", "not applied, safe to retry");
                 let text = if detail.is_empty() { text.to_owned() } else { format!("{text}: {detail}") };
                 (code, reason.as_str(), &none, text)
             }
             Self::Unknown { reason } => {
-                let text = language.pick(
+                let text = language.t(
                     "Исход неизвестен: повторите запрос с тем же идентификатором",
                     "the outcome is unknown: retry with the same request id",
                 );
@@ -189,18 +150,18 @@ impl Failure {
                 return build_status(Code::Aborted, (OUTCOME_UNKNOWN, &cause), text, details, language);
             }
             Self::Unauthenticated { reason, detail } => {
-                let text = language.pick("Сертификат не принят", "the certificate is not accepted");
+                let text = language.t("Сертификат не принят", "the certificate is not accepted");
                 (Code::Unauthenticated, *reason, &none, format!("{text}: {detail}"))
             }
             Self::DeadlineExceeded => {
-                let text = language.pick(
+                let text = language.t(
                     "Срок запроса истёк, исход неизвестен: повторите с тем же идентификатором",
                     "the deadline passed, the outcome is unknown: retry with the same request id",
                 );
                 (Code::DeadlineExceeded, "DEADLINE_EXCEEDED", &none, text.to_owned())
             }
             Self::Internal { detail } => {
-                let text = language.pick("Внутренняя ошибка сервера", "internal error");
+                let text = language.t("Внутренняя ошибка сервера", "internal error");
                 (Code::Internal, "INTERNAL", &none, format!("{text}: {detail}"))
             }
         };

@@ -38,24 +38,13 @@ pub fn decimal(value: f64, places: usize) -> String {
     format!("{value:.places$}").replace('.', ",")
 }
 
-/// Formats a count with the matching Russian plural form: "1 узел", "3 узла", "16 узлов".
-pub fn pluralize(count: usize, one: &str, few: &str, many: &str) -> String {
-    let form = match (count % 10, count % 100) {
-        (_, 11..=14) => many,
-        (1, _) => one,
-        (2..=4, _) => few,
-        _ => many,
-    };
-    format!("{count} {form}")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn counts_take_their_russian_forms() {
-        let nodes = |count| pluralize(count, "узел", "узла", "узлов");
+        let nodes = |count| okno_text::counted(count, ["узел", "узла", "узлов"]);
         assert_eq!(nodes(1), "1 узел");
         assert_eq!(nodes(3), "3 узла");
         assert_eq!(nodes(11), "11 узлов");

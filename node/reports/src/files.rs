@@ -9,6 +9,7 @@ use crate::{
     measure::Unit,
 };
 use jiff::civil::Date;
+use okno_tables::write::Csv;
 use rust_xlsxwriter::{ExcelDateTime, Format as Style, FormatAlign, FormatBorder, Workbook, XlsxError};
 use serde::Deserialize;
 
@@ -70,13 +71,6 @@ pub fn corrections(table: &Table, labeler: Labeler<'_>) -> Option<String> {
     (!days.is_empty()).then(|| format!("{lead}: {}{more}", days.join(", ")))
 }
 
-/// Prevents CSV formula injection. A spreadsheet treats a cell that starts with certain characters as a
-/// formula, even in quotes, so such text is prefixed with an apostrophe.
-fn escape_formula(text: &str) -> String {
-    let dangerous = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
-    if dangerous { format!("'{text}") } else { text.to_owned() }
-}
-
 struct Sheet<'a> {
     request: &'a ReportRequest<'a>,
     table: &'a Table,
@@ -119,12 +113,9 @@ impl Sheet<'_> {
             .collect()
     }
 
-    fn csv(&self, plain: bool) -> Result<Vec<u8>, csv::Error> {
+    fn csv(&self, plain: bool) -> Vec<u8> {
         let ReportRequest { report, group, .. } = self.request;
-        let mut bytes = if plain { Vec::new() } else { "\u{feff}".into() };
-        let mut builder = csv::WriterBuilder::new();
-        builder.delimiter(if plain { b',' } else { b';' }).terminator(csv::Terminator::CRLF);
-        let mut out = builder.from_writer(&mut bytes);
+        let csv = if plain { Csv::Plain } else { Csv::Sheet };
         let codes = group
             .iter()
             .map(|one| one.code.as_str())
@@ -134,7 +125,7 @@ impl Sheet<'_> {
         titles.extend(corrected.then(|| {
             if plain { "corrections" } else { self.labeler.pick("Исправлений", "Corrections") }
         }));
-        out.write_record(titles.into_iter().map(escape_formula))?;
+        let mut lines = vec![csv.row(titles)];
         let total = (!plain || group.is_empty()).then_some(&self.table.total);
         for row in self.table.rows.iter().chain(total) {
             let keys = if plain { row.keys.clone() } else { self.labels(row) };
@@ -144,11 +135,9 @@ impl Sheet<'_> {
                 Some(value) => shown(*value, column.unit, false),
             });
             let corrections = corrected.then(|| row.corrections.to_string());
-            out.write_record(keys.iter().map(|key| escape_formula(key)).chain(cells).chain(corrections))?;
+            lines.push(csv.line(keys, &Vec::from_iter(cells.chain(corrections))));
         }
-        out.flush()?;
-        drop(out);
-        Ok(bytes)
+        csv.file(lines).into_bytes()
     }
 
     fn xlsx(&self) -> Result<Vec<u8>, XlsxError> {

@@ -2,15 +2,7 @@
 
 /// Formats kopecks as roubles with non-breaking spaces: 130,000 becomes `1 300,00 руб.`.
 pub fn roubles(kopecks: i64) -> String {
-    let whole = (kopecks / 100).unsigned_abs().to_string();
-    let mut text = String::from(if kopecks < 0 { "−" } else { "" });
-    for (place, digit) in whole.chars().enumerate() {
-        if place > 0 && (whole.len() - place).is_multiple_of(3) {
-            text.push('\u{A0}');
-        }
-        text.push(digit);
-    }
-    format!("{text},{:02}\u{A0}руб.", (kopecks % 100).unsigned_abs())
+    format!("{}\u{A0}руб.", okno_text::written_sum(kopecks))
 }
 
 #[cfg(test)]

@@ -23,11 +23,9 @@ fn parts(text: &str) -> Option<(Option<char>, u32)> {
 
 /// Maps a Latin letter to the Cyrillic one that looks the same or, failing that, shares its key.
 fn russian(letter: char) -> char {
-    const LATIN: &str = "ABCEHKMOPTXYQWRUIASDFGJLZVN";
-    const RUSSIAN: &str = "АВСЕНКМОРТХУЙЦКГШФЫВАПОДЯМТ";
     let letter = letter.to_uppercase().next().unwrap_or(letter);
-    let same = LATIN.chars().zip(RUSSIAN.chars()).find(|(latin, _)| *latin == letter);
-    same.map_or(letter, |(_, russian)| russian)
+    let on_key = || okno_text::russian_layout(&letter.to_string()).to_uppercase().chars().next();
+    okno_text::look_alike(letter).or_else(on_key).filter(|_| letter.is_ascii_alphabetic()).unwrap_or(letter)
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ const ARCHITECTURE_BYTES_MAX: usize = 12_000;
 /// Crates that must stay free of I/O, clocks and the network: what they may not depend on, by name.
 const PURE: &[(&str, &[&str])] = &[
     ("okno-toml-errors", IMPURE),
+    ("okno-text", IMPURE),
     ("okno-application", IMPURE),
     ("okno-search", IMPURE),
     ("okno-domain", IMPURE),

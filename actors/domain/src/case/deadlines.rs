@@ -370,12 +370,9 @@ impl Root {
 
 /// Formats a term in the Russian genitive that follows "не дольше", e.g. `30 календарных дней`.
 fn genitive_days(term: &Term) -> String {
-    let one = term.days % 10 == 1 && term.days % 100 != 11;
-    let unit = match (term.kind, one) {
-        (DayKind::Working, true) => "рабочего дня",
-        (DayKind::Working, false) => "рабочих дней",
-        (DayKind::Calendar, true) => "календарного дня",
-        (DayKind::Calendar, false) => "календарных дней",
+    let [one, many] = match term.kind {
+        DayKind::Working => ["рабочего дня", "рабочих дней"],
+        DayKind::Calendar => ["календарного дня", "календарных дней"],
     };
-    format!("{} {unit}", term.days)
+    okno_text::counted(term.days.into(), [one, many, many])
 }

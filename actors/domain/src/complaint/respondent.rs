@@ -3,6 +3,7 @@
 //! A namesake counts as the employee. That hides a complaint from one person too many, which is the smaller harm.
 
 use crate::directory::{Person, Role};
+use okno_text::fold;
 
 /// The endings of Russian surnames and titles in all grammatical cases.
 const ENDINGS: [&str; 23] = [
@@ -32,25 +33,6 @@ const WORD_MIN: usize = 3;
 fn words(text: &str) -> Vec<String> {
     let words = text.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty());
     words.map(fold).collect()
-}
-
-fn fold(word: &str) -> String {
-    let russian = |letter| match letter {
-        'a' => 'а',
-        'b' => 'в',
-        'c' => 'с',
-        'e' | 'ё' => 'е',
-        'h' => 'н',
-        'k' => 'к',
-        'm' => 'м',
-        'o' => 'о',
-        'p' => 'р',
-        't' => 'т',
-        'x' => 'х',
-        'y' => 'у',
-        other => other,
-    };
-    word.to_lowercase().chars().map(russian).collect()
 }
 
 /// Returns true if the two words differ at most in their grammatical endings.

@@ -126,11 +126,10 @@ impl Period {
             Self::Months(count) => (count, ["месяц", "месяца", "месяцев"], "month"),
             Self::Years(count) => (count, ["год", "года", "лет"], "year"),
         };
-        match (count % 100, count % 10) {
-            _ if !russian => format!("{count} {english}{}", if count == 1 { "" } else { "s" }),
-            (11..=14, _) | (_, 0 | 5..) => format!("{count} {}", forms[2]),
-            (_, 1) => format!("{count} {}", forms[0]),
-            _ => format!("{count} {}", forms[1]),
+        if russian {
+            okno_text::counted(count.into(), forms)
+        } else {
+            format!("{count} {english}{}", if count == 1 { "" } else { "s" })
         }
     }
 }

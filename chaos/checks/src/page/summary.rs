@@ -13,42 +13,29 @@ use std::fmt::Write;
 /// The width of a bar's coordinate system.
 const BAR: f64 = 400.0;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Language {
-    Russian,
-    English,
+pub use okno_text::Language;
+
+fn escaped(language: Language, text: &Text) -> Escaped<'_> {
+    Escaped(language.t(&text.ru, &text.en))
 }
 
-impl Language {
-    pub fn code(self) -> &'static str {
-        self.t("ru", "en")
-    }
-
-    fn t<'a>(self, russian: &'a str, english: &'a str) -> &'a str {
-        if self == Self::Russian { russian } else { english }
-    }
-
-    fn of(self, text: &Text) -> Escaped<'_> {
-        Escaped(self.t(&text.ru, &text.en))
-    }
-
-    /// Formats a duration, e.g. `0.04 s`, `3.4 s`, `2 min 05 s` or `4 h 00 min`.
-    pub fn time(self, ms: u64) -> String {
-        let (point, s, min, h) = (self.t(",", "."), self.t("с", "s"), self.t("мин", "min"), self.t("ч", "h"));
-        match ms {
-            0..60_000 if ms.is_multiple_of(1_000) => format!("{}\u{202f}{s}", ms / 1_000),
-            0..1_000 => format!("0{point}{:02}\u{202f}{s}", (ms / 10).max(1)),
-            1_000..60_000 => format!("{}{point}{}\u{202f}{s}", ms / 1_000, ms % 1_000 / 100),
-            60_000..3_600_000 => {
-                format!("{}\u{202f}{min} {:02}\u{202f}{s}", ms / 60_000, ms % 60_000 / 1_000)
-            }
-            _ => format!("{}\u{202f}{h} {:02}\u{202f}{min}", ms / 3_600_000, ms % 3_600_000 / 60_000),
+/// Formats a duration, e.g. `0.04 s`, `3.4 s`, `2 min 05 s` or `4 h 00 min`.
+fn duration(language: Language, ms: u64) -> String {
+    let (point, s, min, h) =
+        (language.t(",", "."), language.t("с", "s"), language.t("мин", "min"), language.t("ч", "h"));
+    match ms {
+        0..60_000 if ms.is_multiple_of(1_000) => format!("{}\u{202f}{s}", ms / 1_000),
+        0..1_000 => format!("0{point}{:02}\u{202f}{s}", (ms / 10).max(1)),
+        1_000..60_000 => format!("{}{point}{}\u{202f}{s}", ms / 1_000, ms % 1_000 / 100),
+        60_000..3_600_000 => {
+            format!("{}\u{202f}{min} {:02}\u{202f}{s}", ms / 60_000, ms % 60_000 / 1_000)
         }
+        _ => format!("{}\u{202f}{h} {:02}\u{202f}{min}", ms / 3_600_000, ms % 3_600_000 / 60_000),
     }
+}
 
-    fn measured(self, ms: Option<u64>) -> String {
-        ms.map_or_else(|| self.t("не измерено", "not measured").to_owned(), |ms| self.time(ms))
-    }
+fn measured(language: Language, ms: Option<u64>) -> String {
+    ms.map_or_else(|| language.t("не измерено", "not measured").to_owned(), |ms| duration(language, ms))
 }
 
 /// Renders the summary of the live drills among `drills`.
@@ -68,7 +55,7 @@ pub fn render(drills: &[DrillReport], l: Language) -> String {
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"/>\
          <meta name=\"color-scheme\" content=\"light dark\"/><title>{title}</title><style>{STYLE}</style></head>\
          <body><main><header class=\"{state}\"><p class=\"brand\">{title}</p><h1>{verdict}</h1>",
-        l.code()
+        l.tag()
     );
     if let Some((_, first)) = drills.first() {
         let started = first.started.replace('T', " ").replace('Z', " UTC");
@@ -122,15 +109,15 @@ fn headings(l: Language) -> [&'static str; 4] {
 /// Returns the figures in the order of [`headings`].
 fn figures(drill: &DrillReport, live: &Live, l: Language) -> [Figure; 4] {
     let limited = |ms: Option<u64>, limit: u64| Figure {
-        value: l.measured(ms),
+        value: measured(l, ms),
         limit_ms: ms.map(|_| limit),
         bad: ms.is_some_and(|ms| ms > limit),
     };
-    let downtime = if live.rehearsal { "–".to_owned() } else { l.measured(drill.downtime_ms) };
+    let downtime = if live.rehearsal { "–".to_owned() } else { measured(l, drill.downtime_ms) };
     let lost = if live.loss_measured {
         format!("{} {} {}", count(drill.lost), l.t("из", "of"), count(drill.acknowledged))
     } else {
-        l.measured(None)
+        measured(l, None)
     };
     [
         Figure { value: downtime, limit_ms: None, bad: false },
@@ -151,7 +138,7 @@ fn overview(page: &mut String, drills: &[(&DrillReport, &Live)], l: Language) {
     }
     let _ = write!(page, "<th>{}</th></tr></thead><tbody>", l.t("Итог", "Result"));
     for (drill, live) in drills {
-        let _ = write!(page, "<tr><td>{}</td>", l.of(&live.title));
+        let _ = write!(page, "<tr><td>{}</td>", escaped(l, &live.title));
         for figure in figures(drill, live, l) {
             let _ =
                 write!(page, "<td class=\"{}\">{}</td>", if figure.bad { "bad" } else { "" }, figure.value);
@@ -162,10 +149,10 @@ fn overview(page: &mut String, drills: &[(&DrillReport, &Live)], l: Language) {
 }
 
 fn section(page: &mut String, drill: &DrillReport, live: &Live, l: Language) {
-    let (state, title) = (class(drill.verdict), l.of(&live.title));
+    let (state, title) = (class(drill.verdict), escaped(l, &live.title));
     let _ = write!(page, "<section class=\"{state}\"><h2>{title} {}</h2>", badge(drill.verdict, l));
     for finding in &live.findings {
-        let _ = write!(page, "<p class=\"why\">{}</p>", l.of(finding));
+        let _ = write!(page, "<p class=\"why\">{}</p>", escaped(l, finding));
     }
     if drill.verdict != Outcome::Skipped {
         page.push_str("<dl class=\"tiles\">");
@@ -177,20 +164,20 @@ fn section(page: &mut String, drill: &DrillReport, live: &Live, l: Language) {
                     page,
                     "<dd class=\"limit\">{} {}</dd>",
                     l.t("допустимо", "allowed:"),
-                    l.time(limit)
+                    duration(l, limit)
                 );
             }
             page.push_str("</div>");
         }
         if let Some(ms) = drill.redundancy_ms {
             let name = l.t("Работа без резерва", "Time without redundancy");
-            let _ = write!(page, "<div class=\"tile\"><dt>{name}</dt><dd>{}</dd></div>", l.time(ms));
+            let _ = write!(page, "<div class=\"tile\"><dt>{name}</dt><dd>{}</dd></div>", duration(l, ms));
         }
         page.push_str("</dl>");
         steps(page, drill, live, l);
     }
     for note in &live.notes {
-        let _ = write!(page, "<p class=\"note\">{}</p>", l.of(note));
+        let _ = write!(page, "<p class=\"note\">{}</p>", escaped(l, note));
     }
     page.push_str("</section>");
 }
@@ -210,7 +197,7 @@ fn steps(page: &mut String, drill: &DrillReport, live: &Live, l: Language) {
         l.t("Что происходило", "What happened"),
         l.t("Длительность", "Duration"),
         l.t("Всё учение:", "The whole drill:"),
-        l.time(drill.took_ms)
+        duration(l, drill.took_ms)
     );
     let mut row = |time: &str, what: &dyn std::fmt::Display, lasted: &str, spans: &str| {
         let _ = write!(
@@ -224,12 +211,18 @@ fn steps(page: &mut String, drill: &DrillReport, live: &Live, l: Language) {
         let outages: String = live.outages.iter().map(|(from, to)| span("silence", *from, *to)).collect();
         let what =
             l.t("Кластер отвечает (красным отмечен простой)", "The cluster responds (downtime is red)");
-        row(&l.time(0), &what, &l.time(live.observed_ms), &(span("up", 0, live.observed_ms) + &outages));
+        row(
+            &duration(l, 0),
+            &what,
+            &duration(l, live.observed_ms),
+            &(span("up", 0, live.observed_ms) + &outages),
+        );
     }
     for step in &live.steps {
-        let lasted = step.until_ms.map(|until| l.time(until.saturating_sub(step.at_ms))).unwrap_or_default();
+        let lasted =
+            step.until_ms.map(|until| duration(l, until.saturating_sub(step.at_ms))).unwrap_or_default();
         let bar = span("step", step.at_ms, step.until_ms.unwrap_or(step.at_ms));
-        row(&l.time(step.at_ms), &l.of(&step.what), &lasted, &bar);
+        row(&duration(l, step.at_ms), &escaped(l, &step.what), &lasted, &bar);
     }
     page.push_str("</tbody></table></div>");
 }

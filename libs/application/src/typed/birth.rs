@@ -1,7 +1,8 @@
 //! Dates of birth, of which an identity document may give only the year, or the year and the month.
 
-use super::{date, date::month_by_name, normalise};
+use super::{date, normalise};
 use jiff::{ToSpan, civil::Date};
+use okno_text::month_by_name;
 use std::{fmt, str::FromStr};
 
 /// The age of majority.

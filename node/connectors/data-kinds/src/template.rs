@@ -148,15 +148,7 @@ fn rubles(kopecks: &Value) -> Result<String, minijinja::Error> {
     }
     let kopecks: i64 =
         text.trim().parse().map_err(|_| failure(format!("«{}» — не сумма", one_line(&text, 40))))?;
-    let whole = (kopecks.unsigned_abs() / 100).to_string();
-    let mut output = String::from(if kopecks < 0 { "−" } else { "" });
-    for (place, digit) in whole.chars().enumerate() {
-        if place > 0 && (whole.len() - place).is_multiple_of(3) {
-            output.push('\u{a0}');
-        }
-        output.push(digit);
-    }
-    Ok(format!("{output},{:02}\u{a0}₽", kopecks.unsigned_abs() % 100))
+    Ok(format!("{}\u{a0}₽", okno_text::written_sum(kopecks)))
 }
 
 fn digits(text: &str) -> String {

@@ -1,7 +1,7 @@
 //! Detects deadlines that will be missed at the current pace. It warns if more of an authority's cases are
 //! due by some day than can be completed by then, even if the most urgent are completed first.
 
-use super::{CitedCase, EarlyWarning, WarningKind, WarningText, WorkingTime, decimal, plural_ru, statistics};
+use super::{CitedCase, EarlyWarning, WarningKind, WarningText, WorkingTime, decimal, statistics};
 
 /// The number of past working days from which the pace is estimated. Results arrive by courier in batches, so
 /// one day is not enough.
@@ -43,7 +43,7 @@ impl Workload {
         let title = WarningText::new(
             format!(
                 "При нынешнем темпе к {day} не успеть {}: {}",
-                plural_ru(missed, ["дело", "дела", "дел"]),
+                okno_text::counted(missed, ["дело", "дела", "дел"]),
                 authority.ru
             ),
             format!("At the present pace {missed} cases will be late by {day}: {}", authority.en),

@@ -1,7 +1,7 @@
 //! Detects an officer with unusually many open drafts. A draft is a case that was opened but neither accepted
 //! nor withdrawn, so no time limit is running for its applicant.
 
-use super::{CitedCase, EarlyWarning, WarningKind, WarningText, decimal, plural_ru, statistics};
+use super::{CitedCase, EarlyWarning, WarningKind, WarningText, decimal, statistics};
 use okno_domain::directory::Directory;
 use std::collections::BTreeMap;
 
@@ -43,7 +43,10 @@ impl Drafts {
             let title = WarningText::new(
                 format!(
                     "{name}: {}",
-                    plural_ru(count, ["открытый черновик", "открытых черновика", "открытых черновиков"])
+                    okno_text::counted(
+                        count,
+                        ["открытый черновик", "открытых черновика", "открытых черновиков"]
+                    )
                 ),
                 format!("{name}: {count} open drafts"),
             );

@@ -95,17 +95,6 @@ impl EarlyWarning {
     }
 }
 
-/// Formats a count with the matching Russian plural form, e.g. `3 дела`.
-fn plural_ru(count: u64, forms: [&str; 3]) -> String {
-    let form = match (count % 10, count % 100) {
-        (_, 11..=14) => 2,
-        (1, _) => 0,
-        (2..=4, _) => 1,
-        _ => 2,
-    };
-    format!("{count} {}", forms[form])
-}
-
 /// Formats a number with one decimal place and a decimal comma.
 fn decimal(number: f64) -> String {
     format!("{number:.1}").replace('.', ",")

@@ -6,7 +6,7 @@
 //! measured today. Each run draws its own arrival rate, to reflect the uncertainty of the observed count.
 
 use super::{
-    EarlyWarning, WarningKind, WarningText, plural_ru,
+    EarlyWarning, WarningKind, WarningText,
     statistics::{self, Rng},
 };
 use okno_domain::{
@@ -241,7 +241,7 @@ impl Hall {
                 ),
             ),
         };
-        let people = plural_ru(waiting as u64, ["человек", "человека", "человек"]);
+        let people = okno_text::counted(waiting as u64, ["человек", "человека", "человек"]);
         let evidence = WarningText::new(
             format!(
                 "В очереди {people}, самое долгое ожидание — {longest} мин. За полчаса взято талонов: {came}, а {ru}. \

@@ -13,13 +13,8 @@ pub fn window<'a>(windows: &'a [Window], typed: &str) -> Option<&'a Window> {
 /// Normalizes text for comparison: removes whitespace and invisible characters, converts to uppercase, and
 /// maps Latin look-alikes to Cyrillic.
 pub fn normalize(text: &str) -> String {
-    const LATIN: &str = "ABCEHKMOPTXY";
-    const RUSSIAN: &str = "АВСЕНКМОРТХУ";
-    let russian = |letter: char| LATIN.chars().zip(RUSSIAN.chars()).find(|(latin, _)| *latin == letter);
-    let invisible =
-        |letter: &char| letter.is_whitespace() || matches!(letter, '\u{200B}'..='\u{200F}' | '\u{FEFF}');
-    let capitals = text.chars().filter(|letter| !invisible(letter)).flat_map(char::to_uppercase);
-    capitals.map(|letter| russian(letter).map_or(letter, |(_, russian)| russian)).collect()
+    let is_unseen = |letter: char| letter.is_whitespace() || okno_text::is_invisible(letter);
+    okno_text::folded(&text.replace(is_unseen, "").to_uppercase())
 }
 
 #[cfg(test)]

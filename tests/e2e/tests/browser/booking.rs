@@ -1,10 +1,6 @@
 //! Visitors book on a phone without scripts, come to the office, and meet the limits of booking.
 
-use super::{
-    centre, home, officer,
-    pictures::{Crop, save_picture},
-    site::Walk,
-};
+use super::{centre, home, officer, site::Walk};
 use crate::support::region::Region;
 use jiff::{Timestamp, ToSpan, tz::TimeZone};
 use okno_client::v1 as proto;
@@ -121,7 +117,6 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
         walk.check(css, text).await;
     }
     phone.see("#when", "10:00").await;
-    save_picture(phone, "booking-phone", Crop { left: 0, top: 0, width: 390, height: 700 }).await;
     let calendar =
         evaluate(phone, "return fetch(document.querySelector('[download]').href).then((got) => got.text())")
             .await;
@@ -155,7 +150,6 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     clerk.keys(key::F8).await;
     clerk.see("#strip [data-key=F2]", "").await;
     hall.enrol(&cluster, &second, "kiosk", "hall-tikhaya").await;
-    save_picture(&hall, "kiosk", Crop { left: 0, top: 0, width: 1280, height: 820 }).await;
     hall.click("a[href='/kiosk/status']").await;
     scan(&hall, "number", &case.number).await;
     scan(&hall, "code", &case.receipt_code).await;

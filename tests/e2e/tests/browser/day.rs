@@ -1,23 +1,12 @@
 //! Tests a day at the centre: a ticket from the kiosk, documents accepted while the leader dies, the receipt,
 //! and the result handed out.
-//!
-//! The test also takes the screenshots for the clerks' manual.
 
-use super::{
-    centre, home, officer,
-    pictures::{Crop, save_picture},
-    reception::fill_application,
-};
+use super::{centre, home, officer, reception::fill_application};
 use okno_e2e::{
     browser::{Browser, key},
     people,
 };
 use std::time::Instant;
-
-/// The upper part of a page, as wide as the window.
-const fn upper(height: usize) -> Crop {
-    Crop { left: 0, top: 0, width: 1280, height }
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn from_the_kiosk_to_handing_out() {
@@ -28,7 +17,6 @@ async fn from_the_kiosk_to_handing_out() {
     let hall_home = home(&cluster, other);
     hall.go(&format!("{hall_home}/sign-in")).await;
     hall.see("[name=password]", "").await;
-    save_picture(&hall, "sign-in", Crop { left: 390, top: 40, width: 500, height: 480 }).await;
 
     // A visitor takes a ticket, with a finger on the screen.
     hall.enrol(&cluster, &hall_home, "kiosk", "hall-tikhaya").await;
@@ -56,7 +44,6 @@ async fn from_the_kiosk_to_handing_out() {
     clerk.keys(key::F8).await;
     clerk.see("#strip [data-key=F2]", "").await;
     clerk.see("#tickets th", &number).await;
-    save_picture(&clerk, "call", upper(385)).await;
     clerk.keys(key::F2).await;
     clerk.see("#strip .ticket[data-state=called]", &number).await;
     hall.see(".calls .called .ticket", &number).await;
@@ -74,7 +61,6 @@ async fn from_the_kiosk_to_handing_out() {
     clerk.fill("birth_date", "1.2.90").await;
     clerk.see("#known", "ещё не приходили").await;
     clerk.is_accessible().await;
-    save_picture(&clerk, "applicant", upper(640)).await;
     cluster.kill(leader);
     let killed = Instant::now();
     clerk.fill("phone", "8 900 000-00-00").await;
@@ -83,7 +69,6 @@ async fn from_the_kiosk_to_handing_out() {
     println!("the leader died while she typed; the next step came within {:?}", killed.elapsed());
     // The notice about the missing leader clears soon. The one about the lost node stays, but blocks nothing.
     clerk.see("#notices p:only-child", "Нет связи с сервером").await;
-    save_picture(&clerk, "trouble", upper(150)).await;
     cluster.start_node(leader);
     cluster.wait_ready().await;
     clerk.is_accessible().await;
@@ -98,7 +83,6 @@ async fn from_the_kiosk_to_handing_out() {
     let (case, code) = (clerk.text("#case-number").await, clerk.text("#receipt-code").await);
     clerk.is_accessible().await;
     clerk.see_not("#notices p").await;
-    save_picture(&clerk, "receipt", upper(520)).await;
     clerk.count_prints().await;
     clerk.keys(key::F9).await;
     clerk.has_printed(1).await;
@@ -133,7 +117,6 @@ async fn from_the_kiosk_to_handing_out() {
     clerk.press("Образцова Анна").await;
     clerk.press("Личность проверена").await;
     clerk.is_accessible().await;
-    save_picture(&clerk, "handing-out", upper(690)).await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("article.receipt h1", "Расписка о выдаче").await;
     clerk.has_printed(2).await;

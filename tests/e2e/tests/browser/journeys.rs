@@ -1,10 +1,7 @@
 //! Follows an overdue case from the head's list, past stray clicks, to a representative who collects it. It also
 //! checks the layout of the case's page, the menus and the error pages.
 
-use super::{
-    centre_with, home,
-    pictures::{Crop, save_picture},
-};
+use super::{centre_with, home};
 use jiff::ToSpan;
 use okno_client::v1::{self as proto, CaseState};
 use okno_e2e::{
@@ -66,7 +63,6 @@ async fn check_layout(browser: &Browser) {
         return scrollY === 0 && ['#applicants', '#history li', '#next-step', '[data-tabs]'].every(inView)
             && filled.map((one) => one.id).join() === 'next-step'";
     browser.until("one primary button, with the parties, history and tabs in view", script, Vec::new()).await;
-    save_picture(browser, "case", Crop { left: 0, top: 0, width: 1280, height: 820 }).await;
     browser.tab("Бланки").await;
     browser.client.refresh().await.expect("the page");
     browser.see("#prints", "").await;

@@ -1,12 +1,7 @@
 //! The WAN link breaks in the middle of a reception and is back two hours later (R-R8, R-R10). Each test plays this
 //! scene with other failures. As root, the office server runs in a network namespace.
 
-use super::{
-    home,
-    pictures::{Crop, save_picture},
-    reception::fill_application,
-    scans::scan_in_reception,
-};
+use super::{home, reception::fill_application, scans::scan_in_reception};
 use okno_client::v1::{self as proto, AccountKind, advance_case_request::Step};
 use okno_e2e::{
     accounts,
@@ -245,7 +240,6 @@ impl Scene {
     async fn check_unavailable(&self, number: &str) {
         let clerk = &self.clerk;
         clerk.is_accessible().await;
-        save_picture(clerk, "alone", Crop { left: 0, top: 0, width: 1280, height: 286 }).await;
         clerk.press("Открыть дело").await;
         clerk.see("h1", number).await;
         clerk.see("#history .waits", "неполная").await;

@@ -1,10 +1,7 @@
 //! Reports in a browser (R-P1 to R-P4): each as chart and table, opened down to a case, on a telephone and in the dark, and its files
 //! as LibreOffice reads them. `OKNO_SHOTS` names a folder for pictures of the pages.
 
-use super::{
-    centre_with, home,
-    pictures::{Crop, save_picture},
-};
+use super::{centre_with, home};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use fantoccini::wd::WebDriverCompatibleCommand;
 use jiff::{ToSpan, civil::Date, tz::Offset};
@@ -185,7 +182,6 @@ async fn work(cluster: &Cluster, today: Date) {
 async fn down_to_a_case(browser: &Browser, home: &str) {
     browser.go(&format!("{home}/head/reports/cases")).await;
     browser.see("table.report tfoot", "Всего\t17\t8\t0\t1\t").await;
-    save_picture(browser, "report", Crop { left: 0, top: 165, width: 1280, height: 830 }).await;
     browser.click(".lying li a").await;
     browser.see(".filters", "Услуга").await;
     browser.see("table.report tbody", "Липова Вера Примеровна\t5\t").await;

@@ -1,9 +1,6 @@
 //! A visitor walks the public site on a phone without scripts, in the usual version and in the one for poor sight.
 
-use super::{
-    centre_with, home,
-    pictures::{Crop, save_picture},
-};
+use super::{centre_with, home};
 use okno_client::v1 as proto;
 use okno_e2e::{
     browser::{Browser, key},
@@ -145,7 +142,6 @@ async fn a_visitor_reads_the_site_on_a_phone_without_scripts() {
     let (staff, public) = (home(&cluster, 1), home(&cluster, 2));
     let walk = Walk::begin(&format!("{staff}/public")).await;
     let phone = &walk.phone;
-    save_picture(phone, "site", Crop { left: 0, top: 0, width: 1280, height: 800 }).await;
     phone.go(&format!("{staff}/sign-in")).await;
     phone.see(".wordmark", "МФЦ Вымышленной области").await;
     phone.click("#to-site").await;
@@ -157,7 +153,6 @@ async fn a_visitor_reads_the_site_on_a_phone_without_scripts() {
     phone
         .until("the emblem", "return document.querySelector('.wordmark img').naturalWidth > 0", Vec::new())
         .await;
-    save_picture(phone, "site-phone", Crop { left: 0, top: 0, width: 390, height: 700 }).await;
     walk.every_page(&case).await;
 
     phone.click(".wordmark").await;

@@ -46,7 +46,7 @@ pub(super) fn action(action: Action, language: Language) -> v1::GrantAction {
     let (russian, english) = action.description();
     v1::GrantAction {
         name: action.name().to_owned(),
-        description: language.pick(russian, english).to_owned(),
+        description: language.t(russian, english).to_owned(),
         kinds: action.kinds().iter().map(|kind| kind.name().to_owned()).collect(),
     }
 }

@@ -51,11 +51,17 @@ pub(super) async fn list(
     let work = move |inquiry: &mut Inquiry| {
         let principal = inquiry.principal(required("principal", message.principal.trim())?)?;
         let actions = vec![Action::Read, Action::Changed, Action::Exported];
-        let mut cases = BTreeMap::new();
+        let (mut cases, mut caseless) = (BTreeMap::new(), false);
         inquiry.scan(&Filter { principal, actions, time_ms, ..Filter::default() }, |record| {
             add(&mut cases, &record);
+            let shown =
+                [Disclosure::Person, Disclosure::Caseless].map(|one| describe::discloses(&record.event, one));
+            caseless |= record.event.cases.is_empty() && shown.contains(&true);
             if cases.len() < CASES_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
+        inquiry.notices.extend(caseless.then_some(inquiry.language.t(
+"В списке может не быть людей из просмотренных жалоб, реестров, черновиков и других записей без дела. Найдите эти просмотры в журнале.",
+"The list may lack the people in viewed complaints, registers, drafts and other records without a case. Find those reads in the trail.")));
         inquiry.partial |= cases.len() >= CASES_MAX;
         let mut rest = cases.iter().filter(|(id, _)| after.is_none_or(|after| **id > after));
         let (mut people, mut last) = (Vec::<v1::AffectedPerson>::new(), None);
@@ -97,13 +103,13 @@ impl Inquiry {
         let mut rows = Vec::new();
         for party in case.applicants() {
             let role = match roles.iter().find(|role| role.code == party.role()) {
-                Some(role) if !role.name.en.is_empty() => language.pick(&role.name.ru, &role.name.en),
+                Some(role) if !role.name.en.is_empty() => language.t(&role.name.ru, &role.name.en),
                 Some(role) => role.name.ru.as_str(),
-                None => language.pick("заявитель", "applicant"),
+                None => language.t("заявитель", "applicant"),
             };
             if let Applicant::AuthorisedRepresentative(representative) = party {
                 rows.push(row(&representative.principal, role));
-                rows.push(row(party, language.pick("представитель", "representative")));
+                rows.push(row(party, language.t("представитель", "representative")));
             } else {
                 rows.push(row(party, role));
             }

@@ -11,7 +11,7 @@ impl Inquiry {
     pub(super) fn principal(&mut self, text: &str) -> Result<Option<String>, Failure> {
         let Some(principal) = self.backend.audit_principal(text)? else { return Ok(None) };
         if !self.is_known(&principal)? {
-            self.notices.push(self.language.pick(
+            self.notices.push(self.language.t(
                 "Такая учётная запись не найдена, поэтому пустой ответ ничего не доказывает. Проверьте написание. \
                  Удалённого сотрудника ищите по имени для входа.",
                 "No such account was found, so an empty answer proves nothing. Check the spelling. \

@@ -95,7 +95,7 @@ const VALUES: Texts = &[
 
 fn text(texts: Texts, key: &str, language: Language) -> Option<&'static str> {
     let found = texts.iter().find(|(keys, ..)| keys.split(' ').any(|own| own == key));
-    found.map(|(_, russian, english)| language.pick(russian, english))
+    found.map(|(_, russian, english)| language.t(russian, english))
 }
 
 /// Returns true if the event's method discloses this much.
@@ -146,7 +146,7 @@ pub fn name(principal: &str, directory: &Directory) -> String {
 
 pub fn record(event: &Event, directory: &Directory, language: Language) -> String {
     let (action, subject) = (event.action(), subject(event));
-    let what = Method::find(&event.method).map(|Method { description: (ru, en), .. }| language.pick(ru, en));
+    let what = Method::find(&event.method).map(|Method { description: (ru, en), .. }| language.t(ru, en));
     let what = what.or_else(|| text(ACTIONS, action.name(), language));
     let mut words = subject.split(' ');
     let mut parts = vec![what.unwrap_or_default().to_owned()];
@@ -154,13 +154,13 @@ pub fn record(event: &Event, directory: &Directory, language: Language) -> Strin
         let mut reason = words.next().unwrap_or_default();
         if reason == SUPPRESSED {
             let label =
-                language.pick("Повторных отказов без отдельной записи", "Further refusals without a record");
+                language.t("Повторных отказов без отдельной записи", "Further refusals without a record");
             parts = vec![format!("{label}: {}", words.next().unwrap_or_default())];
             reason = words.next().unwrap_or_default();
         }
         let reason = text(REASONS, reason, language).unwrap_or(reason);
         if !reason.is_empty() {
-            parts.push(format!("{}: {reason}", language.pick("отказано", "refused")));
+            parts.push(format!("{}: {reason}", language.t("отказано", "refused")));
         }
     }
     if action != Action::SignIn && action != Action::SignOut {

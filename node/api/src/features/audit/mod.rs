@@ -202,14 +202,14 @@ impl Inquiry {
         });
         let mut warnings: Vec<_> = self.notices.iter().map(|text| (*text).to_owned()).chain(behind).collect();
         if !self.backend.trail.unreadable().is_ok_and(|problems| problems.is_empty()) {
-            let text = self.language.pick(
+            let text = self.language.t(
                 "Часть журнала или его архив не читается: ответ может быть неполным. Сообщите инженеру.",
                 "A part of the trail or its archive cannot be read, so the answer may be incomplete. Tell the engineer.",
             );
             warnings.push(text.to_owned());
         }
         if self.partial {
-            let text = self.language.pick(
+            let text = self.language.t(
                 "Ответ неполный: данных слишком много. Сократите период или уточните условия.",
                 "The answer is incomplete because there is too much data. Shorten the period or narrow the conditions.",
             );
@@ -225,7 +225,7 @@ impl Inquiry {
         mut visit: impl FnMut(Record) -> ControlFlow<()>,
     ) -> Result<(), Failure> {
         // Two adjacent days in the wrong order give equal ends, because the end is not included.
-        let reversed = self.language.pick(
+        let reversed = self.language.t(
             "Конец периода раньше начала: поменяйте даты местами.",
             "The period ends before it begins: swap the dates.",
         );

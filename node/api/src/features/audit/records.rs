@@ -152,7 +152,7 @@ impl Inquiry {
             }
         }
         if cases.is_empty() {
-            self.notices.push(self.language.pick(
+            self.notices.push(self.language.t(
                 "Дела такого человека не найдены. Сверьте номер; имя вводите начиная с фамилии.",
                 "No case of such a person was found. Check the number, or type the last name first.",
             ));

@@ -194,7 +194,7 @@ impl Inquiry {
                 day: date.to_string(),
                 count: u32::try_from(count).unwrap_or(u32::MAX),
                 cases,
-                description: self.language.pick(russian, english).to_owned(),
+                description: self.language.t(russian, english).to_owned(),
             };
             (pattern, activity)
         };

@@ -311,7 +311,7 @@ pub fn stats(head: &ChannelHead, language: Language) -> v1::ChannelFigures {
     let title = &head.settings.title;
     v1::ChannelFigures {
         channel: head.code.clone(),
-        title: language.pick(&title.ru, &title.en).to_owned(),
+        title: language.t(&title.ru, &title.en).to_owned(),
         mode: mode(root.mode).into(),
         mode_reason: root.mode_reason.clone(),
         mode_since: (root.mode_since_ms > 0).then(|| timestamp(root.mode_since_ms)).flatten(),

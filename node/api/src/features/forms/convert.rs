@@ -61,7 +61,7 @@ pub fn summary(form: Form, service: &str, versions: &[Version], language: Langua
     v1::FormSummary {
         form: form.code().to_owned(),
         service: service.to_owned(),
-        name: language.pick(russian, english).to_owned(),
+        name: language.t(russian, english).to_owned(),
         last: versions.last().map(version),
     }
 }

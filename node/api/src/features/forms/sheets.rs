@@ -67,13 +67,7 @@ fn term(term: Term) -> String {
         DayKind::Working => ["рабочий день", "рабочих дня", "рабочих дней"],
         DayKind::Calendar => ["календарный день", "календарных дня", "календарных дней"],
     };
-    let form = match (term.days % 100, term.days % 10) {
-        (11..=14, _) => 2,
-        (_, 1) => 0,
-        (_, 2..=4) => 1,
-        _ => 2,
-    };
-    format!("{} {}", term.days, units[form])
+    okno_text::counted(term.days.into(), units)
 }
 
 /// Returns a service's details. A service that is no longer in the catalogue is shown by its code.

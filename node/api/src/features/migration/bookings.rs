@@ -39,7 +39,7 @@ pub(super) async fn check(
     }
     let hindrance = as_caller(backend, context, &this, |domain| Ok(queue.hindrance(&booking, domain)))?;
     let remark = hindrance.map(|_| {
-        context.language.pick(
+        context.language.t(
             "В это время офис закрыт, или услугу не обслуживает ни одно окно",
             "The office is closed at that time, or no window serves the service",
         )

@@ -83,7 +83,7 @@ pub(super) async fn check(
     }
     let tombstone = backend.query.snapshot().and_then(|snapshot| snapshot.tombstone(&this));
     if tombstone.map_err(|error| backend.storage_failure(error))?.is_some() {
-        let remark = language.pick(
+        let remark = language.t(
             "Дело уже переносилось, и его данные уничтожены",
             "The case was imported before, and has been erased",
         );
@@ -107,7 +107,7 @@ pub(super) async fn check(
             Event::Opened(opened) => created.warnings = opened.warnings,
             Event::Imported(imported) if matches!(&imported.life, Lifecycle::Suspended(pause) if pause.reason.is_empty()) =>
             {
-                let remark = language.pick(
+                let remark = language.t(
                     "Причины нет среди оснований услуги: дело приостановлено без основания",
                     "The reason is none of the service's: the case is suspended without one",
                 );
@@ -128,7 +128,7 @@ fn unchanged(case: &Case, old: &OldCase, language: Language) -> v1::ImportOutcom
         first.into_iter().chain(root.due.as_ref().map(|due| (case.state(), due))).any(|(state, due)| {
             state == old.state && old.deadline.is_none_or(|day| day == due.deadlines.ready.date)
         });
-    let remark = language.pick(
+    let remark = language.t(
         "Дело уже есть, но с другим офисом, заявителем, состоянием или сроком. Оно не изменено",
         "The case exists with another office, applicant, state or deadline. It was not changed",
     );

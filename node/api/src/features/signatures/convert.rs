@@ -58,7 +58,7 @@ pub fn check(check: &Check, language: Language) -> (v1::SignatureCheck, Option<v
         }
         Check::Invalid(fault) => {
             let (name, russian, english) = fault.labels();
-            let (fault, why) = (name.to_owned(), language.pick(russian, english).to_owned());
+            let (fault, why) = (name.to_owned(), language.t(russian, english).to_owned());
             (v1::SignatureCheck::Invalid, Some(v1::SignatureFinding { fault, why, ..Default::default() }))
         }
     }
@@ -183,7 +183,7 @@ impl NamedCase<'_> {
                 let labels = self.decision(number).map(|record| decision_label(&record.step));
                 (
                     ("Решение", "Decision"),
-                    labels.map(|(russian, english)| language.pick(russian, english).to_owned()),
+                    labels.map(|(russian, english)| language.t(russian, english).to_owned()),
                 )
             }
             Subject::Request(number) => (
@@ -195,7 +195,7 @@ impl NamedCase<'_> {
             }
             Subject::Document(number) => (("Документ", "Document"), document(number)),
         };
-        format!("{} № {}: {}", language.pick(russian, english), subject.parts().1, about.unwrap_or_default())
+        format!("{} № {}: {}", language.t(russian, english), subject.parts().1, about.unwrap_or_default())
     }
 
     pub fn signature(&self, signing: &Signing, stamp: &Stamp, language: Language) -> v1::CaseSignature {

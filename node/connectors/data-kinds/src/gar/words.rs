@@ -67,8 +67,11 @@ pub(super) fn is_number(word: &str) -> bool {
 }
 
 fn letter(c: char) -> char {
-    let alike = "ёabcehkmoptxy\\".chars().zip("еавсенкмортху/".chars());
-    alike.into_iter().find(|(typed, _)| *typed == c).map_or(c, |(_, meant)| meant)
+    match c {
+        'ё' => 'е',
+        '\\' => '/',
+        other => okno_text::lower_look_alike(other),
+    }
 }
 
 /// Splits `д5к2` into `д`, `5`, `к`, `2`, and keeps `5а` and `5/1`.

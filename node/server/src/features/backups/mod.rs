@@ -83,7 +83,7 @@ fn in_russian(error: &BackupError) -> String {
 fn failure(error: &BackupError, language: Language) -> Failure {
     let (russian, english) = (in_russian(error), error.to_string());
     let not_applied =
-        |reason| Failure::not_applied(reason, Duration::from_secs(5), language.pick(&russian, &english));
+        |reason| Failure::not_applied(reason, Duration::from_secs(5), language.t(&russian, &english));
     match error {
         BackupError::Busy { .. } => not_applied("BACKUP_BUSY"),
         BackupError::Stopped => not_applied("NODE_CLOSED"),

@@ -75,14 +75,7 @@ pub fn latin(text: &str) -> String {
 /// Normalises a ticket prefix: converts it to uppercase and replaces Latin letters with their Cyrillic
 /// lookalikes.
 pub fn letter(text: &str) -> String {
-    const LATIN: &str = "ABCEHKMOPTXY";
-    const RUSSIAN: &str = "АВСЕНКМОРТХУ";
-    let russian = |letter: char| LATIN.chars().zip(RUSSIAN.chars()).find(|(latin, _)| *latin == letter);
-    text.trim()
-        .to_uppercase()
-        .chars()
-        .map(|letter| russian(letter).map_or(letter, |(_, russian)| russian))
-        .collect()
+    okno_text::folded(&text.trim().to_uppercase())
 }
 
 /// Returns true if `text` contains every word of `typed`, in any order. It ignores case and treats `ё` as

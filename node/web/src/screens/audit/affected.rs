@@ -1,8 +1,8 @@
 //! Lists the people whose data an account reached, for the notice after a leak.
 
 use super::{
-    DOWNLOAD, PAGE, case_label, case_links, csv, csv_file, enter, frame, period, period_fields,
-    principal_field, result_or_refusal, warnings,
+    DOWNLOAD, PAGE, case_label, case_links, csv_file, enter, frame, period, period_fields, principal_field,
+    result_or_refusal, warnings,
 };
 use crate::{
     error::PageResult,
@@ -16,6 +16,7 @@ use crate::{
 use axum::{extract::Query, response::Response};
 use maud::{Markup, html};
 use okno_client::v1;
+use okno_tables::write::Csv;
 
 fn request(l: Language, form: &FormPairs, offset: i32) -> PageResult<v1::ListAffectedPeopleRequest> {
     let (principal, page_token) = (form.get("principal"), form.get("page"));
@@ -88,13 +89,13 @@ async fn found(signed: &SignedIn, query: &FormPairs, offset: i32) -> PageResult<
 pub(super) async fn download(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Response> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let mut request = v1::ListAffectedPeopleRequest { page_size: DOWNLOAD.0, ..request(l, &query, offset)? };
-    let (mut rows, mut warnings) = (vec![csv::row(headings(l))], Vec::new());
+    let (mut rows, mut warnings) = (vec![Csv::Sheet.row(headings(l))], Vec::new());
     for _ in 0..DOWNLOAD.1 {
         let page = signed.call(request.clone()).await?;
         rows.extend(page.people.iter().map(|one| {
             let case = one.case.as_ref().map(|case| case_label(l, case)).unwrap_or_default();
             let [first, last] = [&one.first_at, &one.last_at].map(|at| time::moment(at.as_ref(), offset));
-            csv::row([one.name.as_str(), &one.role, &one.contact, &case, reach(l, one), &first, &last])
+            Csv::Sheet.row([one.name.as_str(), &one.role, &one.contact, &case, reach(l, one), &first, &last])
         }));
         warnings.extend(page.warnings);
         request.page_token = page.next_page_token;

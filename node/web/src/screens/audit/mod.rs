@@ -6,7 +6,7 @@ mod records;
 mod rights;
 mod unusual;
 
-use super::{head::csv, registers::FormPairs, url_with};
+use super::{registers::FormPairs, url_with};
 use crate::{
     error::{PageError, PageResult},
     routing::{get, get_post, post},
@@ -26,6 +26,7 @@ use http::header;
 use jiff::{civil::Date, tz::Offset};
 use maud::{Markup, html};
 use okno_client::v1;
+use okno_tables::write::Csv;
 use std::sync::Arc;
 
 /// The roles that may read the audit trail.
@@ -200,13 +201,13 @@ fn csv_file(
     warnings.dedup();
     let too_long = l.t("Файл неполный: сократите период.", "The file is incomplete: shorten the period.");
     rows.extend(
-        warnings.iter().map(String::as_str).chain(cut.then_some(too_long)).map(|text| csv::row([text])),
+        warnings.iter().map(String::as_str).chain(cut.then_some(too_long)).map(|text| Csv::Sheet.row([text])),
     );
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),
         (header::CONTENT_DISPOSITION, format!("attachment; filename=\"okno-{name}.csv\"")),
     ];
-    (headers, csv::file(rows)).into_response()
+    (headers, Csv::Sheet.file(rows)).into_response()
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 //! number never appears in a URL.
 
 use super::{
-    CASES_SHOWN, DOWNLOAD, PAGE, caller, caller_link, case_label, case_links, csv, csv_file, enter, frame,
-    input, period, period_fields, principal_field, result_or_refusal, warnings,
+    CASES_SHOWN, DOWNLOAD, PAGE, caller, caller_link, case_label, case_links, csv_file, enter, frame, input,
+    period, period_fields, principal_field, result_or_refusal, warnings,
 };
 use crate::{
     error::{PageError, PageResult},
@@ -18,6 +18,7 @@ use crate::{
 use axum::{Form, extract::Query, response::Response};
 use maud::{Markup, html};
 use okno_client::v1;
+use okno_tables::write::Csv;
 
 const FIELDS: [&str; 6] = ["case", "person", "principal", "action", "from", "to"];
 const ACTIONS: [(&str, &str, &str); 8] = [
@@ -124,11 +125,11 @@ pub(super) async fn download(signed: SignedIn, Form(form): Form<FormPairs>) -> P
         "Когда;Кто;Учётная запись;Что;Дела;Адрес;Сервер офиса;Запись",
         "When;Who;Account;What;Cases;Address;Office server;Record",
     );
-    let (mut rows, mut warnings) = (vec![csv::row(head.split(';'))], Vec::new());
+    let (mut rows, mut warnings) = (vec![Csv::Sheet.row(head.split(';'))], Vec::new());
     for _ in 0..DOWNLOAD.1 {
         let page = signed.call(request.clone()).await?;
         rows.extend(page.records.iter().map(|one| {
-            csv::row([
+            Csv::Sheet.row([
                 moment(one, offset),
                 caller(l, &one.principal, &one.principal_name),
                 one.principal.clone(),

@@ -1,6 +1,6 @@
 //! The report of all rights, and the accounts that nobody uses.
 
-use super::{PAGE, caller, caller_link, csv, csv_file, enter, frame, input, result_or_refusal, whole_number};
+use super::{PAGE, caller, caller_link, csv_file, enter, frame, input, result_or_refusal, whole_number};
 use crate::{
     error::PageResult,
     screens::{
@@ -18,6 +18,7 @@ use crate::{
 use axum::{extract::Query, response::Response};
 use maud::{Markup, html};
 use okno_client::v1;
+use okno_tables::write::Csv;
 
 /// The number of days after which an account counts as unused, unless another is typed.
 const UNUSED_DAYS: u32 = 45;
@@ -115,10 +116,10 @@ pub(super) async fn download(signed: SignedIn, Query(query): Query<FormPairs>) -
     let days = whole_number(l, &query, "days", 0)?;
     let holders: Vec<v1::HolderRights> =
         every!(signed.call, ListRightsRequest { unused_days: days }, holders);
-    let mut rows = vec![csv::row(headings(l).chain([l.t("Учётная запись", "Id")]))];
+    let mut rows = vec![Csv::Sheet.row(headings(l).chain([l.t("Учётная запись", "Id")]))];
     rows.extend(holders.iter().map(|one| {
         let name = caller(l, &one.principal, &one.name);
-        csv::row([name].into_iter().chain(cells(l, one, offset)).chain([one.principal.clone()]))
+        Csv::Sheet.row([name].into_iter().chain(cells(l, one, offset)).chain([one.principal.clone()]))
     }));
     Ok(csv_file(l, "rights", rows, Vec::new(), false))
 }

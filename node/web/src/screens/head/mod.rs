@@ -3,7 +3,6 @@
 
 mod chart;
 mod consultations;
-pub(super) mod csv;
 mod deadlines;
 mod early_warnings;
 mod network;

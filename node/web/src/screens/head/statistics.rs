@@ -3,7 +3,7 @@
 use super::{
     StatsQuery,
     chart::{self, Bar},
-    csv, frame, office,
+    frame, office,
     period::{self, Period},
 };
 use crate::{
@@ -27,6 +27,7 @@ use http::{StatusCode, header};
 use jiff::civil::Date;
 use maud::{Markup, html};
 use okno_client::v1::{self, QueueTally};
+use okno_tables::write::Csv;
 use std::collections::BTreeMap;
 
 /// A statistics column: its title and unit in both languages, and the function that formats its value.
@@ -287,17 +288,16 @@ pub async fn download(signed: SignedIn, Query(query): Query<StatsQuery>) -> Page
         let place = [&office.name, &from, &to, part, name].map(str::to_owned);
         // Leave missing values empty, because Excel cannot sum a dash.
         let values = COLUMNS.iter().map(|column| (column.value)(Language::Russian, tally).replace('—', ""));
-        csv::row(place.into_iter().chain(values))
+        Csv::Sheet.row(place.into_iter().chain(values))
     };
-    let head = csv::row(titles.into_iter().chain(COLUMNS.iter().map(|column| column.title(l))));
+    let head = Csv::Sheet.row(titles.into_iter().chain(COLUMNS.iter().map(|column| column.title(l))));
     let all = row(l.t("Всего", "All"), "", &statistics.all);
     let breakdowns = statistics
         .breakdowns
         .iter()
         .flat_map(|(part, rows)| rows.iter().map(move |(name, tally)| (*part, name, tally)));
-    let text = csv::file(
-        [head, all].into_iter().chain(breakdowns.map(|(part, name, tally)| row(part, name, tally))),
-    );
+    let text = Csv::Sheet
+        .file([head, all].into_iter().chain(breakdowns.map(|(part, name, tally)| row(part, name, tally))));
     let name = format!("okno-{}-{}-{}.csv", office.code, statistics.period.from, statistics.period.to);
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),

@@ -204,8 +204,9 @@ fn plural(l: Language, count: u64, russian: [&str; 3], english: &str) -> String 
 
 fn pending_text(l: Language, count: u64) -> String {
     match l {
-        Language::Russian if count % 10 == 1 && count % 100 != 11 => format!("ждёт отправки: {count}"),
-        Language::Russian => format!("ждут отправки: {count}"),
+        Language::Russian => {
+            format!("{} отправки: {count}", okno_text::plural(count, ["ждёт", "ждут", "ждут"]))
+        }
         Language::English => format!("{} to send", plural(l, count, [""; 3], "thing")),
     }
 }

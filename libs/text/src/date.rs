@@ -74,7 +74,8 @@ fn number(text: &str, longest: usize) -> Option<i16> {
     digits.then(|| text.parse().ok()).flatten()
 }
 
-pub(super) fn month_by_name(text: &str) -> Option<i16> {
+/// Returns the number of the month whose Russian or English name begins like this lower-case text.
+pub fn month_by_name(text: &str) -> Option<i16> {
     let text = if text == "мая" { "май" } else { text };
     let is = |(russian, english): &(&str, &str)| text.starts_with(russian) || text.starts_with(english);
     MONTHS.iter().position(is).and_then(|month| i16::try_from(month + 1).ok())

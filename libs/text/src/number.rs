@@ -65,3 +65,16 @@ pub fn money(text: &str) -> Option<String> {
 pub fn kopecks(text: &str) -> Option<u64> {
     money(text)?.replace('.', "").parse().ok()
 }
+
+/// Writes kopecks as roubles with no-break spaces: 130,000 becomes `1 300,00`.
+pub fn written_sum(kopecks: i64) -> String {
+    let whole = (kopecks / 100).unsigned_abs().to_string();
+    let mut text = String::from(if kopecks < 0 { "−" } else { "" });
+    for (place, digit) in whole.chars().enumerate() {
+        if place > 0 && (whole.len() - place).is_multiple_of(3) {
+            text.push('\u{A0}');
+        }
+        text.push(digit);
+    }
+    format!("{text},{:02}", (kopecks % 100).unsigned_abs())
+}

@@ -1,0 +1,8 @@
+//! Russian text as people type and read it: languages, plurals, look-alike letters, money and dates.
+
+mod date;
+mod language;
+mod letters;
+mod number;
+
+pub use self::{date::*, language::*, letters::*, number::*};
