@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn the_product_accepts_the_generated_module() {
         let file = okno_domain::catalogue::SourceFile::new("register.toml", module("rosreestr.rights"));
-        let read = okno_domain::channel::files::read(&file);
+        let read = okno_domain::module_file::read(&file);
         assert!(read.is_ok(), "{read:?}");
     }
 }

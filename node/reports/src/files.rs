@@ -46,11 +46,9 @@ pub fn write(
             "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
             sheet.xlsx().map_err(|error| error.to_string()),
         ),
-        Format::Csv | Format::PlainCsv => (
-            "csv",
-            "text/csv; charset=utf-8",
-            sheet.csv(format == Format::PlainCsv).map_err(|error| error.to_string()),
-        ),
+        Format::Csv | Format::PlainCsv => {
+            ("csv", "text/csv; charset=utf-8", Ok(sheet.csv(format == Format::PlainCsv)))
+        }
     };
     let name = format!("{}_{}_{}.{ending}", request.report.code, request.period.from, request.period.to);
     Ok(File { name, media_type, content: content.map_err(Error::File)? })

@@ -15,7 +15,7 @@ use okno_domain::{
     complaint,
     directory::{self, Directory, Office},
     entity::{Entity, EntityRef, Kind, Principal},
-    erasure::redact,
+    redact,
     registry::AnyEvent,
     time::{local_hour_ms, plus_days},
 };

@@ -9,8 +9,9 @@ use okno_domain::{
     catalogue::{
         Catalogue, Command, GroupSpec, Process, Reply, RequestSpec, SendOrder, SourceFile, Text, Wait, check,
     },
-    channel::{Order, files},
+    channel::Order,
     entity::{Entity, Refusal},
+    module_file,
 };
 use std::{fs, path::Path, sync::Arc};
 
@@ -23,7 +24,7 @@ fn documented() -> String {
 
 #[test]
 fn the_documented_file_is_good() {
-    let module = files::read(&SourceFile::new("egrn.toml", documented())).expect("as documented");
+    let module = module_file::read(&SourceFile::new("egrn.toml", documented())).expect("as documented");
     assert_eq!((module.code.as_str(), module.settings.order), ("egrn", Order::Key));
     assert_eq!(module.settings.rate.map(|rate| (rate.messages, rate.burst)), Some((10, 20)));
     assert_eq!(module.settings.breaker.map(|breaker| breaker.failures), Some(5));
@@ -39,7 +40,7 @@ fn the_documented_file_is_good() {
 fn omitted_settings_use_defaults_and_the_breaker_is_optional() {
     let least =
         "format = 1\n[channel]\ncode = \"a\"\ntitle = { ru = \"А\", en = \"A\" }\nconnectors = [\"one\"]\n";
-    let module = files::read(&SourceFile::new("a.toml", least)).expect("enough");
+    let module = module_file::read(&SourceFile::new("a.toml", least)).expect("enough");
     assert_eq!(
         (module.settings.parallel, module.settings.ack_ms, module.settings.work_ms),
         (64, 5_000, 300_000)
@@ -48,7 +49,7 @@ fn omitted_settings_use_defaults_and_the_breaker_is_optional() {
         module.settings.rate.is_none() && module.settings.breaker.is_some() && module.processes.is_empty()
     );
     let without = format!("{least}[channel.breaker]\nfailures = 0\n");
-    assert!(files::read(&SourceFile::new("a.toml", without)).expect("good").settings.breaker.is_none());
+    assert!(module_file::read(&SourceFile::new("a.toml", without)).expect("good").settings.breaker.is_none());
 }
 
 #[test]
@@ -56,7 +57,7 @@ fn errors_are_reported_with_their_location() {
     let wrong = |from: &str, to: &str| {
         let text = documented().replacen(from, to, 1);
         assert_ne!(text, documented(), "{from} stands there");
-        let problems = files::read(&SourceFile::new("egrn.toml", text)).expect_err("it is wrong");
+        let problems = module_file::read(&SourceFile::new("egrn.toml", text)).expect_err("it is wrong");
         problems.into_iter().map(|problem| problem.to_string()).collect::<Vec<_>>().join("\n")
     };
     assert_eq!(
@@ -73,8 +74,8 @@ fn errors_are_reported_with_their_location() {
     assert!(
         wrong("\"egrn-2\"]", "\"egrn-1\"]").contains("channel.connectors[1]: expected a code named once")
     );
-    let huge = SourceFile::new("huge.toml", "#".repeat(files::BYTES_MAX + 1));
-    assert!(files::read(&huge).is_err());
+    let huge = SourceFile::new("huge.toml", "#".repeat(module_file::BYTES_MAX + 1));
+    assert!(module_file::read(&huge).is_err());
 }
 
 fn process(module: &str, service: &str, code: &str, kind: &str) -> Arc<Process> {
@@ -169,13 +170,13 @@ fn a_claimed_module_loads_despite_intervening_changes() {
 
 #[test]
 fn settings_round_trip_through_a_file() {
-    let whole = files::read(&SourceFile::new("egrn.toml", documented())).expect("as documented");
+    let whole = module_file::read(&SourceFile::new("egrn.toml", documented())).expect("as documented");
     let least = "format = 1\n[channel]\ncode = \"a\"\ntitle = { ru = \"«А» \\\"б\\\"\", en = \"A\" }\nconnectors = [\"one\"]\n\
                  order = \"strict\"\n[channel.breaker]\nfailures = 0\n";
-    let least = files::read(&SourceFile::new("a.toml", least)).expect("enough");
+    let least = module_file::read(&SourceFile::new("a.toml", least)).expect("enough");
     for module in [whole, least] {
-        let text = files::write(&module.code, &module.settings);
-        let again = files::read(&SourceFile::new("written.toml", text.clone()));
+        let text = module_file::write(&module.code, &module.settings);
+        let again = module_file::read(&SourceFile::new("written.toml", text.clone()));
         let again = again.unwrap_or_else(|problems| panic!("{problems:?}\n{text}"));
         assert_eq!((again.code, again.settings), (module.code, module.settings));
     }

@@ -13,9 +13,9 @@ use okno_domain::{
     },
     directory::{self, Person, Role},
     entity::Entity,
-    erasure::{self, Order, redact},
+    erasure::{self, Order},
     file::{File, Media},
-    level,
+    level, redact,
 };
 
 /// Returns a world in which the officer `anna` has recorded the complaint `a`.

@@ -13,9 +13,8 @@ use okno_domain::{
     catalogue::Term,
     directory::{self, Role},
     entity::Refusal,
-    erasure::redact,
     file::Media,
-    level,
+    level, redact,
     time::DAY_MS,
 };
 

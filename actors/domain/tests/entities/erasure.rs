@@ -13,10 +13,11 @@ use okno_domain::{
     complaint::{self, Complaint},
     entity::{Entity, Kind},
     entry::{self, Entry, entry_id},
-    erasure::{self, Category, Ground, Order, redact},
+    erasure::{self, Category, Ground, Order},
     file::{self, File, FileId, FileInfo, FileRef, Media, Reader},
     level,
     queue::{self, Purpose},
+    redact,
     registry::AnyEvent,
     transfer::{self, Transfer},
 };

@@ -18,7 +18,7 @@ use okno_domain::{
         self, Batch, BatchBuilder, Feed, HELD_MAX, Item, Journal, OUT_MAX, PAUSE_MS, Part, Root, Source,
         Visit,
     },
-    level,
+    level, module_file,
     people::{Applicant, IdentityDocument},
     queue::{self, Destination, Purpose, TicketRef, VisitOutcome},
     registry::AnyEvent,
@@ -77,7 +77,7 @@ impl Scene {
     }
 
     fn channel(&mut self, file: &str) {
-        let module = channel::files::read(&SourceFile::new("file", file)).unwrap();
+        let module = module_file::read(&SourceFile::new("file", file)).unwrap();
         self.steer(&channel::Command::Configure { settings: Box::new(module.settings) });
     }
 
@@ -88,7 +88,7 @@ impl Scene {
 
     fn install(&mut self, file: &str, on: bool) {
         let file = SourceFile::new("file", file.replace("on = false", &format!("on = {on}")));
-        let (source, settings) = channel::files::read_all(&file).unwrap().feeds.remove(0);
+        let (source, settings) = module_file::read_all(&file).unwrap().feeds.remove(0);
         let from = self.world.journal.iter().flatten().count() as u64;
         self.world.origin = origin("admin", "root", "");
         self.world.give::<Feed>(source.name(), &feed::Command::Configure { settings, from }).unwrap();
@@ -527,7 +527,7 @@ fn a_feed_is_bounded_and_accepts_only_nodes_and_administrators() {
             okno_domain::entity::RefusalClass::PermissionDenied
         );
     }
-    let problems = channel::files::read_all(&SourceFile::new(
+    let problems = module_file::read_all(&SourceFile::new(
         "file",
         FACTS.replacen("kind = \"mdm.fact\"", "kind = \"other\"", 1),
     ));

@@ -3,12 +3,16 @@
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
-    case::{Case, Command, DocumentForm, Opening, Reply, State, Step, kinds::KindsRequest},
+    case::{
+        Case, Command, DocumentForm, Opening, Reply, State, Step,
+        fill::{self, FillContext},
+        kinds::KindsRequest,
+    },
     catalogue::{self, Problem, SendOrder, SourceFile},
-    channel::{self, files::Contents},
+    channel,
     entity::Refusal,
-    kinds::{self, FillContext},
-    level,
+    kinds, level,
+    module_file::{self, Contents},
     people::{
         Applicant, AuthorisedRepresentative, IdentityDocument, LegalEntity, Person, PersonName,
         PowerOfAttorney, SoleTrader,
@@ -21,7 +25,7 @@ const MODULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/modules");
 const UIN: &str = "18810000000000000001";
 
 fn read(text: &str) -> Result<Contents, Vec<Problem>> {
-    channel::files::read_all(&SourceFile::new("module.toml", text))
+    module_file::read_all(&SourceFile::new("module.toml", text))
 }
 
 fn module(code: &str, rest: &str) -> String {
@@ -181,7 +185,7 @@ fn proposed_requests_depend_on_service_applicant_and_documents() {
     // A kind without applicant data is offered once, a company is offered no ESIA account, and system-only
     // kinds are not offered.
     assert_eq!([of("gmp.charges-by-uin"), of("esia.register"), of("epgu.status")], [1, 1, 0]);
-    assert!(kinds::not_offered(scene.case(), &scene.world.catalogue, &offers).is_empty());
+    assert!(fill::not_offered(scene.case(), &scene.world.catalogue, &offers).is_empty());
     scene.bring("fee");
     assert_eq!(scene.needed(), [("fns.egrul", 1)]);
 
@@ -189,7 +193,7 @@ fn proposed_requests_depend_on_service_applicant_and_documents() {
 
     let mut bare = Scene::of("paper", [person()]);
     bare.install(&module("gmp", "")).unwrap();
-    let by_hand = kinds::not_offered(bare.case(), &bare.world.catalogue, &bare.filling().offers());
+    let by_hand = fill::not_offered(bare.case(), &bare.world.catalogue, &bare.filling().offers());
     assert_eq!(by_hand.iter().map(|paper| paper.code.as_str()).collect::<Vec<_>>(), ["fee"]);
 }
 

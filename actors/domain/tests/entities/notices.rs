@@ -17,7 +17,7 @@ use okno_domain::{
     channel::{self, MessageState, Mode, Outgoing, Take, Verdict, VerdictKind},
     entity::Refusal,
     exchange::Content,
-    level,
+    level, module_file,
     notice::{Rules, mobile},
     privacy::request::RequestKind,
 };
@@ -46,7 +46,7 @@ impl Scene {
         opened.expect("a good case");
         let mut scene = Self { world, case };
         for file in CHANNELS {
-            let module = channel::files::read(&SourceFile::new("file", file)).expect("as shipped");
+            let module = module_file::read(&SourceFile::new("file", file)).expect("as shipped");
             scene.steer(&module.code, &channel::Command::Configure { settings: Box::new(module.settings) });
         }
         scene.rules(RULES);
@@ -287,7 +287,7 @@ fn an_obsolete_notice_is_withdrawn_from_the_channel() {
 fn a_channel_that_is_missing_full_or_closed_refuses_no_step() {
     let mut scene = Scene::new();
     scene.rules(&RULES.replace("channel = \"mail\"", "channel = \"post\""));
-    let mut small = channel::files::read(&SourceFile::new("file", CHANNELS[1])).expect("as shipped").settings;
+    let mut small = module_file::read(&SourceFile::new("file", CHANNELS[1])).expect("as shipped").settings;
     small.depth = 1;
     scene.steer("sms", &channel::Command::Configure { settings: Box::new(small) });
     scene.choose("", PHONE);

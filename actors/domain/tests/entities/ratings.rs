@@ -7,7 +7,7 @@ use okno_domain::{
     channel::{self, MessageState, Take, Verdict, VerdictKind},
     entity::Entity,
     exchange::Content,
-    level,
+    level, module_file,
     rating::{Command, ForwardStatus, Mark, RatedCase, RatingRow, Rules},
     time::{DAY_MS, MINUTE_MS},
 };
@@ -60,7 +60,7 @@ fn by(world: &mut World, (kind, id): (&str, &str), case: &str, command: &Command
 }
 
 fn install(world: &mut World) {
-    let module = channel::files::read(&SourceFile::new("file", CHANNEL)).unwrap();
+    let module = module_file::read(&SourceFile::new("file", CHANNEL)).unwrap();
     world.origin = origin("admin", "root", "");
     world.channel("smev", &channel::Command::Configure { settings: Box::new(module.settings) }).unwrap();
 }

@@ -9,13 +9,14 @@ use okno_domain::{
         self, Opening, State, Step,
         correspondence::{Correspondence, Means},
     },
+    catalogue::register::FED_MAX,
     complaint::{self, Complaint, Ground, Lodged, Outcome},
     directory,
     entity::{Entity, Refusal, Table},
     entry::{Command, Entry, REVISIONS_MAX, entry_id},
     guide::{self, ArticleKind, Guide},
     level,
-    register::{Column, Definition, Register, Source, ValueKind, definition::FED_MAX, words::Asked},
+    register::{Column, Definition, Register, Source, ValueKind, words::Asked},
 };
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -16,6 +16,7 @@ use okno_domain::{
     channel, directory,
     entity::{Entity, EntityRef, Kind},
     file::{self, File, FileId, FileInfo, FileRef, Media, Reader},
+    module_file,
     notice::{Occasion, Rules},
     office_sync::{ConflictKind, Decided, DeferredMessage, Entry, OfflineAction},
     time::{DAY_MS, HOUR_MS, MINUTE_MS},
@@ -359,7 +360,7 @@ fn replay_clears_case_flags_that_offline_actions_made_obsolete() {
 fn only_the_last_replayed_event_notifies_the_applicant() {
     let mut world = World::with_server();
     let module = SourceFile::new("file", include_str!("../../../../ops/notices/mail-channel.toml"));
-    let module = channel::files::read(&module).unwrap();
+    let module = module_file::read(&module).unwrap();
     let configure = channel::Command::Configure { settings: Box::new(module.settings) };
     world.by(ADMIN, |world| world.channel(&module.code, &configure)).unwrap();
     world.level = okno_domain::level::SERVICES;

@@ -21,6 +21,7 @@ use okno_domain::{
     entry::{Entry, entry_id},
     exchange::Content,
     file::Media,
+    module_file,
     office_sync::ConflictKind,
     people::Applicant,
     time::{DAY_MS, MINUTE_MS},
@@ -55,7 +56,7 @@ fn requests_are_sent_once_after_reconnection_with_their_full_term() {
     for moved in [false, true] {
         let mut world = World::with_server();
         let module = SourceFile::new("file", include_str!("../../../../ops/modules/smev.toml"));
-        let settings = Box::new(channel::files::read(&module).unwrap().settings);
+        let settings = Box::new(module_file::read(&module).unwrap().settings);
         world.by(ADMIN, |world| world.channel("smev", &channel::Command::Configure { settings })).unwrap();
         let ask = |code: &str| GroupSpec {
             code: code.into(),

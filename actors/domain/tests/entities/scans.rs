@@ -266,7 +266,7 @@ fn names_and_ids_are_taken_as_they_come() {
 
 #[test]
 fn a_file_is_in_the_bucket_until_it_is_uploaded_again_or_removed() {
-    use okno_domain::{entity::Entity as _, erasure::redact, registry::AnyEvent, rows::Table};
+    use okno_domain::{entity::Entity as _, redact, registry::AnyEvent, rows::Table};
     let mut desk = Desk::new();
     let id = desk.store(1, Media::Pdf, 1).id;
     let cold = |name: &str| file::Cold { name: name.into(), key: [7; 32].into() };

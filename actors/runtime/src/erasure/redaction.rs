@@ -16,8 +16,7 @@ use crate::{
 };
 use okno_domain::{
     entity::{Entity, Kind},
-    erasure::redact,
-    level,
+    level, redact,
     registry::{AnyEvent, Registered},
     with_kind,
 };

@@ -6,7 +6,7 @@ use super::{
     disk::{self, ERASED, JOURNAL},
 };
 use crate::{codec, erasure::redacted_reply};
-use okno_domain::{case::Case, erasure::redact, level, queue::Queue};
+use okno_domain::{case::Case, level, queue::Queue, redact};
 use okno_storage::{
     engine::{Batch, Cf, Sync},
     error::StorageError,

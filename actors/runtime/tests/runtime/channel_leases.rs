@@ -7,10 +7,11 @@ use okno_domain::{
     case::{self, State, Step},
     catalogue::{self, SourceFile},
     channel::{
-        Channel, Command, Exchanged, MessageState, Outgoing, Reply, Take, Token, Verdict, VerdictKind, files,
+        Channel, Command, Exchanged, MessageState, Outgoing, Reply, Take, Token, Verdict, VerdictKind,
     },
     entity::{EntityRef, Kind, Principal},
     exchange::Content,
+    module_file,
     refusal::{DELIVERY_LOST, LEASE_FOREIGN},
     registry::{AnyCommand, AnyReply},
 };
@@ -44,7 +45,7 @@ fn channel() -> EntityRef {
 async fn seeded_world() -> World {
     let world = World::new();
     world.seed().await;
-    let module = files::read(&SourceFile::new("egrn.toml", MODULE)).expect("a good module");
+    let module = module_file::read(&SourceFile::new("egrn.toml", MODULE)).expect("a good module");
     let configure = Command::Configure { settings: Box::new(module.settings) };
     world.done(&admin(), &channel(), AnyCommand::Channel(configure)).await;
     let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.into() };

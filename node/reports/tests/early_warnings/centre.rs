@@ -84,7 +84,7 @@ impl Environment {
             Entry { index: self.commits, time_ms: self.now_ms, delay_ms: 0, entity: &this, events: &events };
         let known = self.facts.len();
         self.extractor.process(entry, &NoHistory, &mut self.facts).unwrap();
-        let kept: Vec<_> = events.iter().filter_map(okno_domain::erasure::redact::event).collect();
+        let kept: Vec<_> = events.iter().filter_map(okno_domain::redact::event).collect();
         let mut facts = Vec::new();
         self.of_redacted.process(Entry { events: &kept, ..entry }, &NoHistory, &mut facts).unwrap();
         assert_eq!(facts, self.facts[known..], "redacted events give other facts");

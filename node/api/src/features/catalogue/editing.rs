@@ -10,13 +10,10 @@ use crate::{
     wire::required,
 };
 use okno_domain::{
-    catalogue::{
-        CATALOGUE_EMPTY_LOAD, Catalogue, Command, ENTITY_ID, Reply, SourceFile, check, export, files,
-        region_day,
-    },
+    catalogue::{Catalogue, Command, ENTITY_ID, Reply, SourceFile, check, export, files, region_day},
     entity::{EntityRef, Kind, Refusal},
     level,
-    refusal::refuse,
+    refusal::{CATALOGUE_EMPTY_LOAD, refuse},
     typed,
 };
 use okno_proto::v1;

@@ -17,11 +17,11 @@ use crate::{
 use bytes::Bytes;
 use okno_domain::{
     catalogue::{self, SourceFile, check},
-    channel::{Channel, Command, InboundState, MessageState, Mode, Reply, files, settings},
+    channel::{Channel, Command, InboundState, MessageState, Mode, Reply, settings},
     directory::Role,
     entity::{EntityRef, Kind},
     exchange::{BodyRef, case_of},
-    feed, level,
+    feed, level, module_file,
     refusal::{CHANNEL_UNKNOWN, LETTER_STATE, LETTER_UNKNOWN, MESSAGE_UNKNOWN, refuse},
     registry::{AnyCommand, AnyReply},
 };
@@ -138,7 +138,7 @@ impl Backend {
 
     /// Validates the module's processes (the outbound requests that it adds to services) against this node's
     /// catalogue. This is for dry runs; the leader validates a real installation.
-    fn expect_processes(&self, module: &files::Module) -> Result<(), Failure> {
+    fn expect_processes(&self, module: &module_file::Module) -> Result<(), Failure> {
         let current = self.query.world().catalogue.clone();
         let problems = check::processes(&module.processes, &current);
         if problems.is_empty() { Ok(()) } else { Err(Failure::Refused(check::refusal(&problems))) }
@@ -167,7 +167,7 @@ impl Backend {
         &self,
         context: &CallContext,
         request: WriteRequest,
-        file: files::Contents,
+        file: module_file::Contents,
         dry_run: bool,
     ) -> Result<v1::InstallModuleResponse, Failure> {
         let mut done = v1::InstallModuleResponse::default();
@@ -215,7 +215,7 @@ impl Backend {
         &self,
         context: &CallContext,
         request: WriteRequest,
-        module: files::Module,
+        module: module_file::Module,
     ) -> Result<v1::InstallModuleResponse, Failure> {
         // An installation makes three commits: claim the codes of the module's outbound requests in the
         // catalogue, configure the channel, and load the requests. Their request ids derive from the
@@ -268,9 +268,9 @@ fn derived_id(first: Uuid, n: u32) -> Uuid {
     uuid::Builder::from_bytes(bytes).with_version(uuid::Version::SortRand).into_uuid()
 }
 
-fn read_module(path: String, text: String) -> Result<files::Contents, Failure> {
+fn read_module(path: String, text: String) -> Result<module_file::Contents, Failure> {
     let file = SourceFile::new(path, text);
-    files::read_all(&file).map_err(|problems| Failure::Refused(settings::refusal(&problems)))
+    module_file::read_all(&file).map_err(|problems| Failure::Refused(settings::refusal(&problems)))
 }
 
 /// Registers the handlers of `okno.v1.ChannelService`.
@@ -348,7 +348,7 @@ async fn show_channel(
     };
     Ok(v1::ShowChannelResponse {
         figures: Some(convert::stats(&head, context.language)),
-        settings: files::write(&head.code, &head.settings),
+        settings: module_file::write(&head.code, &head.settings),
         connectors: attached.into_iter().map(|(node, session)| convert::attached(node, session)).collect(),
         meta,
     })

@@ -13,12 +13,12 @@ use crate::{
 };
 use okno_domain::{
     case::Case,
-    catalogue::{self, Catalogue},
+    catalogue::{self, Catalogue, rating::QUESTIONS_MAX},
     directory::{Directory, Office, Role},
     entity::{Entity, EntityRef, Kind},
     grant::Grant,
     number::CaseNumber,
-    rating::{CRITERIA, Command, ForwardStatus, Mark, RatedCase, RatingRow, Rules, rules::QUESTIONS_MAX},
+    rating::{CRITERIA, Command, ForwardStatus, Mark, RatedCase, RatingRow, Rules},
     refusal::{
         ACCESS_DENIED, MARK_CASE_UNKNOWN, MARK_CODE_NEEDED, MARK_OFFICE_FOREIGN, OFFICE_FOREIGN,
         OFFICE_UNKNOWN, Reason, refuse,

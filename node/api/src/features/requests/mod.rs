@@ -16,16 +16,20 @@ use crate::{
     rpc::Routes,
 };
 use okno_domain::{
-    case::{Case, Command, Exchange, ExchangeState, Reply, kinds::KindsRequest},
+    case::{
+        Case, Command, Exchange, ExchangeState, Reply,
+        fill::{self, FillContext},
+        kinds::KindsRequest,
+    },
     catalogue::{Catalogue, SendOrder, process::REQUESTS_MAX},
     directory::Directory,
     entity::Refusal,
     exchange::sha256,
-    kinds::{self, DataKind, FieldErrors, FillContext},
+    kinds::{self, DataKind, FieldErrors},
     level,
     refusal::{ASK_OPEN, CALL_TOO_LARGE, REQUEST_UNKNOWN, refuse},
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use serde_json::{Map, Value, json};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -198,7 +202,7 @@ async fn propose(
             values,
         }
     });
-    let by_hand = kinds::not_offered(case, &world.catalogue, &offers).into_iter();
+    let by_hand = fill::not_offered(case, &world.catalogue, &offers).into_iter();
     Ok(v1::ProposeRequestsResponse {
         meta,
         proposals: proposals.collect(),

@@ -1,0 +1,52 @@
+//! Replicated feature levels. Data that some cluster member may not be able to read yet is neither written
+//! nor sent until the level allows it. The storage crate stores the level and uses the same numbering.
+//!
+//! An event declares its required level in `Entity::level`, a message in `Message::level`, and a command in
+//! its specification ([`crate::command`]).
+
+use crate::refusal::{FEATURE_LEVEL_LOW, Refusal, refuse};
+
+/// The level that the first release writes and every later release reads. Nothing is decided below it.
+pub const BASE: u32 = 3;
+/// The level that adds case numbers.
+pub const NUMBERS: u32 = 4;
+/// The level that applies the production calendar to offices and open cases, lets members change address,
+/// lets a change depend on the previously seen state, and prevents reissuing what was issued before a
+/// restore.
+pub const CALENDARS: u32 = 5;
+/// The level that adds files, printed forms, registers, complaints, guides and notices to applicants.
+pub const DOCUMENTS: u32 = 6;
+/// The level that adds verified signatures, data kinds, links to ESIA, feeds to state systems and quality
+/// ratings.
+pub const STATE: u32 = 7;
+/// The level that adds office servers, which work offline and sync their actions afterwards.
+pub const OFFICES: u32 = 8;
+/// The level that adds editions of services, application forms, parties, routes, fees and blanks.
+pub const SERVICES: u32 = 9;
+/// The level that adds grants, the security officer's role, keyed receipt codes and the audit trail's
+/// committed head.
+pub const ACCESS: u32 = 9;
+/// The level that adds partial birth dates, more identity documents and the scanners of windows.
+pub const INTAKE: u32 = 9;
+/// The level that adds retention terms, erasure, files in a bucket and signed checkpoints.
+pub const LIFE_CYCLE: u32 = 9;
+/// The level at which a restored cluster asks external systems again for answers that it may have lost.
+pub const RECOVERY: u32 = 9;
+/// The level that adds booking on the public pages, and slots that follow the windows.
+pub const VISITORS: u32 = 9;
+/// The level that adds the canary records of live drills.
+pub const DRILLS: u32 = 9;
+/// The level that adds the delivery reports of notices.
+pub const DELIVERY_REPORTS: u32 = 9;
+/// The level at which connectors check parked messages again.
+pub const RECHECKS: u32 = 9;
+
+/// Returns true if a cluster at `level` may use a feature that requires `needed`.
+pub const fn allows(level: u32, needed: u32) -> bool {
+    needed <= BASE || needed <= level
+}
+
+/// Returns the refusal for a feature that requires a higher level than the cluster has.
+pub fn too_low(level: u32, needed: u32) -> Refusal {
+    refuse(FEATURE_LEVEL_LOW).with("level", level.to_string()).with("needed", needed.to_string())
+}

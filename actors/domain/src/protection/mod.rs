@@ -1,0 +1,4 @@
+//! The restriction and erasure of personal data.
+
+pub mod erasure;
+pub mod privacy;

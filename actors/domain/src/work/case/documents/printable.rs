@@ -1,0 +1,103 @@
+//! The rules for printing a case's forms: who may print, and what must have happened first.
+//!
+//! A node stores a printed form as a file before it sends the command that records it. It checks these rules first, so that a
+//! refused print leaves no file behind.
+
+use crate::{
+    case::{Case, FeeStatus, State, Step, StepKind},
+    catalogue::Catalogue,
+    directory::{Directory, Role},
+    entity::Refusal,
+    refusal::{ACCESS_DENIED, FORM_NOT_DUE, refuse},
+};
+
+/// The event that a printed form confirms. A form must not confirm an event that has not happened.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Confirms<'a> {
+    Acceptance,
+    /// An acceptance, or the registration of a result that was ordered elsewhere.
+    Registration,
+    HandOut,
+    /// A refusal by the authority or by the centre. `note` is the reason that the clerk typed, if any.
+    Refusal {
+        note: &'a str,
+    },
+}
+
+/// Returns the refusal `FORM_NOT_DUE` with a Russian explanation and the expected state in English.
+pub fn not_due(russian: &str, english: &str) -> Refusal {
+    Refusal { text_ru: russian.to_owned(), ..refuse(FORM_NOT_DUE).with("expected", english) }
+}
+
+impl Case {
+    /// Refuses unless `person` is an officer or head of the case's office. An auditor reads all cases, but prints and signs in none.
+    pub fn expect_officer(&self, person: &str, directory: &Directory) -> Result<(), Refusal> {
+        let works_here = directory.person(person).is_some_and(|person| {
+            matches!(person.role, Role::Officer | Role::Head)
+                && self.working_offices().any(|office| person.offices.iter().any(|own| own == office))
+        });
+        if works_here { Ok(()) } else { Err(refuse(ACCESS_DENIED)) }
+    }
+
+    /// Refuses a form that would confirm an event that has not happened.
+    pub fn expect_happened(&self, event: Confirms<'_>) -> Result<(), Refusal> {
+        let has_step = |kind| self.steps().any(|record| record.step.kind() == kind);
+        // The centre may refuse only while it has not accepted the case, which is when the case has no deadline.
+        let is_refusable = || {
+            self.steps().any(|record| record.to == State::Refused)
+                || self.head().due.is_none()
+                || self
+                    .imported()
+                    .is_some_and(|imported| imported.outcome() == Some(crate::case::Outcome::Refusal))
+        };
+        match event {
+            Confirms::Registration if has_step(StepKind::RegisterResult) => Ok(()),
+            Confirms::Acceptance | Confirms::Registration if self.imported.is_some() => Ok(()),
+            Confirms::Acceptance | Confirms::Registration if !has_step(StepKind::Accept) => {
+                Err(not_due("Документы по этому делу ещё не приняты", "a case that was accepted"))
+            }
+            Confirms::HandOut if !has_step(StepKind::Issue) => {
+                Err(not_due("По этому делу ещё ничего не выдано", "a case that was handed out"))
+            }
+            Confirms::Refusal { .. } if !is_refusable() => {
+                Err(not_due("Отказа по этому делу нет", "a case that was refused, or is not accepted yet"))
+            }
+            Confirms::Refusal { note } if note.is_empty() && self.refusal_reason().is_empty() => {
+                Err(not_due("Укажите в примечании причину отказа", "the reason of the refusal in `note`"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses a payment slip unless the fee is due and its bank details are known.
+    pub fn expect_payable(&self, catalogue: &Catalogue) -> Result<(), Refusal> {
+        let listed = self.service(catalogue).and_then(|service| service.details.fee.as_ref());
+        let Some((listed, fee)) = listed.zip(self.fee(catalogue)) else {
+            return Err(not_due("Эта услуга бесплатна", "a service with a fee"));
+        };
+        Err(match fee.status {
+            FeeStatus::Exempt => not_due("По льготе платить не нужно", "a fee that is not waived"),
+            FeeStatus::Paid | FeeStatus::Unchecked => {
+                not_due("Оплата уже записана в деле", "a fee that is not paid")
+            }
+            FeeStatus::Due if self.state() == State::Withdrawn => {
+                not_due("Дело прекращено, платить не нужно", "a case that is not withdrawn")
+            }
+            FeeStatus::Due if listed.payee.is_none() => not_due(
+                "У услуги не указаны банковские реквизиты, поэтому квитанцию напечатать нельзя. Сообщите методологу",
+                "a service whose fee has bank details",
+            ),
+            FeeStatus::Due => return Ok(()),
+        })
+    }
+
+    /// Returns the reason given with the case's latest outcome. It is empty if that outcome is a result, or if there is none.
+    fn refusal_reason(&self) -> &str {
+        let imported = self.imported().map_or("", |imported| imported.refusal_reason());
+        self.steps().fold(imported, |latest, record| match &record.step {
+            Step::ReceiveRefusal { reason, .. } | Step::RefuseApplication { reason } => reason,
+            Step::ReceiveResult { .. } => "",
+            _ => latest,
+        })
+    }
+}

@@ -1,0 +1,202 @@
+//! The edition of the service that a case belongs to, and the answers to that edition's form (ADR 0022).
+//!
+//! A draft belongs to the edition that was in force when it was opened or last got answers. Acceptance moves it
+//! to the edition in force on that day, where it stays.
+//!
+//! The answers are a body of the case. The node that receives them validates them, because a decision cannot
+//! read the form. The case only checks that they were validated against the right form.
+
+use crate::{
+    case::{Case, Event, Reply, State, check, decide::done},
+    catalogue::{Catalogue, Route, Service},
+    entity::{BodyWrite, Context, Decision, Refusal},
+    exchange::{BODY_BYTES_MAX, BodyRef, Content},
+    level,
+    refusal::{
+        ANSWERS_FIXED, ANSWERS_INVALID, ANSWERS_MISSING, BODY_TOO_LARGE, EDITION_CHANGED, SERVICE_UNKNOWN,
+        refuse,
+    },
+};
+use serde::{Deserialize, Serialize};
+
+/// The body number of a case's first answers. It is above the numbers of requests and notices.
+const FIRST_ANSWERS: u64 = 1 << 40;
+
+/// An edition of a case's service, with the route that the edition prescribes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Edition {
+    pub number: u32,
+    pub route: Route,
+}
+
+impl Edition {
+    pub const fn of(service: &Service) -> Self {
+        Self { number: service.details.edition, route: service.details.route }
+    }
+
+    /// Returns the edition to record, or `None` below feature level 9.
+    pub(crate) fn recorded(service: &Service, context: &Context<'_>) -> Option<Self> {
+        level::allows(context.level, level::SERVICES).then(|| Self::of(service))
+    }
+}
+
+/// Validated answers, as a command carries them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormAnswers {
+    /// The SHA-256 of the form against which they were validated, from `ServiceDetails::form`.
+    pub form: [u8; 32],
+    /// The normalized answers as a JSON object.
+    pub json: Content,
+}
+
+/// A case's answers after a correction of the applicant's details that they repeat.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Refilled {
+    /// The SHA-256 of the answers from which these were derived.
+    pub replaces: [u8; 32],
+    pub answers: FormAnswers,
+}
+
+/// A reference to a case's answers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredAnswers {
+    /// The edition whose form was filled in.
+    pub edition: Edition,
+    pub body: BodyRef,
+}
+
+impl Case {
+    /// Returns the edition of the service that the case belongs to. For a case from below feature level 9, it is
+    /// the record that the service had at that level.
+    pub fn service<'a>(&self, catalogue: &'a Catalogue) -> Option<&'a Service> {
+        let code = &self.root.service;
+        let number = self.root.edition.map_or(0, |edition| edition.number);
+        catalogue.edition(code, number).or_else(|| catalogue.service(code))
+    }
+
+    /// Returns the case's edition, or `None` for a case from below feature level 9.
+    pub fn edition(&self) -> Option<Edition> {
+        self.root.edition
+    }
+
+    /// Returns the reference to the case's answers, if it has any.
+    pub fn answers(&self) -> Option<&StoredAnswers> {
+        self.root.answers.as_deref()
+    }
+
+    /// Returns the edition that new answers and an acceptance must follow: the one in force for a draft, and
+    /// the case's own after that.
+    pub(crate) fn service_due<'a>(&self, context: &Context<'a>) -> Option<&'a Service> {
+        let in_force =
+            || context.catalogue.service_on(&self.root.service, check::today(&self.root.office, context));
+        (self.state() == State::Draft).then(in_force).flatten().or_else(|| self.service(context.catalogue))
+    }
+
+    /// Returns true if the answers can be replaced: in a draft, and in a case that was returned for correction.
+    pub fn takes_answers(&self) -> bool {
+        self.state() == State::Draft || self.returned().is_some()
+    }
+
+    /// Decides new answers to the form of `service`.
+    pub(crate) fn put_answers(
+        &self,
+        answers: &FormAnswers,
+        service: Option<&Service>,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        if !self.takes_answers() {
+            return Err(refuse(ANSWERS_FIXED).with("state", self.state().name()));
+        }
+        let service =
+            service.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", self.root.service.as_str()))?;
+        let stored = self.stored_answers(answers, service, context)?;
+        let same = self
+            .answers()
+            .is_some_and(|own| own.edition == stored.edition && own.body.sha256 == stored.body.sha256);
+        let event = (!same).then(|| Event::AnswersPut(Box::new(stored)));
+        Ok(done(event.into_iter().collect(), Reply::None))
+    }
+
+    /// Adds the refilled answers to a correction that changes an applicant, also after the acceptance. Answers that were
+    /// replaced in the meantime stay.
+    pub(crate) fn with_refilled(
+        &self,
+        mut decision: Decision<Self>,
+        refilled: Option<&Refilled>,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        if let (Some(refilled), Some(own)) = (refilled, self.answers())
+            && refilled.replaces == own.body.sha256
+            && !decision.events.is_empty()
+            && let Some(service) = context.catalogue.edition(&self.root.service, own.edition.number)
+        {
+            let stored = self.stored_answers(&refilled.answers, service, context)?;
+            decision.events.push(Event::AnswersPut(Box::new(stored)));
+        }
+        Ok(decision)
+    }
+
+    /// Checks that the answers belong to the form of `service`, and assigns their body number.
+    pub(crate) fn stored_answers(
+        &self,
+        answers: &FormAnswers,
+        service: &Service,
+        context: &Context<'_>,
+    ) -> Result<StoredAnswers, Refusal> {
+        context.require_level(level::SERVICES)?;
+        match &service.details.form {
+            None => {
+                return Err(refuse(ANSWERS_INVALID).with("answers_json", "empty: the service has no form"));
+            }
+            Some(form) if form.sha256 != answers.form => return Err(changed(service)),
+            Some(_) => {}
+        }
+        if answers.json.0.is_empty() {
+            return Err(refuse(ANSWERS_MISSING));
+        }
+        if answers.json.0.len() > BODY_BYTES_MAX {
+            return Err(refuse(BODY_TOO_LARGE).with("bytes", format!("at most {BODY_BYTES_MAX}")));
+        }
+        let body = BodyRef::of(context.this, self.next_answers(), &answers.json);
+        Ok(StoredAnswers { edition: Edition::of(service), body })
+    }
+
+    pub(crate) fn next_answers(&self) -> u64 {
+        self.answers().map_or(FIRST_ANSWERS, |own| own.body.number + 1)
+    }
+
+    /// Refuses if the case's answers were given to another form than that of `service`.
+    pub(crate) fn expect_same_form(&self, service: &Service, catalogue: &Catalogue) -> Result<(), Refusal> {
+        let (Some(answers), Some(form)) = (self.answers(), &service.details.form) else { return Ok(()) };
+        let own = catalogue.edition(&self.root.service, answers.edition.number);
+        let own = own.and_then(|edition| edition.details.form.as_ref());
+        if own.is_some_and(|own| own.sha256 == form.sha256) { Ok(()) } else { Err(changed(service)) }
+    }
+
+    /// Returns the warning for a case that has no answers although `service` has a form.
+    pub(crate) fn answers_warning(&self, service: &Service) -> Option<String> {
+        (service.details.form.is_some() && self.answers().is_none()).then(|| ANSWERS_MISSING.code.to_owned())
+    }
+
+    pub(crate) fn apply_answers(&mut self, stored: &StoredAnswers) {
+        if self.state() == State::Draft {
+            self.root.edition = Some(stored.edition);
+        }
+        self.root.answers = Some(Box::new(stored.clone()));
+        self.root.warnings.retain(|warning| warning != ANSWERS_MISSING.code);
+    }
+
+    /// Returns the writes that replace the case's answers.
+    pub(crate) fn answers_writes<'a>(
+        &self,
+        stored: &StoredAnswers,
+        new: &'a FormAnswers,
+    ) -> Vec<BodyWrite<'a>> {
+        let old = self.answers().map(|old| BodyWrite { number: old.body.number, body: None });
+        old.into_iter().chain([BodyWrite { number: stored.body.number, body: Some(&new.json.0) }]).collect()
+    }
+}
+
+fn changed(service: &Service) -> Refusal {
+    refuse(EDITION_CHANGED).with("edition", service.details.edition.to_string())
+}

@@ -1,0 +1,103 @@
+//! Indexes a case by its applicants' names and telephone numbers, and by its officer.
+//!
+//! These rows belong to the applicant and officer parts, and were introduced with a feature level. A case has
+//! them only from [`Event::Listed`] on, which touches all those parts. The event is needed because rows are
+//! diffed before and after each event: without it, an older case would appear to have rows that were never
+//! written.
+
+use crate::{
+    case::{Assignment, Case, Event, officer::is_done, part_name},
+    entity::{Context, Decision, PartName, Row},
+    level,
+    rows::{self, Table},
+};
+use std::{collections::BTreeSet, sync::Arc};
+
+impl Case {
+    /// Returns false if the case was opened before these indexes existed and has yet to be indexed in the
+    /// background.
+    pub fn is_listed(&self) -> bool {
+        self.listed
+    }
+
+    /// Extends a decision to give an older case the index rows and case number that the cluster's feature
+    /// level now allows.
+    pub(crate) fn with_upgrade(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
+        if !self.listed && level::allows(context.level, level::NUMBERS) {
+            let opener = self.root.opened.as_ref().filter(|opened| opened.by.kind == "operator");
+            let own = opener.map(|opened| Arc::new(Assignment::own(&opened.by.id, opened.at_ms)));
+            let officer = self.officer.clone().or(own);
+            decision.events.push(listed(self.applicants.len(), officer));
+        }
+        self.with_number(decision, context)
+    }
+
+    /// Returns the case's keys in the name or telephone index, in index order.
+    pub fn keys_in(&self, table: Table) -> BTreeSet<Vec<u8>> {
+        let parts = (1..).zip(&self.applicants).map(|(number, _)| part_name("applicant", number));
+        let rows = parts.flat_map(|part| self.part_rows(&part));
+        rows.filter(|row| row.table == table).map(|row| row.key).collect()
+    }
+
+    /// Returns the index rows of a part.
+    pub(crate) fn part_rows(&self, part: &str) -> Vec<Row> {
+        if part.starts_with("imported:") {
+            return self.imported().map(|imported| imported.row()).into_iter().collect();
+        }
+        if part.starts_with("complex:") {
+            return self.complex_rows();
+        }
+        if part.starts_with("restrictions:") {
+            return self.restrictions().row().into_iter().collect();
+        }
+        let (true, Some(opened), Some((kind, number))) =
+            (self.listed, &self.root.opened, part.split_once(':'))
+        else {
+            return Vec::new();
+        };
+        let (office, opened_ms) = (&self.root.office, opened.at_ms);
+        match kind {
+            "applicant" => {
+                let number: u8 = number.parse().unwrap_or(0);
+                let applicant = number.checked_sub(1).and_then(|at| self.applicants.get(usize::from(at)));
+                let Some(applicant) = applicant else { return Vec::new() };
+                let (names, phones) = (applicant.name_keys(), applicant.phone_keys());
+                let mut found = Vec::new();
+                for office in [office.as_str()].into_iter().chain(self.other_holder()) {
+                    found
+                        .extend(names.iter().map(|name| rows::case_by_name(office, name, opened_ms, number)));
+                    found.extend(
+                        phones.iter().map(|phone| rows::case_by_phone(office, phone, opened_ms, number)),
+                    );
+                }
+                // A part has at most 9 rows. Only a represented organisation loses some, and only the holder's.
+                found.truncate(9);
+                found
+            }
+            "keys" => self.key_rows(number.parse().unwrap_or(0), opened_ms),
+            "request" => self.request_row(number.parse().unwrap_or(0)).into_iter().collect(),
+            "officer" if !is_done(self.state()) => {
+                let officer = self.officer.iter().filter(|assignment| !assignment.officer.is_empty());
+                officer.map(|assignment| rows::case_by_officer(&assignment.officer, opened_ms)).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
+impl Assignment {
+    /// Returns the implicit assignment of a case to the operator who opened it.
+    pub(crate) fn own(officer: &str, opened_ms: i64) -> Self {
+        Self { officer: officer.to_owned(), since_ms: opened_ms, by_load: false }
+    }
+}
+
+pub(crate) fn listed(applicants: usize, officer: Option<Arc<Assignment>>) -> Event {
+    Event::Listed { applicants: u32::try_from(applicants).unwrap_or(u32::MAX), officer }
+}
+
+/// Returns the parts that get their rows with [`Event::Listed`].
+pub(crate) fn parts(applicants: u32) -> Vec<PartName> {
+    let applicants = (1..=applicants).map(|number| part_name("applicant", number));
+    applicants.chain([part_name("officer", 1)]).collect()
+}

@@ -1,0 +1,54 @@
+//! The method, callers, class and feature level of each command of a case.
+
+use crate::{
+    case::Command,
+    command::{begins, completes, rows},
+    erasure, level,
+    method::Method,
+    privacy::HoldChange,
+};
+
+// The case itself decides which documents and steps a portal or connector may change.
+rows! { Command {
+    Self::Open(_) => begins(&[Method::OpenCase]),
+    // These are allowed while new work is blocked, so that an applicant whose documents are being taken is
+    // not turned away and an accepted case can meet its deadline.
+    Self::AddDocument { .. } => completes(&[Method::AddDocument]),
+    Self::RemoveDocument { .. } => completes(&[Method::RemoveDocument]),
+    Self::Advance { .. } => completes(&[Method::AdvanceCase]),
+    Self::TakeOver => completes(&[Method::TakeOverCase]),
+    Self::Ask { .. } => completes(&[Method::AskChannels]),
+    Self::AskKinds(_) => completes(&[Method::AskKinds]).since(level::STATE),
+    Self::GiveUpAsk { .. } => completes(&[Method::GiveUpAsk]),
+    // Upgrading older cases can wait while new work is blocked.
+    Self::BringUpToDate => begins(&[]).since(level::NUMBERS),
+    // This is allowed while new work is blocked, so that a result need not be handed out under a wrong name.
+    Self::CorrectApplicants { .. } => completes(&[Method::CorrectApplicants]).since(level::NUMBERS),
+    Self::Correspond { .. } => completes(&[Method::RecordRequest, Method::RecordAnswer]).since(level::DOCUMENTS),
+    Self::SendSet(_) => completes(&[Method::SendDocumentSet]).since(level::DOCUMENTS),
+    Self::Review(_) => completes(&[Method::ReviewApplication]).since(level::DOCUMENTS),
+    // This counts as new work, because a hundred thousand cases may need it at once.
+    Self::Recount => begins(&[]).since(level::CALENDARS),
+    // These are allowed while new work is blocked, because the files are already stored.
+    Self::Scan(_) => completes(&[
+        Method::AddScan, Method::ArrangeScan, Method::ComposeScan, Method::AttachSignature, Method::CertifyScan,
+    ]).since(level::DOCUMENTS),
+    Self::RecordPrint { .. } => completes(&[Method::PrintCaseForm, Method::PrintPaymentDocument]).since(level::DOCUMENTS),
+    Self::AttachSigned { .. } => completes(&[Method::AttachSignedSheet]).since(level::DOCUMENTS),
+    Self::SignStatement(_) => completes(&[Method::SignStatement]).since(level::STATE),
+    Self::AskSigned(_) => completes(&[Method::AskSigned]).since(level::STATE),
+    Self::NoteCheck(_) => completes(&[]).since(level::STATE),
+    Self::ChooseNotices(_) => completes(&[Method::ChooseNotices]).since(level::DOCUMENTS),
+    Self::PutAnswers(_) => completes(&[Method::PutAnswers]).since(level::SERVICES),
+    Self::RecordFee(_) => completes(&[Method::RecordFee]).since(level::SERVICES),
+    Self::Complex(_) => completes(&[Method::JoinComplexRequest, Method::StopWaiting]).since(level::SERVICES),
+    Self::Erase(_) => erasure::SPEC,
+    Self::Hold(_) => HoldChange::SPEC,
+    Self::Amend(_) => completes(&[
+        Method::RevokeStep, Method::ExtendTerm, Method::CorrectDocument, Method::StrikeDocument, Method::CorrectResult,
+    ]).since(level::SERVICES),
+    Self::Import(_) => begins(&[Method::ImportCase]).since(level::SERVICES),
+    Self::Work(_) => completes(&[Method::AssignCase, Method::AddComment, Method::MarkCommentRead]).since(level::SERVICES),
+    Self::ChooseIssuer { .. } => completes(&[Method::ChooseIssuingOffice]).since(level::SERVICES),
+    Self::Authority(_) => completes(&[Method::HandleAuthoritySet]).since(level::SERVICES),
+} }

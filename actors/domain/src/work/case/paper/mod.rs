@@ -1,0 +1,6 @@
+//! Where the documents are, and how they reach the authority.
+
+pub mod authority;
+pub mod handover;
+pub mod location;
+pub mod set;

@@ -1,0 +1,5 @@
+//! The restriction and erasure of a case.
+
+pub(super) mod erase;
+pub(crate) mod redact;
+pub(super) mod restrictions;

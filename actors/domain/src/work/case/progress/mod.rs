@@ -1,0 +1,6 @@
+//! Taking and revoking the steps of the life cycle.
+
+pub(super) mod grounds;
+pub(super) mod revoke;
+pub(super) mod sequences;
+pub(super) mod steps;

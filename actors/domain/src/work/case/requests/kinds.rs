@@ -1,0 +1,93 @@
+//! Desk requests: an officer picks data kinds (`crate::kinds`) to form an ad hoc request group, which then
+//! proceeds like any other.
+//!
+//! They are possible as long as the case takes documents. For example, a fee is looked up before acceptance,
+//! and a result is sent to another centre after it arrives. They block only a case that is accepted and not
+//! yet with the authority.
+
+use crate::{
+    case::{Case, ExchangeState, RequestBody, State, decide::known},
+    catalogue::{Catalogue, GroupSpec, RequestSpec, SendOrder, Text, Wait, process::REQUESTS_MAX},
+    entity::{Context, Decision, Refusal},
+    exchange::sha256,
+    kinds::{DataKind, KindsModule},
+    refusal::{ASK_OPEN, ASK_UNKNOWN, CASE_STEP_IMPOSSIBLE, FIELD_INVALID, refuse},
+    typed,
+};
+use serde::{Deserialize, Serialize};
+
+/// The code of all request groups made at the desk. No process can use it.
+pub const DESK_GROUP: &str = "@desk";
+
+/// The data requests that an officer sends together.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KindsRequest {
+    /// The codes of the requested data kinds.
+    pub kinds: Vec<String>,
+    /// One body per data kind, as built by `DataKind::body`.
+    pub bodies: Vec<RequestBody>,
+    pub order: SendOrder,
+}
+
+impl Case {
+    /// Returns the data kind with this code, if an officer may request it for this case.
+    pub fn requestable<'a>(
+        &self,
+        code: &str,
+        catalogue: &'a Catalogue,
+    ) -> Result<(&'a KindsModule, &'a DataKind), Refusal> {
+        let suits = |(_, kind): &(&KindsModule, &DataKind)| {
+            kind.desk
+                && self.applicants().any(|one| kind.scope.holds(&self.root.service, one.receiver_kind()))
+        };
+        catalogue.data_kind(code).filter(suits).ok_or_else(|| {
+            let known: Vec<_> =
+                catalogue.data_kinds().filter(suits).map(|(_, kind)| kind.code.as_str()).collect();
+            let code: String = code.chars().take(64).collect();
+            typed::with_known(refuse(ASK_UNKNOWN), "ask", &code, known)
+        })
+    }
+
+    pub(crate) fn request_kinds(
+        &self,
+        request: &KindsRequest,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        known(self)?;
+        let state = self.state();
+        if !state.takes_documents() {
+            return Err(refuse(CASE_STEP_IMPOSSIBLE).with("state", state.name()).with("step", "ask"));
+        }
+        if !(1..=REQUESTS_MAX).contains(&request.kinds.len()) {
+            return Err(refuse(FIELD_INVALID).with("requests", format!("1 to {REQUESTS_MAX} of them")));
+        }
+        let kinds = request.kinds.iter().map(|code| self.requestable(code, context.catalogue));
+        let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
+        // Refuse duplicates, so that two tabs or two officers cannot, say, register one account twice.
+        for (code, body) in request.kinds.iter().zip(&request.bodies) {
+            let hash = sha256(&body.body.0);
+            let mut open = self.exchanges().filter(|one| !matches!(one.state, ExchangeState::Closed { .. }));
+            let waited =
+                |number| self.requests().any(|one| one.number == number && one.answered_ms.is_none());
+            if open.any(|one| one.kind == *code && one.body.sha256 == hash && waited(one.number)) {
+                return Err(refuse(ASK_OPEN).with("ask", code.clone()));
+            }
+        }
+        let requests = kinds
+            .iter()
+            .map(|(module, kind)| RequestSpec { channel: module.channel.clone(), kind: kind.code.clone() });
+        let ask = GroupSpec {
+            code: DESK_GROUP.to_owned(),
+            title: Text::default(),
+            requests: requests.collect(),
+            wait: Wait::All,
+            order: request.order,
+            blocking: matches!(state, State::Accepted | State::Interagency)
+                && kinds.iter().any(|(_, kind)| kind.blocking),
+            mandatory: false,
+            expires_ms: None,
+        };
+        let spans: Vec<_> = kinds.iter().map(|(_, kind)| kind.expires_ms).collect();
+        Ok(self.with_report(self.create_group(&ask, &request.bodies, &spans, context)?, context))
+    }
+}

@@ -1,0 +1,5 @@
+//! A case's deadlines, their timers and their extension.
+
+pub(super) mod deadlines;
+pub mod extend;
+pub(super) mod timers;
