@@ -35,88 +35,39 @@ macro_rules! every_page {
     }};
 }
 
-mod absences;
-mod account;
-mod alarms;
-mod applicants;
+mod administration;
 mod attend;
-mod audit;
-mod authority;
-mod backup;
-mod backup_extract;
-mod blanks;
-mod bodies;
-mod bucket;
 mod call;
-mod call_centre;
-mod case_answers;
-mod case_corrections;
-mod case_fee;
-mod case_list;
-mod case_show;
-mod case_steps;
-mod cases;
-mod catalogue;
-mod catalogue_import;
-mod catalogue_load;
-mod catalogue_prefixes;
-mod certificates;
-mod channel;
-mod cluster;
-mod complaints;
-mod complex;
+mod casework;
 mod confirm;
 mod connection;
-mod connector;
-mod correspondence;
-mod deploy;
-mod desk;
-mod directory;
-mod doctor;
-mod dropped;
-mod early_warnings;
+mod documents;
 mod edit;
-mod exchanges;
-mod fan_out;
-mod files;
-mod forms;
-mod grants;
-mod handover;
-mod health;
-mod journal;
-mod log_level;
+mod help;
+mod integration;
 mod lookalike;
-mod members;
-mod migration;
-mod notify;
-mod offices;
+mod operations;
 mod output;
-mod privacy;
 mod progress;
-mod proof;
 mod queue;
-mod ratings;
-mod recover;
-mod region;
-mod register_import;
-mod registers;
-mod reports;
-mod restore;
-mod restore_files;
-mod scans;
-mod signatures;
+mod recovery;
+mod security;
 mod spreadsheet;
-mod standby;
-mod support;
-mod survey;
-mod top;
-mod work;
 
 pub use connection::Connection;
 pub use output::{Format, exit, line};
 
+use self::{
+    administration::{catalogue, directory, early_warnings, migration, offices, registers, reports},
+    casework::{authority, call_centre, cases, complaints, complex, region, work},
+    documents::{blanks, files, forms, handover, scans, signatures},
+    integration::{channel, connector, correspondence, desk, notify, ratings},
+    operations::{alarms, cluster, deploy, doctor, health, journal, log_level, members, support, top},
+    recovery::{backup, recover, restore, restore_files, standby},
+    security::{account, audit, certificates, grants, privacy, proof},
+};
 use crate::bench;
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use okno_client::{Answer, Call, CallError, CallOptions, Client, SetupError};
 use std::process::ExitCode;
 
@@ -138,56 +89,35 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Show each node's status and its view of the cluster
-    Status,
-    /// Check a topology file, and make the certificates, settings and Ansible inventory from it; works offline
-    Deploy(deploy::DeployArgs),
-    /// Manage the members of the cluster
-    #[command(subcommand)]
-    Member(members::MemberCommand),
-    /// Transfer leadership and verify the result
-    TransferLeader(cluster::TransferArgs),
-    /// Compare the hash chains and row digests of all members
-    Digest(cluster::DigestArgs),
-    /// Live view of the cluster: members, load, latencies, queues, alarms
-    Top(top::TopArgs),
-    /// Check the whole service and say what to do; exit code 1 if there is a problem, 3 if no node answers
-    Doctor(doctor::DoctorArgs),
-    /// Check that every member is live and ready, and list the alarms; exit code 1 if a member is not ready
-    Health,
-    /// Control the connectors that nodes run
-    #[command(subcommand)]
-    Connector(connector::ConnectorCommand),
-    /// Show the active alarms of all nodes
-    #[command(subcommand)]
-    Alarm(alarms::AlarmCommand),
-    /// Find client certificates that expire soon
-    #[command(subcommand)]
-    Certificate(certificates::CertificateCommand),
-    /// Show the cluster's own events: power, feature levels, quarantines
-    Journal(journal::JournalArgs),
-    /// Show or change a node's log filter
-    #[command(subcommand)]
-    LogLevel(log_level::LogLevelCommand),
-    /// Collect diagnostic data, without personal data, into one file
-    SupportBundle(support::SupportArgs),
-    /// Follow cluster notices
-    Notices(cluster::NoticesArgs),
     /// Work with cases, from taking the documents to handing out the result
     #[command(subcommand)]
     Case(cases::CaseCommand),
-    /// Upload and download scans and other files, and show which files each node is missing
+    /// Operate and configure an office's electronic queue
     #[command(subcommand)]
-    File(files::FileCommand),
-    /// Manage transfer registers and the document sets sent to authorities
+    Queue(queue::QueueCommand),
+    /// List cases by filters, assign them to officers, and comment on them
     #[command(subcommand)]
-    Transfer(handover::TransferCommand),
+    Work(work::WorkCommand),
     /// Review electronic applications that are waiting for an officer
     #[command(subcommand)]
     Inbox(handover::InboxCommand),
+    /// Group the cases of one visit into a complex request with one receipt
+    #[command(subcommand)]
+    Complex(complex::ComplexCommand),
     /// Find cases in all offices, and set the office that issues a result
     #[command(subcommand)]
     Region(region::RegionCommand),
+    /// Record out-of-court complaints, and track their deadlines and outcomes
+    #[command(subcommand)]
+    Complaint(complaints::ComplaintCommand),
+    /// Receive, return and decide document sets, as an authority's employee
+    #[command(subcommand)]
+    Authority(authority::AuthorityCommand),
+    /// Find the status of a case in any office, as a call-centre operator
+    Enquiry(call_centre::EnquiryArgs),
+    /// Upload and download scans and other files, and show which files each node is missing
+    #[command(subcommand)]
+    File(files::FileCommand),
     /// Manage the files of a case's documents: pages, signatures, certification
     #[command(subcommand)]
     Scan(scans::ScanCommand),
@@ -200,85 +130,104 @@ pub enum Command {
     /// Manage the official blanks of services
     #[command(subcommand)]
     Blank(blanks::BlankCommand),
-    /// Operate and configure an office's electronic queue
+    /// Manage transfer registers and the document sets sent to authorities
     #[command(subcommand)]
-    Queue(queue::QueueCommand),
+    Transfer(handover::TransferCommand),
     /// Request data from authorities: payments, registers, accounts
     #[command(subcommand)]
     Ask(desk::AskCommand),
     /// Record interagency requests and answers sent by letter or telephone
     #[command(subcommand)]
     Request(correspondence::RequestCommand),
-    /// Search the audit trail and review rights; for security officers and auditors
-    #[command(subcommand)]
-    Audit(audit::AuditCommand),
-    /// Verify an exported history offline, and deposit the journal's signed checkpoints
-    #[command(subcommand)]
-    Proof(proof::ProofCommand),
-    /// Manage personal data: retention terms, legal holds, erasure and people's requests
-    #[command(subcommand)]
-    Privacy(privacy::PrivacyCommand),
-    /// Record out-of-court complaints, and track their deadlines and outcomes
-    #[command(subcommand)]
-    Complaint(complaints::ComplaintCommand),
-    /// Group the cases of one visit into a complex request with one receipt
-    #[command(subcommand)]
-    Complex(complex::ComplexCommand),
-    /// List cases by filters, assign them to officers, and comment on them
-    #[command(subcommand)]
-    Work(work::WorkCommand),
-    /// Manage public and internal registers and their entries
-    #[command(subcommand)]
-    Register(registers::RegisterCommand),
-    /// Manage guides to services: process descriptions, checklists and reference answers
-    #[command(subcommand)]
-    Guide(registers::GuideCommand),
-    /// Manage the grants of portals, connectors and admin certificates
-    #[command(subcommand)]
-    Grant(grants::GrantCommand),
-    /// Show and export reports on cases and queues; manage plans, schedules and partners
-    #[command(subcommand)]
-    Report(reports::ReportCommand),
-    /// List early warnings with their evidence
-    Signs(early_warnings::EarlyWarningArgs),
-    /// Load, import and show services, their forms, their time limits, and production calendars
-    #[command(subcommand)]
-    Catalogue(catalogue::CatalogueCommand),
     /// Manage integration channels: backlog, connectors, dead letters
     #[command(subcommand)]
     Channel(channel::ChannelCommand),
+    /// Control the connectors that nodes run
+    #[command(subcommand)]
+    Connector(connector::ConnectorCommand),
     /// Manage notices to applicants by e-mail and text message
     #[command(subcommand)]
     Notify(notify::NotifyCommand),
     /// Show quality ratings, and manage the rules for forwarding them
     #[command(subcommand)]
     Mark(ratings::RatingCommand),
+    /// Load, import and show services, their forms, their time limits, and production calendars
+    #[command(subcommand)]
+    Catalogue(catalogue::CatalogueCommand),
+    /// Manage guides to services: process descriptions, checklists and reference answers
+    #[command(subcommand)]
+    Guide(registers::GuideCommand),
     /// Manage offices, service windows and staff
     #[command(subcommand)]
     Directory(directory::DirectoryCommand),
+    /// Manage office servers, which keep an office working offline, and their conflict tasks
+    #[command(subcommand)]
+    Office(offices::OfficeCommand),
+    /// Manage public and internal registers and their entries
+    #[command(subcommand)]
+    Register(registers::RegisterCommand),
     /// Import offices, staff, open cases or bookings from a spreadsheet; repeating it changes nothing
     Import(migration::ImportTableArgs),
     /// Write offices, staff, open cases or bookings as the spreadsheet that `import` reads
     Export(migration::ExportTableArgs),
-    /// Receive, return and decide document sets, as an authority's employee
+    /// Show and export reports on cases and queues; manage plans, schedules and partners
     #[command(subcommand)]
-    Authority(authority::AuthorityCommand),
-    /// Find the status of a case in any office, as a call-centre operator
-    Enquiry(call_centre::EnquiryArgs),
+    Report(reports::ReportCommand),
+    /// List early warnings with their evidence
+    Signs(early_warnings::EarlyWarningArgs),
     /// Manage the accounts of people and devices that use the web pages
     #[command(subcommand)]
     Account(account::AccountCommand),
-    /// Manage office servers, which keep an office working offline, and their conflict tasks
+    /// Manage the grants of portals, connectors and admin certificates
     #[command(subcommand)]
-    Office(offices::OfficeCommand),
-    /// Call any API method with a request in JSON
-    Call(call::CallArgs),
-    /// Inspect a single entity, or release it from quarantine
+    Grant(grants::GrantCommand),
+    /// Find client certificates that expire soon
     #[command(subcommand)]
-    Entity(cluster::EntityCommand),
+    Certificate(certificates::CertificateCommand),
+    /// Search the audit trail and review rights; for security officers and auditors
+    #[command(subcommand)]
+    Audit(audit::AuditCommand),
+    /// Manage personal data: retention terms, legal holds, erasure and people's requests
+    #[command(subcommand)]
+    Privacy(privacy::PrivacyCommand),
+    /// Verify an exported history offline, and deposit the journal's signed checkpoints
+    #[command(subcommand)]
+    Proof(proof::ProofCommand),
+    /// Show each node's status and its view of the cluster
+    Status,
+    /// Check the whole service and say what to do; exit code 1 if there is a problem, 3 if no node answers
+    Doctor(doctor::DoctorArgs),
+    /// Check that every member is live and ready, and list the alarms; exit code 1 if a member is not ready
+    Health,
+    /// Live view of the cluster: members, load, latencies, queues, alarms
+    Top(top::TopArgs),
+    /// Show the active alarms of all nodes
+    #[command(subcommand)]
+    Alarm(alarms::AlarmCommand),
+    /// Follow cluster notices
+    Notices(cluster::NoticesArgs),
+    /// Show the cluster's own events: power, feature levels, quarantines
+    Journal(journal::JournalArgs),
+    /// Show or change a node's log filter
+    #[command(subcommand)]
+    LogLevel(log_level::LogLevelCommand),
+    /// Collect diagnostic data, without personal data, into one file
+    SupportBundle(support::SupportArgs),
+    /// Check a topology file, and make the certificates, settings and Ansible inventory from it; works offline
+    Deploy(deploy::DeployArgs),
+    /// Manage the members of the cluster
+    #[command(subcommand)]
+    Member(members::MemberCommand),
+    /// Transfer leadership and verify the result
+    TransferLeader(cluster::TransferArgs),
     /// Show or raise the replicated feature level
     #[command(subcommand)]
     Level(cluster::LevelCommand),
+    /// Compare the hash chains and row digests of all members
+    Digest(cluster::DigestArgs),
+    /// Inspect a single entity, or release it from quarantine
+    #[command(subcommand)]
+    Entity(cluster::EntityCommand),
     /// Take backups and maintain a backup target
     #[command(subcommand)]
     Backup(backup::BackupCommand),
@@ -289,11 +238,13 @@ pub enum Command {
     /// Show, promote and rehearse the warm standby at a second site; works on the backup target
     #[command(subcommand)]
     Standby(standby::StandbyCommand),
+    /// Turn the only surviving member into a single-node cluster; works offline on its data directory
+    Recover(recover::RecoverArgs),
+    /// Call any API method with a request in JSON
+    Call(call::CallArgs),
     /// Benchmark the cluster through its public API; the made-up cases stay in an office's work list, so
     /// use a trial cluster
     Bench(bench::BenchArgs),
-    /// Turn the only surviving member into a single-node cluster; works offline on its data directory
-    Recover(recover::RecoverArgs),
     /// Print a completion script for a shell
     Completion { shell: clap_complete::Shell },
     /// Write man pages and completion scripts into a directory; used for packaging
@@ -496,7 +447,9 @@ impl Session {
 
 /// Parses the arguments, runs the command, and returns its exit code.
 pub fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let mut command = help::grouped(Cli::command());
+    let cli = Cli::from_arg_matches(&command.get_matches_mut())
+        .unwrap_or_else(|error| error.format(&mut command).exit());
     tracing_subscriber::fmt()
         .with_writer(std::io::stderr)
         .with_env_filter(tracing_subscriber::EnvFilter::try_from_env("OKNOCTL_LOG").unwrap_or_default())

@@ -1,0 +1,271 @@
+//! `oknoctl register import`: adds the rows of a spreadsheet to a register. Every row is checked before the first
+//! is added. Rows that the register already has are skipped, so an interrupted import can be repeated.
+
+use crate::cli::{
+    Failure, Session,
+    output::{self, Format},
+    spreadsheet::{self, file_error},
+};
+use clap::Args;
+use okno_application::typed::{decimal, line, short_date};
+use okno_client::v1::{self, ColumnKind};
+use okno_tables::{
+    Sheet, Skipped,
+    values::{clean, without_time},
+};
+use std::{collections::BTreeMap, path::PathBuf};
+
+/// The cluster's limit for a value, in characters.
+const VALUE_MAX: usize = 500;
+/// The number of errors that are listed.
+const ERRORS_MAX: usize = 20;
+
+type Values = BTreeMap<String, String>;
+
+#[derive(Debug, Args)]
+pub struct ImportArgs {
+    register: String,
+    /// A table whose header has the names or codes of the register's columns
+    file: PathBuf,
+    /// Sheet that holds the entries, if the workbook has several
+    #[arg(long)]
+    sheet: Option<String>,
+    /// Office whose officers maintain the entries; required for officers
+    #[arg(long, default_value = "")]
+    office: String,
+    /// Check the file and count the new entries without adding them
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// The content of a checked sheet.
+#[derive(Debug, PartialEq, Eq)]
+struct Rows {
+    /// The values of each row, with the row's number.
+    entries: Vec<(u32, Values)>,
+    /// Descriptions of the columns and rows that are not imported.
+    ignored: Vec<String>,
+}
+
+/// Returns each column's position in the register with its name, and with its code.
+fn headers(register: &v1::Register) -> Vec<(usize, &str)> {
+    let columns = register.columns.iter().enumerate();
+    columns.flat_map(|(at, column)| [(at, column.name.as_str()), (at, column.code.as_str())]).collect()
+}
+
+/// Returns the form in which a value is sent and compared, or what the column expects.
+fn normalise(kind: ColumnKind, text: &str) -> Result<String, String> {
+    match kind {
+        ColumnKind::Date => short_date(without_time(text))
+            .map(|day| day.to_string())
+            .ok_or("a date such as 21.11.2026".into()),
+        ColumnKind::Number => decimal(text).ok_or("a number such as 1 234,5".into()),
+        _ if text.chars().count() > VALUE_MAX => Err(format!("at most {VALUE_MAX} characters")),
+        _ => Ok(text.to_owned()),
+    }
+}
+
+/// Returns a key that is equal for entries with the same content.
+fn identity(register: &v1::Register, values: &Values) -> Vec<String> {
+    let value = |column: &v1::RegisterColumn| {
+        let text = line(values.get(&column.code).map_or("", String::as_str));
+        normalise(column.kind(), &text).unwrap_or(text)
+    };
+    register.columns.iter().map(value).collect()
+}
+
+fn read(register: &v1::Register, sheet: &Sheet) -> Result<Rows, String> {
+    let table = sheet.named_table(&headers(register)).ok_or_else(|| {
+        let names: Vec<&str> = register.columns.iter().map(|column| column.name.as_str()).collect();
+        format!("no row has the names of the register's columns: {}", names.join("; "))
+    })?;
+    let (mut entries, mut errors) = (Vec::new(), Vec::new());
+    for record in &table.records {
+        let (mut values, row) = (Values::new(), record.number);
+        for (at, column) in register.columns.iter().enumerate() {
+            let (text, name) = (record.text(at), &column.name);
+            if text.is_empty()
+                || (column.kind() != ColumnKind::Text && matches!(text.as_str(), "-" | "–" | "—"))
+            {
+                errors.extend(column.required.then(|| format!("row {row}: «{name}» is required")));
+                continue;
+            }
+            let position = table.columns.iter().find(|(key, _)| *key == at);
+            let text = match (column.kind(), position.and_then(|(_, position)| record.row.shown(*position))) {
+                (ColumnKind::Date, _) => text,
+                // A cell of 50% may mean 50 as well as 0.5.
+                (ColumnKind::Number, shown) => shown.filter(|shown| shown.ends_with('%')).map_or(text, clean),
+                (_, Some(shown)) => clean(shown),
+                (_, None) => {
+                    errors.push(format!(
+                        "row {row}: «{name}»: the cell holds {text} as a number or a date, and may display something \
+                         else: retype it as text, or save the table as CSV"
+                    ));
+                    continue;
+                }
+            };
+            match normalise(column.kind(), &text) {
+                Ok(value) => drop(values.insert(column.code.clone(), value)),
+                Err(expected) => {
+                    errors.push(format!("row {row}: «{name}»: expected {expected}, found «{text:.40}»"))
+                }
+            }
+        }
+        if let Some(text) = record.stray.first() {
+            errors.push(format!("row {row}: «{text:.40}» is in a column without a header"));
+        }
+        if !values.is_empty() {
+            entries.push((row, values));
+        }
+    }
+    if !errors.is_empty() {
+        let count = errors.len();
+        errors.truncate(ERRORS_MAX);
+        return Err(format!("nothing was added; errors: {count}\n{}", errors.join("\n")));
+    }
+    let columns = table.unknown.iter().map(|name| format!("column «{name}» is not in the register"));
+    let skipped = table.skipped.iter().filter(|(row, _)| *row > table.header.number).map(|(number, kind)| {
+        let row = sheet.rows.binary_search_by_key(number, |row| row.number).ok().map(|at| &sheet.rows[at]);
+        let text = row.map(|row| clean(&row.cells.join(" "))).unwrap_or_default();
+        format!(
+            "row {number} is {}: «{text:.40}»",
+            if *kind == Skipped::Total { "a total" } else { "a heading" }
+        )
+    });
+    Ok(Rows { entries, ignored: columns.chain(skipped).collect() })
+}
+
+pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
+    // Each entry is a request of its own.
+    let session = &session.preliminary();
+    let mut request = v1::ListRegisterEntriesRequest {
+        read: session.read(),
+        register: args.register,
+        page_size: 200,
+        ..Default::default()
+    };
+    let mut page = session.call(request.clone()).await?;
+    let register = page.register.take().unwrap_or_default();
+    let has_header = |sheet: &Sheet| sheet.named_table(&headers(&register)).is_some();
+    let sheet = spreadsheet::read(&args.file, args.sheet.as_deref(), has_header)?;
+    let Rows { mut entries, ignored } =
+        read(&register, &sheet).map_err(|cause| file_error(&args.file, cause))?;
+
+    let mut existing = BTreeMap::<Vec<String>, usize>::new();
+    loop {
+        for entry in &page.entries {
+            *existing.entry(identity(&register, &entry.values)).or_default() += 1;
+        }
+        if page.next_page_token.is_empty() {
+            break;
+        }
+        request.page_token = page.next_page_token;
+        page = session.call(request.clone()).await?;
+    }
+    let rows = entries.len();
+    entries.retain(|(_, values)| match existing.get_mut(&identity(&register, values)) {
+        Some(count @ 1..) => {
+            *count -= 1;
+            false
+        }
+        _ => true,
+    });
+    let new = entries.len();
+    for (done, (row, values)) in entries.into_iter().enumerate().filter(|_| !args.dry_run) {
+        let (meta, register, office) = (session.meta(), register.code.clone(), args.office.clone());
+        session.call(v1::AddRegisterEntryRequest { meta, register, office, values }).await.inspect_err(|_| {
+            eprintln!("oknoctl: stopped at row {row} after {done} of {new} entries; a repeated import adds the rest");
+        })?;
+    }
+    let (present, dry_run) = (rows - new, args.dry_run);
+    if session.format == Format::Json {
+        let json =
+            serde_json::json!({ "new": new, "present": present, "ignored": ignored, "dry_run": dry_run });
+        output::line(&format!("{json:#}"));
+    } else {
+        ignored.iter().for_each(|what| output::line(&format!("ignored: {what}")));
+        let verb = if dry_run { "to add (nothing was changed)" } else { "added" };
+        output::line(&format!("entries {verb}: {new}; already in the register: {present}"));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn register() -> v1::Register {
+        let column = |code: &str, name: &str, kind: ColumnKind| v1::RegisterColumn {
+            code: code.into(),
+            name: name.into(),
+            kind: kind.into(),
+            required: code == "holder",
+            ..Default::default()
+        };
+        let columns = vec![
+            column("day", "Выдано", ColumnKind::Date),
+            column("holder", "Кому", ColumnKind::Text),
+            column("area", "Площадь, м²", ColumnKind::Number),
+        ];
+        v1::Register { columns, ..Default::default() }
+    }
+
+    fn rows(csv: &str) -> Result<Rows, String> {
+        read(&register(), &okno_tables::read(csv.as_bytes()).unwrap()[0])
+    }
+
+    #[test]
+    fn rows_are_read_as_spreadsheets_save_them() {
+        let csv = "Реестр разрешений;;;\n№;кому;Площадь, м²;day\n1;ООО «Образец»;1\u{a0}254,20;21.11.26\nИтого;;1254,2;";
+        let values = [("area", "1254.2"), ("day", "2026-11-21"), ("holder", "ООО «Образец»")];
+        let values: Values = values.into_iter().map(|(code, text)| (code.into(), text.into())).collect();
+        let ignored = vec![
+            "column «№» is not in the register".to_owned(),
+            "row 4 is a total: «Итого 1254,2»".to_owned(),
+        ];
+        assert_eq!(rows(csv), Ok(Rows { entries: vec![(3, values.clone())], ignored }));
+
+        let mut typed_by_hand = values.clone();
+        typed_by_hand.insert("area".into(), "1254.20".into());
+        assert_eq!(identity(&register(), &typed_by_hand), identity(&register(), &values));
+    }
+
+    #[test]
+    fn every_wrong_row_is_named() {
+        let errors =
+            rows("Выдано;Кому;Площадь, м²\n31.02.26;Образцов;1\n;;много\n;Пробов;1;лишнее").unwrap_err();
+        for error in [
+            "errors: 4",
+            "row 2: «Выдано»: expected a date such as 21.11.2026, found «31.02.26»",
+            "row 3: «Кому» is required",
+            "row 3: «Площадь, м²»: expected a number",
+            "row 4: «лишнее» is in a column without a header",
+        ] {
+            assert!(errors.contains(error), "{error} in {errors}");
+        }
+        assert!(rows("Имя;Число\nОбразцов;1").unwrap_err().contains("Выдано; Кому"));
+    }
+
+    #[test]
+    fn text_is_taken_as_displayed_and_a_date_without_its_time() {
+        let mut book = rust_xlsxwriter::Workbook::new();
+        let cells = book.add_worksheet().write_row(0, 0, ["day", "holder", "area"]).unwrap();
+        for (column, (number, code)) in
+            (0..).zip([(46_024.437_5, "dd/mm/yy hh:mm"), (123.0, "000000"), (0.5, "0%")])
+        {
+            let format = rust_xlsxwriter::Format::new().set_num_format(code);
+            cells.write_number_with_format(1, column, number, &format).unwrap();
+        }
+        let sheet = &okno_tables::read(&book.save_to_buffer().unwrap()).unwrap()[0];
+        let mut register = register();
+        assert!(
+            read(&register, sheet).unwrap_err().contains("expected a number such as 1 234,5, found «50%»")
+        );
+        register.columns[2].kind = ColumnKind::Text.into();
+        let values = &read(&register, sheet).unwrap().entries[0].1;
+        assert_eq!(values.values().collect::<Vec<_>>(), ["50%", "2026-01-02", "000123"]);
+
+        let typed = rows("Выдано;Кому\n02.01.26 10:30;Всего понемногу (ООО)").unwrap();
+        assert_eq!(typed.entries[0].1.values().collect::<Vec<_>>(), ["2026-01-02", "Всего понемногу (ООО)"]);
+    }
+}

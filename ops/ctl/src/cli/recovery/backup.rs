@@ -1,0 +1,434 @@
+//! `oknoctl backup …`: requests backups from nodes, and maintains a backup target directly, without
+//! contacting a node.
+
+use super::{
+    backup_extract::{self, ExtractArgs},
+    bucket::BucketArgs,
+};
+use crate::cli::{
+    Failure, Session,
+    output::{self, Format, key_values, table, timestamp},
+    progress::Bar,
+};
+use clap::{Args, Subcommand};
+use okno_client::v1::{Backup, ListBackupsRequest, ListBackupsResponse, create_backup_response::Update};
+use okno_ops::backup::{
+    BackupError, archive,
+    crypt::Identities,
+    files::{follow, maintenance},
+    manifest,
+    objects::StoredForms,
+    retention::{self, BackupState, Policy, prune},
+    scrub::{Damage, scrub},
+    target::{Folder, Target, Work},
+    verify::verify,
+};
+use serde_json::json;
+use std::path::PathBuf;
+use uuid::Uuid;
+
+#[derive(Debug, Subcommand)]
+pub enum BackupCommand {
+    /// Initialize an empty directory on a separate medium, or an empty bucket, as a backup target
+    Init {
+        /// Directory, or URL of a bucket: https://HOST/BUCKET[/PREFIX]
+        #[arg(long, value_name = "DIR|URL")]
+        target: PathBuf,
+        #[command(flatten)]
+        bucket: BucketArgs,
+    },
+    /// Take a backup now and wait for it; runs on a follower unless --node is given
+    Now,
+    /// List the backups on the node's target, or on --target without contacting a node
+    List {
+        /// Directory or bucket URL of a target to read directly, without contacting a node
+        #[arg(long, value_name = "DIR|URL")]
+        target: Option<PathBuf>,
+        /// Cluster id; needed if the target holds backups of several clusters
+        #[arg(long, value_name = "CLUSTER", requires = "target")]
+        of: Option<Uuid>,
+        #[command(flatten)]
+        bucket: BucketArgs,
+    },
+    /// List the scans and forms that a node (chosen with --node) is missing; `restore-files` restores them
+    MissingFiles,
+    /// Verify a backup and the log archived after it: read every byte, open the snapshot, and recompute the
+    /// hash chain and digest
+    Verify(VerifyArgs),
+    /// Write the programs, settings and modules of a backup to an empty directory, and name the secrets that it lacks
+    Extract(ExtractArgs),
+    /// Reread every stored byte of a target (no key needed) and record any damage on the target, where the
+    /// nodes pick it up
+    Scrub(TargetArgs),
+    /// Delete backups outside the retention policy, and files and archived log that are no longer needed
+    Prune(PruneArgs),
+}
+
+/// Selects a backup target and one cluster's backups on it.
+#[derive(Debug, Clone, Args)]
+pub struct TargetArgs {
+    /// Directory or bucket URL of the target
+    #[arg(long, value_name = "DIR|URL")]
+    pub target: PathBuf,
+    /// Cluster id; needed if the target holds backups of several clusters
+    #[arg(long, value_name = "CLUSTER")]
+    pub of: Option<Uuid>,
+    #[command(flatten)]
+    bucket: BucketArgs,
+}
+
+impl TargetArgs {
+    pub fn folder(&self) -> Result<Folder, Failure> {
+        Ok(self.bucket.open(&self.target)?.choose(self.of)?)
+    }
+}
+
+#[derive(Debug, Args)]
+pub struct VerifyArgs {
+    #[command(flatten)]
+    place: TargetArgs,
+    /// Id of the backup; defaults to the newest
+    id: Option<String>,
+    /// File with the secret key of an encrypted backup (as age-keygen writes it)
+    #[arg(long = "identity", value_name = "FILE")]
+    secret: Option<PathBuf>,
+    /// Directory in which to assemble the snapshot temporarily; needs as much space as the database
+    #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
+    scratch: PathBuf,
+}
+
+#[derive(Debug, Args)]
+pub struct PruneArgs {
+    #[command(flatten)]
+    place: TargetArgs,
+    /// Number of most recent backups to keep
+    #[arg(long, default_value_t = Policy::default().last)]
+    keep_last: usize,
+    /// Number of days for which to keep each day's newest backup
+    #[arg(long, default_value_t = Policy::default().daily)]
+    keep_daily: usize,
+    /// Number of weeks for which to keep each week's newest backup
+    #[arg(long, default_value_t = Policy::default().weekly)]
+    keep_weekly: usize,
+    /// Number of months for which to keep each month's newest backup
+    #[arg(long, default_value_t = Policy::default().monthly)]
+    keep_monthly: usize,
+    /// Only show what would be deleted
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl From<BackupError> for Failure {
+    fn from(error: BackupError) -> Self {
+        match error {
+            // These errors changed nothing, and a later attempt may succeed.
+            BackupError::Io { .. } | BackupError::Busy { .. } | BackupError::Stopped => {
+                Self::NotDone(error.to_string())
+            }
+            other => Self::Broken(other.to_string()),
+        }
+    }
+}
+
+/// Runs a subcommand that works directly on a target. Returns `None` if the subcommand needs a node.
+pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Failure>> {
+    match command {
+        BackupCommand::Init { target, bucket } => Some(init(target, bucket, format)),
+        BackupCommand::List { target: Some(target), of, bucket } => {
+            Some(list_target(&TargetArgs { target: target.clone(), of: *of, bucket: bucket.clone() }, format))
+        }
+        BackupCommand::Verify(args) => Some(verify_one(args, format)),
+        BackupCommand::Extract(args) => Some(backup_extract::run(args, format)),
+        BackupCommand::Scrub(place) => Some(scrub_target(place, format)),
+        BackupCommand::Prune(args) => Some(prune_target(args, format)),
+        BackupCommand::Now | BackupCommand::MissingFiles | BackupCommand::List { target: None, .. } => None,
+    }
+}
+
+pub async fn run(session: &Session, command: BackupCommand) -> Result<(), Failure> {
+    match command {
+        BackupCommand::Now => now(session).await,
+        BackupCommand::MissingFiles => super::restore_files::list(session).await,
+        BackupCommand::List { .. } => {
+            let response = session.call(ListBackupsRequest {}).await?;
+            output::print(session.format, &response, by_target);
+            Ok(())
+        }
+        BackupCommand::Init { .. }
+        | BackupCommand::Verify(_)
+        | BackupCommand::Extract(_)
+        | BackupCommand::Scrub(_)
+        | BackupCommand::Prune(_) => Ok(()),
+    }
+}
+
+async fn now(session: &Session) -> Result<(), Failure> {
+    let endpoint = match session.endpoint() {
+        Some(endpoint) => Some(endpoint),
+        None => follower(session).await,
+    };
+    let mut stream = session.client.create_backup(endpoint).await?;
+    let bar = Bar::new(session.format);
+    loop {
+        let response = match stream.message().await {
+            Ok(Some(response)) => response,
+            Ok(None) => return Err(Failure::Broken("the node closed the stream".to_owned())),
+            Err(status) => return Err(okno_client::read_error(&status).into()),
+        };
+        match &response.update {
+            Some(Update::Progress(progress)) => bar.show(&progress.phase, progress.done, progress.total),
+            Some(Update::Backup(backup)) => {
+                bar.end();
+                output::print(session.format, &response, |_| details(backup));
+                return Ok(());
+            }
+            None => {}
+        }
+    }
+}
+
+/// Returns the endpoint of a follower, if one responds, to keep the backup's load off the leader.
+async fn follower(session: &Session) -> Option<usize> {
+    session.client.find_leader().await;
+    let leader = session.client.leader()?;
+    (1..=session.client.endpoints().count() as u64 + 1)
+        .filter(|node| *node != leader)
+        .find_map(|node| session.client.endpoint_of(node))
+}
+
+fn details(backup: &Backup) -> String {
+    key_values([
+        ("backup", backup.id.clone()),
+        ("made by", format!("node {}", backup.node_id)),
+        ("cluster", format!("{}, generation {}", backup.cluster, backup.generation)),
+        ("up to entry", format!("{} (term {})", backup.index, backup.term)),
+        ("up to", timestamp(backup.cluster_time.as_ref())),
+        (
+            "digest",
+            if backup.digest.is_empty() {
+                "none: only the changes were read"
+            } else {
+                backup.digest.as_str()
+            }
+            .to_owned(),
+        ),
+        ("bytes", format!("{}, {} of them new", backup.bytes, backup.new_bytes)),
+        ("encrypted", if backup.encrypted { "yes" } else { "NO" }.to_owned()),
+        ("seconds", format!("{:.1}", backup.seconds)),
+    ])
+}
+
+/// Returns one table for each of the node's targets.
+fn by_target(response: &ListBackupsResponse) -> String {
+    let table = |of_one: &[Backup]| {
+        // An older node has one target, and names it only once.
+        let target = of_one.first().map(|backup| &backup.target).filter(|target| !target.is_empty());
+        format!("{}\n\n{}", target.unwrap_or(&response.target), backups(of_one))
+    };
+    let tables: Vec<String> = response.backups.chunk_by(|a, b| a.target == b.target).map(table).collect();
+    if tables.is_empty() { table(&[]) } else { tables.join("\n\n") }
+}
+
+fn backups(backups: &[Backup]) -> String {
+    let rows = backups.iter().map(|b| {
+        let state = match (b.problem.is_empty(), b.complete) {
+            (false, _) => b.problem.clone(),
+            (true, true) => "complete".to_owned(),
+            (true, false) => "FILES MISSING".to_owned(),
+        };
+        [
+            b.id.clone(),
+            timestamp(b.created.as_ref()),
+            b.index.to_string(),
+            b.bytes.to_string(),
+            b.new_bytes.to_string(),
+            if b.encrypted { "yes" } else { "no" }.to_owned(),
+            state,
+        ]
+    });
+    table(["BACKUP", "CREATED", "UP TO", "BYTES", "NEW", "ENCRYPTED", "STATE"], rows)
+}
+
+fn init(target: &std::path::Path, bucket: &BucketArgs, format: Format) -> Result<(), Failure> {
+    let target = Target::init(bucket.place(target)?)?;
+    match format {
+        Format::Json => output::line(&json!({"target": target.root()}).to_string()),
+        Format::Table => output::line(&format!("{} is a backup target", target.root().display())),
+    }
+    Ok(())
+}
+
+fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
+    let folder = place.folder()?;
+    let mut rows = Vec::new();
+    let mut values = Vec::new();
+    let listed = manifest::list(&folder)?;
+    let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
+    let damage = Damage::on(&folder)?;
+    let newest = listed.last().map(|(id, _)| id.clone());
+    let mut last_from = 0;
+    for (id, manifest) in listed {
+        match manifest {
+            Ok(m) => {
+                let state = retention::state(&folder, &m, &stored, &damage);
+                let last = archive::last_segment(&folder, m.generation, last_from)?;
+                // A rehearsal measures the archive's lag against this time.
+                let read_ms = std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
+                last_from = last.as_ref().map_or(0, |name| name.from);
+                let archived = last.map_or(0, |name| name.to).max(m.index);
+                let files_to = follow::reached(&folder).max(m.index);
+                // Missing files can be counted only for the newest backup. Errors are ignored here, because
+                // the scrub reports damage.
+                let counted =
+                    (newest.as_ref() == Some(&id)).then(|| maintenance::lacking(&folder, &m, usize::MAX));
+                let lacking = counted.and_then(Result::ok);
+                rows.push([
+                    id,
+                    m.time.clone(),
+                    m.index.to_string(),
+                    archived.to_string(),
+                    match lacking {
+                        Some(count @ 1..) => format!("{files_to}, {count} LACKING"),
+                        _ => files_to.to_string(),
+                    },
+                    m.bytes().to_string(),
+                    if m.encrypted() { "yes" } else { "no" }.to_owned(),
+                    state.name().to_owned(),
+                ]);
+                let complete = state == BackupState::Complete;
+                let details = json!({
+                    "manifest": m, "complete": complete, "state": state.name(), "archived_to": archived, "files_to": files_to,
+                    "files_lacking": lacking, "archive_read_ms": read_ms, "bytes": m.bytes(), "encrypted": m.encrypted(),
+                });
+                values.push(details);
+            }
+            Err(error) => {
+                values.push(json!({"id": id, "problem": error.to_string()}));
+                let empty = String::new;
+                rows.push([id, empty(), empty(), empty(), empty(), empty(), empty(), error.to_string()]);
+            }
+        }
+    }
+    match format {
+        Format::Json => output::line(&json!({"cluster": folder.cluster, "backups": values}).to_string()),
+        Format::Table => output::line(&table(
+            ["BACKUP", "STATE OF", "UP TO", "ARCHIVE TO", "FILES TO", "BYTES", "ENCRYPTED", "STATE"],
+            rows,
+        )),
+    }
+    Ok(())
+}
+
+/// Returns the id of the newest backup, even if it is unreadable, so that a damaged backup is never silently
+/// skipped.
+pub fn newest(folder: &Folder) -> Result<String, Failure> {
+    let last = manifest::list(folder)?.pop();
+    last.map(|(id, _)| id).ok_or_else(|| Failure::Broken("there is no backup".to_owned()))
+}
+
+pub fn identities(path: Option<&PathBuf>) -> Result<Identities, Failure> {
+    Ok(path.map(|path| Identities::load(path)).transpose()?.unwrap_or_default())
+}
+
+fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
+    let folder = args.place.folder()?;
+    let id = match &args.id {
+        Some(id) => id.clone(),
+        None => newest(&folder)?,
+    };
+    let identities = identities(args.secret.as_ref())?;
+    let bar = Bar::new(format);
+    let found = verify(&folder, &id, &identities, &args.scratch, &bar);
+    bar.end();
+    let found = found?;
+    match format {
+        Format::Json => output::line(
+            &json!({
+                "backup": found.id, "files": found.files, "bytes": found.bytes, "index": found.index,
+                "archived_to": found.archived_to, "whole": found.blobs.lacking == 0,
+                "blobs": found.blobs.files, "blob_bytes": found.blobs.bytes, "blobs_lacking": found.blobs.lacking,
+                "blobs_in_bucket": found.blobs.in_bucket,
+            })
+            .to_string(),
+        ),
+        Format::Table => output::line(&format!(
+            "backup {} is whole: {} files, {} bytes; it can be restored to any entry from {} to {}\n\
+             with it {} scans, signatures and forms, {} bytes",
+            found.id, found.files, found.bytes, found.index, found.archived_to, found.blobs.files, found.blobs.bytes
+        )),
+    }
+    if format == Format::Table && found.blobs.in_bucket > 0 {
+        output::line(&format!(
+            "{} more are in the bucket of old files, and were not checked",
+            found.blobs.in_bucket
+        ));
+    }
+    match found.blobs.lacking {
+        0 => Ok(()),
+        count => Err(Failure::Broken(format!(
+            "{count} files that it names are not on the target: the archive has yet to write them, or its node lacks them (`oknoctl backup missing-files`)"
+        ))),
+    }
+}
+
+fn scrub_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
+    let folder = place.folder()?;
+    let bar = Bar::new(format);
+    let found = scrub(&folder, 0, &bar);
+    bar.end();
+    let found = found?;
+    match format {
+        Format::Json => output::line(&serde_json::to_string(&found).expect("plain values have a JSON form")),
+        Format::Table => {
+            output::line(&format!(
+                "{} files, {} bytes read; {} damaged",
+                found.files, found.bytes, found.damaged
+            ));
+        }
+    }
+    match found.alarm_text() {
+        Some(trouble) => Err(Failure::Broken(trouble)),
+        None => Ok(()),
+    }
+}
+
+fn prune_target(args: &PruneArgs, format: Format) -> Result<(), Failure> {
+    let folder = args.place.folder()?;
+    let held = folder.lock_exclusive(Work::Backup, &format!("oknoctl, process {}", std::process::id()))?;
+    let policy = Policy {
+        last: args.keep_last,
+        daily: args.keep_daily,
+        weekly: args.keep_weekly,
+        monthly: args.keep_monthly,
+    };
+    let bar = Bar::new(format);
+    let pruned = prune(&folder, &held, &policy, args.dry_run, &bar);
+    bar.end();
+    let pruned = pruned?;
+    match format {
+        Format::Json => output::line(
+            &json!({
+                "dry_run": args.dry_run, "backups": pruned.backups, "objects": pruned.objects,
+                "segments": pruned.segments, "blobs": pruned.blobs, "bytes": pruned.bytes, "held_by": pruned.held_by,
+            })
+            .to_string(),
+        ),
+        Format::Table => {
+            let verb = if args.dry_run { "would go" } else { "removed" };
+            for id in &pruned.backups {
+                output::line(&format!("backup {id} {verb}"));
+            }
+            output::line(&format!(
+                "{} files, {} scans and forms, and {} archive segments {verb}, {} bytes",
+                pruned.objects, pruned.blobs, pruned.segments, pruned.bytes
+            ));
+        }
+    }
+    match pruned.held_by {
+        Some(id) => Err(Failure::Broken(format!(
+            "files stay: backup {id} cannot be read, and what it needs is not known; remove its folder by hand if it is \
+             to go"
+        ))),
+        None => Ok(()),
+    }
+}
