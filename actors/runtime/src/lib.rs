@@ -16,8 +16,7 @@
 //! - `office`: an office server's replica, journal and link, and the cluster's side of that link.
 //! - `shell`: actix actors and tasks around the cores; the only module that imports actix.
 //! - `gateway`: the entry point for calls. `attempts`: its pure retry logic.
-//! - `query`: reads. `accounts`, `registers`, `cursors` and `outdated`: list queries. `entries`: who changed a
-//!   directory entry. `erasure`: erased records, and the redaction of the journal.
+//! - `query`: reads, with one file for each feature. `erasure`: erased records, and the redaction of the journal.
 //! - `runtime`: assembles all of the above.
 //!
 //! The cores are pure, so the simulator runs the production code in virtual time.
@@ -27,48 +26,32 @@
     reason = "replicated and simulated code visits things in an order that a seed repeats"
 )]
 
-pub mod accounts;
 pub mod attempts;
 pub mod attendance;
-mod authority_sets;
 pub mod budget;
 pub mod call;
 pub mod cell;
 pub mod channels;
 pub mod checkpoints;
 pub mod codec;
-mod complex;
 pub mod courier;
-mod cursors;
 mod delivery;
 pub mod depth;
-mod drafts;
-pub mod entries;
 pub mod erasure;
 pub mod fatal;
-mod feeds;
 pub mod files;
 pub mod gateway;
 pub mod intake;
-mod internal_requests;
 pub mod load;
-mod names;
 pub mod office;
-mod old_numbers;
-mod outdated;
-pub mod privacy;
 pub mod query;
-mod ratings;
-pub mod registers;
 pub mod runtime;
 mod settings;
 pub mod shard;
 mod shell;
 pub mod sys;
 pub mod timers;
-mod transfers;
 pub mod work;
-pub mod work_lists;
 pub mod world;
 
 pub use call::{Answer, Call, CallResult, Cause, REASONS, SystemCall, SystemResult};

@@ -17,8 +17,10 @@ use okno_domain::{
     refusal::FEATURE_LEVEL_LOW,
     registry::{AnyCommand, AnyReply, Registered},
 };
-use okno_infra::security_log::SecurityLog;
-use okno_infra::shares::{Place, Shares};
+use okno_infra::{
+    security_log::SecurityLog,
+    shares::{Place, Shares},
+};
 use okno_proto::v1;
 use okno_runtime::{
     call::{Call, CallResult, Cause},
@@ -51,7 +53,7 @@ pub struct Backend {
     pub form_renderer: crate::features::forms::renderer::FormRenderer,
     /// The halls whose queue board is currently being watched.
     pub boards: Boards,
-    pub files: Arc<crate::features::files::store::BlobStore>,
+    pub files: Arc<crate::blobs::BlobStore>,
     /// Renders page images and composed documents.
     pub page_renderer: crate::features::scans::pictures::PageRenderer,
     pub signer: Option<okno_signing::Signer>,

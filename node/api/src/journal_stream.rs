@@ -5,7 +5,6 @@
 use crate::{
     backend::Backend,
     failure::{Failure, Language},
-    features::cases::watch::{STALL_TIMEOUT, stopping},
 };
 use futures::{Stream, StreamExt};
 use okno_infra::shares::Place;
@@ -106,4 +105,15 @@ impl<R> Subscriber<R> {
             () = backend.stop.cancelled() => Err(Some(stopping())),
         }
     }
+}
+
+/// The time after which the stream of a client that reads nothing is closed. The client can then resume.
+pub const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub fn stopping() -> Failure {
+    Failure::not_applied(
+        "NODE_STOPPING",
+        Duration::from_millis(200),
+        "the node is going down: resume on another",
+    )
 }

@@ -10,9 +10,12 @@
 pub mod access;
 pub mod attempts;
 pub mod backend;
+pub mod blobs;
+pub(crate) mod event_text;
 pub mod failure;
 pub mod features;
 pub mod journal_stream;
+pub(crate) mod lookup;
 pub mod middleware;
 pub mod node_backend;
 pub mod offline;
@@ -27,3 +30,4 @@ pub mod tokens;
 pub mod trail;
 pub mod web;
 pub mod wire;
+pub(crate) mod written;

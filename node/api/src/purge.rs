@@ -1,6 +1,6 @@
 //! Removes what remains of erased records from the journal and from this node's disk (ADR 0024).
 
-use crate::{failure::Failure, features::files::store::sweep_now, node_backend::NodeBackend};
+use crate::{blobs::sweep_now, failure::Failure, node_backend::NodeBackend};
 use okno_domain::entity::RefusalClass;
 use okno_runtime::SystemResult;
 use okno_storage::error::StorageError;

@@ -4,8 +4,11 @@
 use crate::failure::Failure;
 use jiff::civil::Date;
 use okno_domain::{
+    case::State,
     catalogue::{DayKind, Deadline, Term},
     entity::Principal,
+    file::{FileId, FileRef},
+    queue::TicketRef,
     typed,
 };
 use okno_proto::v1;
@@ -67,17 +70,6 @@ pub fn actor(principal: &Principal, workstation: &str, window: &str) -> Option<v
     })
 }
 
-/// Builds an actor from the principal of a commit's origin, given as `<kind>/<id>`.
-pub fn actor_of_text(principal: &str, workstation: &str) -> Option<v1::Actor> {
-    let (kind, id) = principal.split_once('/').unwrap_or((principal, ""));
-    Some(v1::Actor {
-        kind: kind.to_owned(),
-        id: id.to_owned(),
-        workstation: workstation.to_owned(),
-        window: String::new(),
-    })
-}
-
 pub fn term_from(path: &str, term: &v1::Term) -> Converted<Term> {
     let kind = match v1::DayKind::try_from(term.kind) {
         Ok(v1::DayKind::Working) => DayKind::Working,
@@ -126,6 +118,60 @@ pub fn to_wire<W: Copy + Into<i32>, D: PartialEq>(pairs: &[(W, D)], value: &D) -
 pub fn deadline(deadline: Deadline, passed: bool) -> v1::Deadline {
     let provisional = deadline.provisional.unwrap_or_default();
     v1::Deadline { date: deadline.date.to_string(), provisional, near: false, passed }
+}
+
+pub fn file_id(path: &str, text: &str) -> Converted<FileId> {
+    FileId::parse(text).ok_or_else(|| {
+        Failure::field(
+            path,
+            "ожидается SHA-256 файла: 64 шестнадцатеричные цифры",
+            "expected the file's SHA-256: 64 hexadecimal digits",
+        )
+    })
+}
+
+pub fn file_ref(file: &FileRef) -> v1::FileRef {
+    v1::FileRef {
+        id: file.id.to_string(),
+        size: file.size,
+        media_type: file.media.name().to_owned(),
+        pages: file.pages,
+        name: file.name.clone(),
+    }
+}
+
+pub fn state(state: State) -> v1::CaseState {
+    match state {
+        State::Unopened => v1::CaseState::Unspecified,
+        State::Draft => v1::CaseState::Draft,
+        State::Accepted => v1::CaseState::Accepted,
+        State::Interagency => v1::CaseState::Interagency,
+        State::AtAuthority => v1::CaseState::AtAuthority,
+        State::Suspended => v1::CaseState::Suspended,
+        State::ResultReceived => v1::CaseState::ResultReceived,
+        State::Refused => v1::CaseState::Refused,
+        State::ReadyForIssue => v1::CaseState::ReadyForIssue,
+        State::Issued => v1::CaseState::Issued,
+        State::Withdrawn => v1::CaseState::Withdrawn,
+        State::Unclaimed => v1::CaseState::Unclaimed,
+        State::Archived => v1::CaseState::Archived,
+    }
+}
+
+/// Converts a protobuf case state. Returns `None` for the unspecified value.
+pub fn state_from(path: &str, value: i32) -> Converted<Option<State>> {
+    let wire = v1::CaseState::try_from(value)
+        .map_err(|_| Failure::field(path, "неизвестное состояние", "expected a state of CaseState"))?;
+    Ok(State::ALL.into_iter().find(|one| state(*one) == wire))
+}
+
+pub fn ticket(ticket: &TicketRef) -> v1::TicketRef {
+    v1::TicketRef { day: ticket.day.to_string(), number: ticket.number.clone() }
+}
+
+pub fn ticket_from(path: &str, ticket: v1::TicketRef) -> Converted<TicketRef> {
+    required(&format!("{path}.number"), &ticket.number)?;
+    Ok(TicketRef { day: date(&format!("{path}.day"), &ticket.day)?, number: typed::ticket(&ticket.number) })
 }
 
 #[cfg(test)]

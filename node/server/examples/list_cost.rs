@@ -18,7 +18,7 @@ use okno_domain::{
 use okno_runtime::{
     Snapshot,
     codec::{self, RecordKind},
-    work_lists::{Filter, Order, ROWS_MAX, Request, Urgency},
+    query::work_lists::{Filter, Order, ROWS_MAX, Request, Urgency},
 };
 use okno_storage::{
     commit::{Body, Commit, CommitId, EntityKey, Origin, Outcome, PartChange, Record, RowChange, Value},

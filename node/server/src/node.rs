@@ -30,13 +30,12 @@ use anyhow::{Context, Result, anyhow};
 use arc_swap::ArcSwap;
 use http::HeaderValue;
 use okno_api::{
-    access::Listener,
-    access::recorder::Recorder,
+    access::{Listener, recorder::Recorder},
     backend::Backend,
+    blobs::{self, BlobStore},
     features::{
         cluster::notices,
         connectors::dispatch,
-        files::{self, store::BlobStore},
         offices::servers::OfficeServers,
         proofs::notary::Notary,
         queue::board::Boards,
@@ -463,7 +462,7 @@ impl Node {
         metrics.add("scrub", Box::new(move || source.list()));
         let source = self.files.clone();
         metrics.add("files", Box::new(move || source.metrics()));
-        self.tasks.spawn(files::store::run(
+        self.tasks.spawn(blobs::run(
             backend.clone(),
             backups::retained(self.backups.clone(), &self.settings),
             clients_phase,

@@ -13,7 +13,7 @@ use okno_domain::{
 };
 use okno_runtime::{
     SystemResult,
-    work_lists::{Filter, Load, Order, Page, ROWS_MAX, Request, Urgency},
+    query::work_lists::{Filter, Load, Order, Page, ROWS_MAX, Request, Urgency},
 };
 use okno_storage::commit::SystemOp;
 

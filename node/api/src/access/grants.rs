@@ -1,11 +1,12 @@
-//! Applies a caller's grant to its reads. The rules are in the domain (`okno_domain::grant` and `Case::reach`).
+//! Applies a caller's grant and role to its calls. The rules are in the domain (`okno_domain::grant` and `Case::reach`).
 
 use super::Rule;
-use crate::{backend::Backend, failure::Failure, features::cases::case_unknown, middleware::CallContext};
+use crate::{backend::Backend, failure::Failure, lookup::case_unknown, middleware::CallContext};
 use okno_domain::{
     case::{Case, Reach},
     directory::Directory,
     grant::{Action, Grant, Grantee},
+    method::Method,
     refusal::{ACCESS_DENIED, refuse},
 };
 use okno_infra::identity::{Caller, Kind};
@@ -107,5 +108,15 @@ impl Backend {
             }
             rights => Ok(rights.is_some()),
         }
+    }
+}
+
+/// Refuses a person whose role may not call the method. Other kinds of caller pass.
+pub fn check_role(caller: &Caller, method: &Method, directory: &Directory) -> Result<(), Failure> {
+    match directory.person(&caller.id) {
+        Some(person) if caller.kind == Kind::Operator && !method.admits(person.role) => {
+            Err(Failure::Refused(refuse(ACCESS_DENIED).with("role", person.role.name())))
+        }
+        Some(_) | None => Ok(()),
     }
 }

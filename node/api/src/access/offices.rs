@@ -1,8 +1,6 @@
 //! Keeps people, devices and office servers to their own offices, outside of cases (for those, see `scope`).
 
-use crate::{
-    backend::Backend, failure::Failure, features::directory::lookup::office_unknown, middleware::CallContext,
-};
+use crate::{backend::Backend, failure::Failure, lookup::office_unknown, middleware::CallContext};
 use okno_domain::{
     account::Holder,
     case::{self, Case},

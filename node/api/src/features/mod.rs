@@ -29,6 +29,7 @@ pub mod files;
 pub mod forms;
 pub(crate) mod guides;
 pub(crate) mod handover;
+pub(crate) mod history;
 pub(crate) mod migration;
 pub(crate) mod notices;
 pub mod offices;
@@ -84,6 +85,7 @@ pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     forms::routes(routes);
     guides::routes(routes);
     handover::routes(routes);
+    history::handlers::routes(routes);
     migration::routes(routes);
     notices::routes(routes);
     offices::routes(routes);

@@ -6,7 +6,7 @@ mod peers;
 
 pub use peers::service as peer_service;
 
-use crate::{features::files::store::PeerConnections, node_backend::NodeBackend, sessions::now_ms};
+use crate::{blobs::PeerConnections, node_backend::NodeBackend, sessions::now_ms};
 use okno_cluster::ClusterHandle;
 use okno_infra::{
     alarms::{Alarms, kinds},

@@ -2,7 +2,7 @@
 //! for all segments that it lacks, whoever wrote them, so the log of a lost node still reaches a new member.
 
 use super::ClusterTrail;
-use crate::features::files::store::calling_member;
+use crate::blobs::calling_member;
 use okno_cluster::MemberStatus;
 use okno_domain::level;
 use okno_infra::{

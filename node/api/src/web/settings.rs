@@ -68,7 +68,7 @@ section! {
         /// current one.
         password_history: usize = 0, between(0, 12);
         site: super::site::SiteSection = super::site::SiteSection::default();
-        esia: crate::features::accounts::esia::settings::EsiaSection = crate::features::accounts::esia::settings::EsiaSection::default();
+        esia: super::esia::EsiaSection = super::esia::EsiaSection::default();
     }
     check = sound;
 }

@@ -4,8 +4,8 @@
 use super::Services;
 use http::{HeaderMap, HeaderValue, Response};
 use okno_api::{
+    blobs::in_transit,
     failure::{Failure, Language},
-    features::files::store::in_transit,
 };
 use okno_client::Call as _;
 use okno_domain::{

@@ -8,9 +8,9 @@ use http::{HeaderValue, Request, Response};
 use okno_api::{
     access::{self, Listener},
     backend::Backend,
+    blobs::{self, BlobStore},
     failure::{Failure, Language},
     features::{
-        files::{self, store::BlobStore},
         forms::renderer::FormRenderer,
         workstations::{
             self, Leases,
@@ -186,9 +186,7 @@ impl Services {
         tokio::spawn(workstations::sweep(backend.clone()));
         tokio::spawn(attendance::report_leases(backend.clone(), attendance.clone()));
         tokio::spawn(attendance::run_ledger(backend.clone(), attendance));
-        tokio::spawn(
-            backend.stop.clone().run_until_cancelled_owned(files::store::run_in_office(backend.clone())),
-        );
+        tokio::spawn(backend.stop.clone().run_until_cancelled_owned(blobs::run_in_office(backend.clone())));
         let (shared, own) = (self.shared.clone(), backend.clone());
         tokio::spawn(backend.stop.clone().run_until_cancelled_owned(async move {
             loop {

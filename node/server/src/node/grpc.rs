@@ -4,7 +4,8 @@ use super::{Node, monitors::report_health};
 use crate::features::operations::http::Ops;
 use anyhow::{Result, ensure};
 use okno_api::{
-    features::{files, proofs},
+    blobs,
+    features::proofs,
     middleware::{
         MiddlewareLayer, MiddlewareState, multiplex::MultiplexLayer, office_proxy::OfficeProxyLayer,
     },
@@ -55,7 +56,7 @@ impl Node {
             .http2_keepalive_interval(Some(Duration::from_secs(5)))
             .http2_keepalive_timeout(Some(Duration::from_secs(5)))
             .add_service(service)
-            .add_service(files::store::peer_service(backend.clone()))
+            .add_service(blobs::peer_service(backend.clone()))
             .add_service(trail::peer_service(self.trail.clone()))
             .serve_with_incoming_shutdown(incoming, self.stop_peers.clone().cancelled_owned());
         self.tasks.spawn(async move {

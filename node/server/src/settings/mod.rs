@@ -18,9 +18,10 @@ use crate::tasks::{
     connectors::ConnectorSection, encryption::EncryptionSection, purge::PurgeSection, scrub::ScrubSection,
 };
 use okno_api::{
+    blobs::FilesSection,
     features::{
-        connectors::dispatch::ChannelsSection, files::store::FilesSection, proofs::notary::ProofSection,
-        reports::facts::ReportsSection, signatures::signer::SignerSection,
+        connectors::dispatch::ChannelsSection, proofs::notary::ProofSection, reports::facts::ReportsSection,
+        signatures::signer::SignerSection,
     },
     settings::ClientsSection,
     web::settings::WebSection,

@@ -3,7 +3,7 @@
 use super::backup_software;
 use crate::settings::Settings;
 use okno_api::{
-    features::files::store::{self, BlobStore, Retained},
+    blobs::{self, BlobStore, Retained},
     trail::ClusterTrail,
 };
 use okno_cluster::{ClusterHandle, api::Role};
@@ -109,7 +109,7 @@ impl BackupSource {
 }
 
 /// Returns the function by which the cold tier learns what the retained backups may still name.
-pub fn retained(backups: Option<Arc<Backups>>, settings: &Settings) -> store::Backups {
+pub fn retained(backups: Option<Arc<Backups>>, settings: &Settings) -> blobs::Backups {
     let kept_ms = i64::try_from(settings.files.removed_kept.as_millis()).unwrap_or(i64::MAX);
     Arc::new(move || {
         let (oldest_ms, of_others) = match &backups {

@@ -15,7 +15,7 @@ use okno_domain::{
     privacy::RecordClass,
 };
 use okno_infra::security_log::{Action, Event};
-use okno_runtime::{CallResult, privacy::RetentionScan};
+use okno_runtime::{CallResult, query::privacy::RetentionScan};
 use okno_storage::{error::StorageError, priority};
 use std::{
     sync::Arc,

@@ -29,8 +29,7 @@ mod term;
 use self::{
     documents::sharing,
     intake::{check, decide, edition, fee},
-    model::{evolve, listing, size, specs},
-    parties::roles,
+    model::{listing, size},
     privacy::erase,
     progress::{grounds, sequences},
     requests::{internal, outbound},

@@ -8,15 +8,13 @@ use crate::{
     attempts::address_key,
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::{
-        cases::{self, case_unknown},
-        queue,
-    },
+    features::{cases, queue},
+    lookup::case_unknown,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
     sessions::now_ms,
-    wire::{date, timestamp},
+    wire::{self, date, timestamp},
 };
 use okno_domain::{
     case::{Case, State},
@@ -26,7 +24,7 @@ use okno_domain::{
     time::local_date,
     typed,
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use okno_runtime::CaseFilter;
 use std::{
     sync::Arc,
@@ -164,10 +162,7 @@ fn history(case: &Case) -> Vec<v1::ProgressEntry> {
     let elsewhere = case.applicant_state() != case.state();
     case.steps()
         .filter(|step| step.from != step.to && !(elsewhere && step.to == State::ReadyForIssue))
-        .map(|step| v1::ProgressEntry {
-            state: cases::convert::state(step.to).into(),
-            at: timestamp(step.stamp.at_ms),
-        })
+        .map(|step| v1::ProgressEntry { state: wire::state(step.to).into(), at: timestamp(step.stamp.at_ms) })
         .collect()
 }
 
@@ -198,7 +193,7 @@ async fn get_progress(
         meta,
         number: number.to_string(),
         service_name: displayed.service_name,
-        state: cases::convert::state(case.applicant_state()).into(),
+        state: wire::state(case.applicant_state()).into(),
         collect_in: issuer.map(|issuer| format!("{}, {}", issuer.name, issuer.address)).unwrap_or_default(),
         deadline: displayed.deadline,
         suspended_until: displayed.suspension.map(|suspension| suspension.until).unwrap_or_default(),

@@ -10,9 +10,9 @@ use crate::{
     failure::Failure,
     features::{
         applicants::{ReceiptLimiters, as_portal, verify_receipt, visit_purpose},
-        directory::lookup::office_unknown,
         queue::convert::moment_from,
     },
+    lookup::office_unknown,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,

@@ -1,7 +1,7 @@
 //! Lists the records of a case, a person or a caller.
 
 use super::{Inquiry, PAGE, State, audit_case, describe, period_ms, short, timestamp};
-use crate::{failure::Failure, features::cases::case_ref, middleware::CallContext};
+use crate::{failure::Failure, lookup::case_ref, middleware::CallContext};
 use okno_domain::{
     number::CaseNumber,
     people::{NameQuery, applicant_key},

@@ -3,10 +3,8 @@
 use crate::{
     backend::{Backend, WriteRequest},
     failure::{Failure, Language},
-    features::{
-        cases::{case_ref, convert::summary},
-        handover::convert::set_document,
-    },
+    features::{cases::convert::summary, handover::convert::set_document},
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},

@@ -11,16 +11,13 @@ mod sources;
 use self::layout::{Layout, PLACES_MAX, Place};
 use crate::{
     backend::{Backend, WriteRequest},
+    blobs::scan_failure,
     failure::Failure,
-    features::{
-        files::store::scan_failure,
-        forms::{application::Application, convert::version, sheets},
-        scans::convert::{file_id, file_ref},
-    },
+    features::forms::{application::Application, convert::version, sheets},
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
-    wire::required,
+    wire::{file_id, file_ref, required},
 };
 use bytes::Bytes;
 use okno_domain::{

@@ -5,7 +5,7 @@ use super::{
     layout::Place,
     sources::{case_value, party_of, party_value},
 };
-use crate::features::forms::sheets::joined;
+use crate::written::joined;
 use okno_application::Answers;
 use okno_scans::blank::{Entry, Overlay};
 use okno_templates::data;

@@ -3,11 +3,9 @@
 use super::{layout::Layout, overlay::overlay};
 use crate::{
     backend::Backend,
+    blobs::scan_failure,
     failure::Failure,
-    features::{
-        files::store::scan_failure,
-        forms::{convert::template_invalid, prints::page_address, renderer::Rendered},
-    },
+    features::forms::{convert::template_invalid, prints::page_address, renderer::Rendered},
     middleware::CallContext,
 };
 use bytes::Bytes;

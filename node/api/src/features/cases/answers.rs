@@ -5,11 +5,11 @@
 //! edition in force, which may change between two attempts of one request. The node therefore never refuses by
 //! itself: see [`Backend::command_with_answers`].
 
-use super::case_ref;
 use crate::{
     access::grants::outside_rights,
     backend::{Backend, WriteRequest},
     failure::Failure,
+    lookup::case_ref,
     middleware::CallContext,
 };
 use okno_application::{Answers, MAX_ANSWERS_BYTES, Problem, countries, parse_answers, refill, validate};
@@ -221,7 +221,7 @@ pub(super) async fn put(
     let world = backend.query.world();
     // The faults of the answers would reveal the service of a case beyond the caller's reach.
     if outside_rights(context.caller(), &world.directory).is_some() {
-        backend.check_case(&context, &case.as_ref().ok_or_else(super::case_unknown)?.value)?;
+        backend.check_case(&context, &case.as_ref().ok_or_else(crate::lookup::case_unknown)?.value)?;
     }
     // A draft follows the edition in force, and an accepted case its own.
     let service = case.as_ref().and_then(|read| {

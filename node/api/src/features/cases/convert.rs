@@ -4,15 +4,17 @@ use super::{fee, people};
 use crate::{
     failure::{Failure, Language},
     features::{catalogue::convert::ROUTES, correspondence::convert::addressee_from},
-    wire::{Converted, actor, date, date_text, from_wire, required, term_from, timestamp, to_wire},
+    wire::{
+        Converted, actor, date_text, from_wire, required, state, term_from, ticket, ticket_from, timestamp,
+        to_wire,
+    },
 };
 use okno_domain::{
     case::{
-        Case, Command, Details, DocumentForm, DocumentHandling, Lifecycle, LinkAnswer, Opening, Stamp, State,
-        Step,
+        Case, Command, Details, DocumentForm, DocumentHandling, Lifecycle, LinkAnswer, Opening, Outcome,
+        Stamp, Step, StepKind, import::Imported, inbox::ReviewResult,
     },
     catalogue::{Catalogue, Deadline},
-    queue::TicketRef,
     typed,
 };
 use okno_proto::v1;
@@ -131,40 +133,6 @@ fn request_from(step: v1::RequestInteragencyStep) -> Converted<Step> {
     }
 }
 
-pub fn ticket_from(path: &str, ticket: v1::TicketRef) -> Converted<TicketRef> {
-    required(&format!("{path}.number"), &ticket.number)?;
-    Ok(TicketRef { day: date(&format!("{path}.day"), &ticket.day)?, number: typed::ticket(&ticket.number) })
-}
-
-pub fn ticket(ticket: &TicketRef) -> v1::TicketRef {
-    v1::TicketRef { day: ticket.day.to_string(), number: ticket.number.clone() }
-}
-
-pub fn state(state: State) -> v1::CaseState {
-    match state {
-        State::Unopened => v1::CaseState::Unspecified,
-        State::Draft => v1::CaseState::Draft,
-        State::Accepted => v1::CaseState::Accepted,
-        State::Interagency => v1::CaseState::Interagency,
-        State::AtAuthority => v1::CaseState::AtAuthority,
-        State::Suspended => v1::CaseState::Suspended,
-        State::ResultReceived => v1::CaseState::ResultReceived,
-        State::Refused => v1::CaseState::Refused,
-        State::ReadyForIssue => v1::CaseState::ReadyForIssue,
-        State::Issued => v1::CaseState::Issued,
-        State::Withdrawn => v1::CaseState::Withdrawn,
-        State::Unclaimed => v1::CaseState::Unclaimed,
-        State::Archived => v1::CaseState::Archived,
-    }
-}
-
-/// Converts a protobuf case state. Returns `None` for the unspecified value.
-pub fn state_from(path: &str, value: i32) -> Converted<Option<State>> {
-    let wire = v1::CaseState::try_from(value)
-        .map_err(|_| Failure::field(path, "неизвестное состояние", "expected a state of CaseState"))?;
-    Ok(State::ALL.into_iter().find(|one| state(*one) == wire))
-}
-
 pub fn deadline(deadline: &Deadline) -> v1::Deadline {
     v1::Deadline {
         date: deadline.date.to_string(),
@@ -183,8 +151,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
     let root = case.head();
     let service = case.service(catalogue);
     let facts = derived(case);
-    let (revocable_step, revocable_title, revoke_obstacle) =
-        crate::features::corrections::history::revocable(case, language);
+    let (revocable_step, revocable_title, revoke_obstacle) = super::convert::revocable(case, language);
     v1::Case {
         case_id: case.id().to_owned(),
         office: root.office.clone(),
@@ -195,7 +162,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         catalogue_version: root.due.as_ref().map_or(0, |due| due.catalogue_version),
         state: state(case.state()).into(),
         applicants: case.applicants().map(people::applicant).collect(),
-        location: crate::features::region::convert::location(case),
+        location: super::convert::location(case),
         documents: case.documents().map(document).collect(),
         interagency_requests: case
             .requests()
@@ -230,7 +197,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         suspension_over: root.marks.suspension_over_ms.is_some(),
         storage_over: root.marks.storage_over_ms.is_some(),
         note: root.details.note.clone(),
-        review: crate::features::handover::convert::review(case),
+        review: super::convert::review(case),
         warnings: root.warnings.clone(),
         number: number(case),
         receipt_code: case.head().public_number().map(|_| case.receipt_code()).unwrap_or_default(),
@@ -278,7 +245,7 @@ pub fn case_deadline(case: &Case) -> Option<v1::Deadline> {
 pub fn summary(case: &Case) -> v1::CaseSummary {
     let root = case.head();
     v1::CaseSummary {
-        location: crate::features::region::convert::location(case),
+        location: super::convert::location(case),
         case_id: case.id().to_owned(),
         office: root.office.clone(),
         service: root.service.clone(),
@@ -348,7 +315,7 @@ fn derived(case: &Case) -> DerivedFields {
         suspension: None,
         reason: case.imported().map(|imported| imported.refusal_reason().to_owned()).unwrap_or_default(),
         reference: String::new(),
-        outcome: crate::features::migration::convert::imported_outcome(case),
+        outcome: super::convert::imported_outcome(case),
         keep_until: String::new(),
         result_note: String::new(),
         received_by: String::new(),
@@ -462,9 +429,79 @@ pub fn progress(case: v1::Case) -> v1::Case {
     v1::Case { case_id, number, office, state, deadline, steps: steps.collect(), ..Default::default() }
 }
 
+/// Returns the number and the title of the step that can be revoked, and otherwise the obstacle.
+pub(crate) fn revocable(case: &Case, language: Language) -> (u32, String, String) {
+    match case.revocable() {
+        Ok(record) => (record.number, title(record.step.kind(), language).to_owned(), String::new()),
+        Err(refusal) => (0, String::new(), pick(language, refusal.text_ru, refusal.text_en)),
+    }
+}
+
+pub(crate) fn pick<T>(language: Language, russian: T, english: T) -> T {
+    if language == Language::English { english } else { russian }
+}
+
+pub(crate) fn title(kind: StepKind, language: Language) -> &'static str {
+    let (russian, english) = match kind {
+        StepKind::RequestInteragency => ("Направлен запрос", "Request sent"),
+        StepKind::InteragencyAnswered => ("Получен ответ на запрос", "Request answered"),
+        StepKind::SendToAuthority => ("Передано в ведомство", "Sent to the authority"),
+        StepKind::Suspend => ("Приостановлено", "Suspended"),
+        StepKind::Resume => ("Возобновлено", "Resumed"),
+        StepKind::ReceiveResult => ("Получен результат", "Result received"),
+        StepKind::ReceiveRefusal => ("Отказано в услуге", "Service refused"),
+        StepKind::MakeReady => ("Готово к выдаче", "Ready to hand out"),
+        StepKind::Issue => ("Выдано", "Handed out"),
+        StepKind::Withdraw => ("Дело прекращено", "Case ended"),
+        StepKind::MarkUnclaimed => ("Не востребовано", "Unclaimed"),
+        StepKind::Archive => ("Сдано в архив", "Archived"),
+        StepKind::ReturnForCorrection => ("Возвращено на исправление", "Returned for correction"),
+        StepKind::Extend => ("Срок продлён", "Term extended"),
+        // No other step can be revoked.
+        other => (other.name(), other.name()),
+    };
+    pick(language, russian, english)
+}
+
+pub fn review(case: &Case) -> Option<v1::ApplicationReview> {
+    let review = case.review()?;
+    let (refused, text, until) = match &review.verdict {
+        ReviewResult::PapersAsked { what, until } => (false, what, until.to_string()),
+        ReviewResult::Refused { reason } => (true, reason, String::new()),
+    };
+    Some(v1::ApplicationReview {
+        refused,
+        text: text.clone(),
+        until,
+        papers_came: case.documents_arrived(),
+        time: timestamp(review.stamp.at_ms),
+        actor: stamp_actor(&review.stamp),
+    })
+}
+
+/// Returns the document that the authority had sent before the case was imported.
+pub(crate) fn imported_outcome(case: &Case) -> v1::CaseOutcome {
+    match case.imported().and_then(Imported::outcome) {
+        Some(Outcome::Result) => v1::CaseOutcome::Result,
+        Some(Outcome::Refusal) => v1::CaseOutcome::Refusal,
+        None => v1::CaseOutcome::Unspecified,
+    }
+}
+
+pub fn location(case: &Case) -> Option<v1::CaseLocation> {
+    case.location().map(|location| v1::CaseLocation {
+        holding_office: location.holder.clone(),
+        issuing_office: location.issuer.clone(),
+        in_transit_to: case.in_transit_to().unwrap_or_default().to_owned(),
+        transfer_id: case.office_placement().map(|placement| placement.transfer.clone()).unwrap_or_default(),
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::state_from;
+    use okno_domain::case::State;
 
     #[test]
     fn a_step_without_the_new_fields_stays_a_step_of_the_first_release() {

@@ -1,8 +1,10 @@
 //! Describes a correction of applicants' details for the case history: the changed fields, their old and new
 //! values, and the reason.
 
-use super::history::{EventText, event_text};
-use crate::failure::Language;
+use crate::{
+    event_text::{EventText, event_text},
+    failure::Language,
+};
 use okno_application::typed::DocumentKind;
 use okno_domain::{
     case::{Corrected, Correction, Replaced},

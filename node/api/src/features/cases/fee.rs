@@ -1,12 +1,10 @@
 //! The fee of a case: the handler that records an exemption or a payment, and its description in the history.
 
-use super::{
-    case_ref,
-    history::{EventText, event_text},
-};
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
+    lookup::case_ref,
     middleware::CallContext,
 };
 use okno_client::money::roubles;
@@ -58,7 +56,7 @@ pub(super) fn fee(fee: CaseFee) -> v1::CaseFee {
     }
 }
 
-pub(super) fn describe(record: &FeeRecord, language: Language) -> EventText {
+pub(crate) fn describe(record: &FeeRecord, language: Language) -> EventText {
     let FeeRecord { exemption, reference, paid_kopecks, checked } = record;
     let (mut russian, mut english) = (Vec::new(), Vec::new());
     if !exemption.is_empty() {

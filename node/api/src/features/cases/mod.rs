@@ -1,24 +1,23 @@
-//! Handlers of `okno.v1.CaseService`, which opens, changes, lists and watches cases.
+//! Handlers of `okno.v1.CaseService`, which opens, changes and lists cases.
 
-mod answers;
+pub(crate) mod answers;
 pub(crate) mod convert;
 pub(crate) mod corrections;
-mod fee;
-pub(crate) mod history;
+pub(crate) mod fee;
+pub(crate) mod old_numbers;
 pub(crate) mod people;
-pub(crate) mod watch;
 
 use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, case_not_in_replica, unexpected_reply},
-    failure::{Failure, Language},
+    failure::Failure,
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
-    wire::{self, actor, date_opt, required},
+    wire::{self, date_opt, required},
 };
-use futures::Stream;
 use okno_domain::{
     case::{Advanced, Case, Command, Opening, Reply},
     entity::{EntityRef, Kind},
@@ -29,35 +28,13 @@ use okno_domain::{
     refusal::{DIRECTORY_ENTRY_UNKNOWN, refuse},
     typed::{self, with_known},
 };
-use okno_proto::v1::{self};
-use okno_runtime::{CaseFilter, HistoryEntry, Read};
-use std::{pin::Pin, sync::Arc};
-use tonic::Status;
+use okno_proto::v1;
+use okno_runtime::{CaseFilter, Read};
+use std::sync::Arc;
 
 const CASES_PAGE: (u32, u32) = (50, 200);
-/// The default and maximum number of commits on a history page. Each commit has a few events.
-const HISTORY_PAGE: (u32, u32) = (100, 500);
-/// The size at which a page of history ends early, so that a stock gRPC client (4 MiB) can read every page.
-const HISTORY_PAGE_BYTES: usize = 2 * 1024 * 1024;
 /// The maximum number of internal requests in a list.
 const INTERNAL_REQUESTS_MAX: usize = 200;
-
-/// Parses a case id into an entity reference with the canonical form of the UUID. A malformed id gets a clear
-/// field error.
-pub fn case_ref(id: &str) -> Result<EntityRef, Failure> {
-    required("case_id", id)?;
-    // An id pasted from a document may contain typographic hyphens.
-    let uuid = uuid::Uuid::try_parse(id).or_else(|_| uuid::Uuid::try_parse(&typed::code(id)));
-    let uuid = uuid.ok().map(|uuid| uuid.to_string());
-    match uuid {
-        Some(id) => Ok(EntityRef { kind: Kind::Case, id }),
-        None => Err(Failure::field("case_id", "ожидается UUID дела", "expected the case's UUID")),
-    }
-}
-
-pub fn case_unknown() -> Failure {
-    Failure::not_found("Нет такого дела", "there is no such case", "CASE_UNKNOWN")
-}
 
 impl Backend {
     /// Refuses a filter that names an unknown office or officer. Call it only after the list came back empty,
@@ -130,7 +107,7 @@ pub fn routes(routes: &mut Routes) {
         .unary(answers::get)
         .unary(get_case)
         .unary(list_cases);
-    routes.online().unary(get_case_history).unary(list_internal_requests).stream(watch_cases);
+    routes.online().unary(list_internal_requests);
 }
 
 async fn open_case(
@@ -160,7 +137,7 @@ async fn open_case(
     match outcome? {
         (Reply::Opened { state, mut warnings }, meta) => {
             warnings.extend(people::doubts(&applicants));
-            Ok(v1::OpenCaseResponse { meta, case_id: id, state: convert::state(state).into(), warnings })
+            Ok(v1::OpenCaseResponse { meta, case_id: id, state: wire::state(state).into(), warnings })
         }
         _ => Err(unexpected_reply()),
     }
@@ -285,7 +262,7 @@ async fn list_cases(
     context: CallContext,
     message: v1::ListCasesRequest,
 ) -> Result<v1::ListCasesResponse, Failure> {
-    if let Some(found) = super::migration::cases::find_by_old_number(&backend, &context, &message).await? {
+    if let Some(found) = super::cases::old_numbers::find_by_old_number(&backend, &context, &message).await? {
         return Ok(found);
     }
     let (filter, canonical) = filter_from(message.filter.as_ref())?;
@@ -367,74 +344,6 @@ async fn list_internal_requests(
     })
 }
 
-async fn get_case_history(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetCaseHistoryRequest,
-) -> Result<v1::GetCaseHistoryResponse, Failure> {
-    let target = case_ref(&message.case_id)?;
-    let filter = target.id.as_bytes();
-    let page = backend.page(&context, message.page_size, HISTORY_PAGE, filter, &message.page_token)?;
-    let after = match page.after {
-        None => 0,
-        Some(position) => u64::from_be_bytes(position.try_into().map_err(|_| Failure::page_token_stale())?),
-    };
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    backend.readable_case(&context, &target.id)?;
-    // Reads one more than the page holds, to know whether there is another page.
-    let found = backend.blocking_read(|| backend.query.history(&target, after, page.size + 1))?;
-    let (mut events, mut bytes, mut shown) = (Vec::new(), 0, 0);
-    while shown < found.len().min(page.size) && bytes < HISTORY_PAGE_BYTES {
-        for event in journal_events(&found[shown], context.language) {
-            bytes += prost::Message::encoded_len(&event);
-            events.push(event);
-        }
-        shown += 1;
-    }
-    let next_page_token = match found[..shown].last() {
-        Some(last) if shown < found.len() => backend.next_page(&context, filter, &last.index.to_be_bytes()),
-        _ => String::new(),
-    };
-    Ok(v1::GetCaseHistoryResponse { meta, events, next_page_token })
-}
-
-async fn watch_cases(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::WatchCasesRequest,
-) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>, Failure> {
-    // A lagging node must not report a new case as unknown, or a newly assigned office as foreign. It
-    // therefore first catches up with the resume token, or with all writes acknowledged before the call.
-    let consistency = match message.resume_token.is_empty() {
-        true => v1::Consistency::Linearizable,
-        false => v1::Consistency::Local,
-    };
-    let options =
-        v1::ReadOptions { consistency: consistency.into(), resume_token: message.resume_token.clone() };
-    if message.case_id.is_empty() {
-        backend.read_barrier(&context, Some(&options)).await?;
-        if !message.office.is_empty() {
-            message.office = backend.resolve_office(&message.office);
-            // An office that is not in the directory and has no cases would never produce an event.
-            let of_office = CaseFilter::Office(message.office.clone());
-            let found = backend.blocking_read(|| backend.query.list_cases(&of_office, None, 1))?;
-            if found.cases.is_empty() {
-                backend.expect_office(&context, &message.office).await?;
-            }
-        }
-        // The stream checks the caller's scope when it starts and for each change.
-        context.audit.access_granted();
-        backend.record_read(&context, &format!("watch office={}", message.office))?;
-    } else {
-        let target = case_ref(&message.case_id)?;
-        backend.read_barrier(&context, Some(&options)).await?;
-        backend.readable_case(&context, &target.id)?;
-        message.case_id = target.id;
-    }
-    watch::start(&backend, context, &message)
-}
-
 fn advanced_response(advanced: Advanced, meta: Option<v1::WriteMeta>) -> v1::AdvanceCaseResponse {
     let deadline = advanced.deadline.map(|date| v1::Deadline {
         date: date.to_string(),
@@ -444,28 +353,12 @@ fn advanced_response(advanced: Advanced, meta: Option<v1::WriteMeta>) -> v1::Adv
     });
     v1::AdvanceCaseResponse {
         meta,
-        state: convert::state(advanced.state).into(),
+        state: wire::state(advanced.state).into(),
         deadline,
         interagency_number: advanced.request,
         step_number: advanced.step,
         warnings: advanced.warnings,
     }
-}
-
-/// Converts a commit's events into human-readable journal events.
-fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {
-    (0_u32..).zip(&entry.events).map(move |(number, event)| {
-        let given = history::describe(event, language);
-        v1::JournalEvent {
-            index: entry.index,
-            number,
-            time: wire::timestamp(entry.time_ms),
-            actor: actor(&entry.origin.principal, &entry.origin.workstation, ""),
-            kind: given.kind.to_owned(),
-            text: given.text,
-            details: given.details,
-        }
-    })
 }
 
 impl Backend {
@@ -515,7 +408,7 @@ pub(crate) fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter
             let canonical = format!("applicant {}", hex::encode(key));
             Ok((CaseFilter::Applicant(key), canonical))
         }
-        By::Office(by) => match convert::state_from("filter.office.state", by.state)? {
+        By::Office(by) => match wire::state_from("filter.office.state", by.state)? {
             None => {
                 required("filter.office.office", &by.office)?;
                 let office = typed::code(&by.office);
@@ -573,7 +466,7 @@ pub(crate) fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter
         }
         By::Held(by) => {
             let office = typed::code(required("filter.held.office", &by.office)?);
-            let state = convert::state_from("filter.held.state", by.state)?;
+            let state = wire::state_from("filter.held.state", by.state)?;
             Ok((CaseFilter::Held { office, state }, format!("held {} {}", by.state, by.office)))
         }
         By::Officer(by) => {

@@ -8,7 +8,7 @@ use crate::{
     access::scope::MessageCategory,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::exchanges::body_expired,
+    lookup::body_expired,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -25,7 +25,7 @@ use okno_domain::{
     refusal::{CHANNEL_UNKNOWN, LETTER_STATE, LETTER_UNKNOWN, MESSAGE_UNKNOWN, refuse},
     registry::{AnyCommand, AnyReply},
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use okno_runtime::{
     Read,
     channels::{LeaderRequest, LeaderResponse},
@@ -543,7 +543,7 @@ async fn assign_letter(
     request: WriteRequest,
     message: v1::AssignLetterRequest,
 ) -> Result<v1::AssignLetterResponse, Failure> {
-    let case = crate::features::cases::case_ref(&message.case_id)?.id;
+    let case = crate::lookup::case_ref(&message.case_id)?.id;
     backend.expect_parked_within_reach(&context, &message.channel, message.number).await?;
     backend.expect_case_within_reach(&context, &case)?;
     let command = Command::AssignLetter { letter: message.number, case };

@@ -76,7 +76,7 @@ pub async fn change(
     change: MemberChange,
     dry_run: bool,
 ) -> Result<v1::MemberChange, Failure> {
-    crate::features::files::store::members::check(backend, context, &change).await?;
+    crate::blobs::members::check(backend, context, &change).await?;
     let caller = context.caller();
     let by = Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() };
     match backend.cluster.role().role {

@@ -5,10 +5,11 @@ pub mod members;
 pub mod notices;
 
 use self::leader_transfers::LeaderTransfers;
+use super::history::describe_system;
 use crate::{
     backend::WriteRequest,
     failure::{Failure, Language},
-    features::cases::{history::describe_system, watch::stopping},
+    journal_stream::stopping,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,

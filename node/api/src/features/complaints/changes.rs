@@ -4,10 +4,10 @@ use super::{complaint_ref, convert};
 use crate::{
     backend::WriteRequest,
     failure::Failure,
-    features::scans::{at_most, convert::file_id},
+    features::scans::at_most,
     middleware::CallContext,
     node_backend::NodeBackend,
-    wire::date_opt,
+    wire::{date_opt, file_id},
 };
 use okno_domain::{
     complaint::{ATTACHMENTS_MAX, Command, Complaint, Lodged, Recorded},

@@ -2,8 +2,7 @@
 
 use crate::{
     failure::Failure,
-    features::scans::convert::file_ref,
-    wire::{Converted, actor, date_text, deadline, from_wire, invalid_enum, timestamp, to_wire},
+    wire::{Converted, actor, date_text, deadline, file_ref, from_wire, invalid_enum, timestamp, to_wire},
 };
 use okno_domain::{
     complaint::{

@@ -7,7 +7,7 @@ mod sheet;
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::cases::{case_ref, case_unknown},
+    lookup::{case_ref, case_unknown},
     middleware::CallContext,
     node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
@@ -26,7 +26,10 @@ use okno_domain::{
 };
 use okno_infra::identity;
 use okno_proto::v1::{self};
-use okno_runtime::{CaseFilter, query::Read, registers};
+use okno_runtime::{
+    CaseFilter,
+    query::{Read, registers},
+};
 use std::{collections::BTreeMap, sync::Arc};
 
 const PAGE: (u32, u32) = (50, 200);

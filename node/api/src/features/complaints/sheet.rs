@@ -1,7 +1,9 @@
 //! Renders the acknowledgement of a complaint and the answer to it.
 
 use super::complaint_ref;
-use crate::{failure::Failure, features::forms::sheets, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    failure::Failure, features::forms::sheets, middleware::CallContext, node_backend::NodeBackend, written,
+};
 use okno_domain::{
     case::Stamp,
     complaint::{Complaint, DeadlineStatus, Ended, Outcome, Recipient, Recorded, Respondent},
@@ -22,14 +24,14 @@ fn filled(complaint: &Complaint, world: &World, now_ms: i64) -> Result<form::Com
     };
     let decision = |ended: &Ended| form::Decision {
         outcome: ended.outcome.name(),
-        on: sheets::day(Some(ended.on)),
+        on: written::day(Some(ended.on)),
         by: act(&ended.by, ended.at_ms),
         reference: ended.reference.clone(),
         answer: ended.answer.clone(),
-        remedy_by: sheets::day(ended.remedy_by),
+        remedy_by: written::day(ended.remedy_by),
         forwarded_to: if let Outcome::Forwarded { to } = &ended.outcome { to.clone() } else { String::new() },
     };
-    let last_day = |status: DeadlineStatus| sheets::day(status.deadline.map(|deadline| deadline.date));
+    let last_day = |status: DeadlineStatus| written::day(status.deadline.map(|deadline| deadline.date));
     let details = directory.office(&lodged.office).map(|office| office.details.clone()).unwrap_or_default();
     let respondent = match lodged.respondent {
         None => "",
@@ -43,11 +45,11 @@ fn filled(complaint: &Complaint, world: &World, now_ms: i64) -> Result<form::Com
         legal_name: details.legal_name,
         founder: details.founder,
         number: complaint.number(),
-        registered_on: sheets::day(Some(*on)),
+        registered_on: written::day(Some(*on)),
         registered: act(by, *at_ms),
         complainant: lodged.complainant.clone(),
         contact: lodged.contact.clone(),
-        against: sheets::joined([respondent.to_owned(), lodged.against.clone()]),
+        against: written::joined([respondent.to_owned(), lodged.against.clone()]),
         case_number: lodged.case.as_ref().and_then(|case| Some(case.number?.to_string())).unwrap_or_default(),
         text: lodged.text.clone(),
         attachments: complaint.head().attachments.iter().map(|file| file.name.clone()).collect(),

@@ -1,15 +1,11 @@
 //! Converts the cases of a complex request into its message, its receipt and the texts of its history.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::Language,
-    features::{
-        cases::{
-            convert::state,
-            history::{EventText, event_text},
-        },
-        forms::sheets,
-    },
-    wire::date_text,
+    features::forms::sheets,
+    wire::{date_text, state},
+    written,
 };
 use jiff::civil::Date;
 use okno_domain::case::{
@@ -86,7 +82,7 @@ pub fn receipt(cases: &[Case], world: &World) -> Option<form::Receipt> {
         number: request_number(cases)?,
         applicants,
         cases: lines,
-        ready_by: sheets::day(complex::overall_deadline(cases)),
+        ready_by: written::day(complex::overall_deadline(cases)),
         ..Default::default()
     })
 }

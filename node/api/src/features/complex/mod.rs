@@ -7,10 +7,8 @@ pub(crate) use convert::describe;
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::{
-        cases::case_ref,
-        forms::{now, sheets},
-    },
+    features::forms::{now, sheets},
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,

@@ -3,13 +3,11 @@
 
 use crate::{
     backend::{WriteRequest, unexpected_reply},
+    blobs::id_of,
     failure::Failure,
-    features::{
-        channels::{
-            self,
-            convert::{content, token, truncate_id},
-        },
-        files::store::id_of,
+    features::channels::{
+        self,
+        convert::{content, token, truncate_id},
     },
     middleware::CallContext,
     node_backend::NodeBackend,

@@ -337,7 +337,7 @@ async fn fetch_body(
     context.audit.access_granted();
     backend.record_read(&context, &held.case)?;
     let body = backend.body_bytes(&wanted)?;
-    let body = body.ok_or_else(crate::features::exchanges::body_expired)?;
+    let body = body.ok_or_else(crate::lookup::body_expired)?;
     Ok(v1::FetchBodyResponse { body })
 }
 

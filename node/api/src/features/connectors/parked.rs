@@ -1,10 +1,7 @@
 //! Gives a channel's connectors its parked inbound messages and their files, so that they can check them again.
 
 use crate::{
-    backend::Backend,
-    failure::Failure,
-    features::{channels, files::store::id_of},
-    middleware::CallContext,
+    backend::Backend, blobs::id_of, failure::Failure, features::channels, middleware::CallContext,
     node_backend::NodeBackend,
 };
 use okno_domain::{

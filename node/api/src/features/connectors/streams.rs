@@ -8,16 +8,15 @@
 //!   deliveries are dispatched again at once, and it keeps the acknowledged ones until their leases expire.
 //! - After the client's goodbye, the stream leases no more messages, and it ends when no delivery is open.
 
-use super::dispatch::{Dispatched, SessionSlot, now_ms};
+use super::dispatch::{Dispatched, SessionSlot};
 use crate::{
     backend::WriteRequest,
     failure::{Failure, Language},
-    features::{
-        cases::watch::stopping,
-        channels::{self, convert::WITHDRAWN},
-    },
+    features::channels::{self, convert::WITHDRAWN},
+    journal_stream::stopping,
     middleware::CallContext,
     node_backend::NodeBackend,
+    sessions::now_ms,
 };
 use futures::{Stream, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use okno_domain::{

@@ -1,51 +1,16 @@
 //! Describes revocations, extensions and corrections in a case's history.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::Language,
-    features::{
-        cases::history::{EventText, event_text},
-        forms::sheets::day,
-    },
+    features::cases::convert::{pick, title},
     wire::date_text,
+    written::day,
 };
 use okno_domain::case::{
-    Case, Document, DocumentForm, DocumentHandling, Step, StepKind, Stepped,
+    Document, DocumentForm, DocumentHandling, Step, Stepped,
     amend::{Amended, Change},
 };
-
-fn pick<T>(language: Language, russian: T, english: T) -> T {
-    if language == Language::English { english } else { russian }
-}
-
-fn title(kind: StepKind, language: Language) -> &'static str {
-    let (russian, english) = match kind {
-        StepKind::RequestInteragency => ("Направлен запрос", "Request sent"),
-        StepKind::InteragencyAnswered => ("Получен ответ на запрос", "Request answered"),
-        StepKind::SendToAuthority => ("Передано в ведомство", "Sent to the authority"),
-        StepKind::Suspend => ("Приостановлено", "Suspended"),
-        StepKind::Resume => ("Возобновлено", "Resumed"),
-        StepKind::ReceiveResult => ("Получен результат", "Result received"),
-        StepKind::ReceiveRefusal => ("Отказано в услуге", "Service refused"),
-        StepKind::MakeReady => ("Готово к выдаче", "Ready to hand out"),
-        StepKind::Issue => ("Выдано", "Handed out"),
-        StepKind::Withdraw => ("Дело прекращено", "Case ended"),
-        StepKind::MarkUnclaimed => ("Не востребовано", "Unclaimed"),
-        StepKind::Archive => ("Сдано в архив", "Archived"),
-        StepKind::ReturnForCorrection => ("Возвращено на исправление", "Returned for correction"),
-        StepKind::Extend => ("Срок продлён", "Term extended"),
-        // No other step can be revoked.
-        other => (other.name(), other.name()),
-    };
-    pick(language, russian, english)
-}
-
-/// Returns the number and the title of the step that can be revoked, and otherwise the obstacle.
-pub(crate) fn revocable(case: &Case, language: Language) -> (u32, String, String) {
-    match case.revocable() {
-        Ok(record) => (record.number, title(record.step.kind(), language).to_owned(), String::new()),
-        Err(refusal) => (0, String::new(), pick(language, refusal.text_ru, refusal.text_en)),
-    }
-}
 
 /// Describes a revocation or an extension. Returns `None` for any other step.
 pub(crate) fn describe_step(stepped: &Stepped, language: Language) -> Option<EventText> {

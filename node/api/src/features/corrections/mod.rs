@@ -2,14 +2,15 @@
 
 pub(crate) mod history;
 
-use super::cases::{case_ref, convert};
+use super::cases::convert;
 use crate::{
     backend::{WriteRequest, unexpected_reply},
     failure::Failure,
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
-    wire::{date, date_text, term_from},
+    wire::{self, date, date_text, term_from},
 };
 use okno_domain::{
     case::{
@@ -41,7 +42,7 @@ async fn revoke_step(
     let command = Action::Revoke { step: message.step_number }.because(typed::line(&message.reason));
     match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
         (Reply::Advanced(done), meta) => {
-            Ok(v1::RevokeStepResponse { meta, state: convert::state(done.state).into() })
+            Ok(v1::RevokeStepResponse { meta, state: wire::state(done.state).into() })
         }
         _ => Err(unexpected_reply()),
     }

@@ -6,10 +6,11 @@ pub(crate) mod convert;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::cases::{case_ref, convert::state},
+    lookup::case_ref,
     middleware::CallContext,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
+    wire::state,
 };
 use okno_domain::{
     case::{Advanced, Case, Command, InteragencyRequest, Reply, State, Step, correspondence::ANSWER_TERM},

@@ -2,7 +2,6 @@
 
 mod absences;
 pub(crate) mod convert;
-pub(crate) mod lookup;
 
 use crate::{
     access::offices::sees_office,

@@ -4,7 +4,8 @@
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::{cases::case_ref, channels, notices},
+    features::{channels, notices},
+    lookup::{body_expired, case_ref},
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -13,28 +14,17 @@ use crate::{
 use bytes::Bytes;
 use okno_domain::{
     case::{Case, Command, Exchange, ExchangeState, Reply, RequestBody},
-    entity::{EntityRef, RefusalClass},
+    entity::EntityRef,
     exchange::{BODY_BYTES_MAX, BodyRef, Content},
     refusal::{BODY_TOO_LARGE, CALL_TOO_LARGE, refuse},
     registry::{AnyCommand, AnyReply},
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use std::sync::Arc;
 
 /// The maximum number of bodies in one `AskChannels` call, which equals the maximum number of requests in a
 /// process.
 const BODIES_MAX: usize = 16;
-
-/// Returns the refusal for a message body that has been deleted after its retention period, or was never
-/// stored here.
-pub fn body_expired() -> Failure {
-    Failure::refused(
-        RefusalClass::NotFound,
-        "BODY_FORGOTTEN",
-        "Срок хранения сообщения истёк",
-        "the message is kept no longer: its year is over",
-    )
-}
 
 impl Backend {
     async fn request_command(

@@ -1,19 +1,19 @@
 //! Handlers of `okno.v1.FileService`, which uploads and downloads files. The [`store`] module does the work.
 
-pub mod store;
+pub(crate) mod readers;
 
-use self::store::{FileInfo, RangeReader, id_of};
 use crate::{
     backend::{Backend, WriteRequest},
+    blobs::{FileInfo, RangeReader, id_of},
     failure::{Failure, Language},
-    features::{authority, scans::convert::file_ref},
+    features::authority,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
-    wire::timestamp,
+    wire::{file_ref, timestamp},
 };
 use okno_domain::file::{FileId, Media};
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;

@@ -1,12 +1,9 @@
 //! Converts form templates and prints to and from protobuf, and describes prints for a case's history.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
-    features::{
-        cases::history::{EventText, event_text},
-        scans::convert::file_ref,
-    },
-    wire::{Converted, actor, required, timestamp},
+    wire::{Converted, actor, file_ref, required, timestamp},
 };
 use okno_domain::{
     case::prints::Print,

@@ -17,6 +17,7 @@ use crate::{
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
+    written,
 };
 use okno_domain::{
     case::Stamp,
@@ -29,7 +30,7 @@ use okno_domain::{
     validators::expect_len,
 };
 use okno_infra::identity::Kind;
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use okno_templates::{Form, data};
 use std::sync::Arc;
 
@@ -259,7 +260,7 @@ async fn render_ticket(
     let taken_ms = taken_at.map_or(now(&backend, &context).at_ms, |time| time.seconds.saturating_mul(1_000));
     let ticket = data::Ticket {
         office: sheets::office(&directory, &office),
-        taken_at: sheets::moment(&directory, &office, taken_ms),
+        taken_at: written::moment(&directory, &office, taken_ms),
         english: matches!(context.language, Language::English),
         number,
         service,

@@ -1,6 +1,6 @@
 //! Builds the template data of a case's parties and their representatives.
 
-use super::sheets::{day, joined};
+use crate::written::{day, joined};
 use okno_application::typed::{BirthDate, DocumentKind};
 use okno_domain::{
     catalogue::PartyRole,

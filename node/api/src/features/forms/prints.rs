@@ -13,9 +13,11 @@ use super::{
 };
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
+    blobs::IN_TRANSIT,
     failure::Failure,
-    features::{cases::case_ref, files::store::IN_TRANSIT, scans::convert::file_id},
+    lookup::case_ref,
     middleware::CallContext,
+    wire::file_id,
 };
 use okno_domain::{
     case::{

@@ -2,32 +2,17 @@
 //! `okno_templates::data` structs.
 
 use super::{fee, parties};
-use jiff::{Timestamp, civil::Date, tz::TimeZone};
+use crate::written::{day, joined, moment};
 use okno_domain::{
     case::{Case, Document, DocumentForm, DocumentHandling, Stamp, Step, StepKind},
     catalogue::{self, Catalogue, DayKind, DocumentNeed, Route, Term},
     directory::{Directory, Role},
-    privacy::RecordClass,
-    time::MINUTE_MS,
+    privacy::{self, RecordClass},
 };
-use okno_templates::data;
+use okno_templates::data::{self, Operator};
 
 /// The document kind of a result that the authority sent back, which the applicant did not submit.
 const RESULT: &str = "result";
-
-/// Formats a date as `25.12.2026`, or as an empty string for `None`.
-pub fn day(date: Option<Date>) -> String {
-    date.map(|date| date.strftime("%d.%m.%Y").to_string()).unwrap_or_default()
-}
-
-/// Formats a time as `25.12.2026 14:05`, in the office's time zone.
-pub fn moment(directory: &Directory, office: &str, at_ms: i64) -> String {
-    let offset = directory.office(office).map_or(0, |office| office.utc_offset_minutes);
-    let local = Timestamp::from_millisecond(at_ms.saturating_add(i64::from(offset) * MINUTE_MS));
-    local
-        .map(|local| local.to_zoned(TimeZone::UTC).strftime("%d.%m.%Y %H:%M").to_string())
-        .unwrap_or_default()
-}
 
 /// Returns an office's name and address. An office that is no longer in the directory is shown by its code.
 pub fn office(directory: &Directory, code: &str) -> data::Office {
@@ -118,11 +103,6 @@ pub fn needed(service: &catalogue::Service) -> Vec<data::RequiredDocument> {
     service.documents.iter().map(needed).collect()
 }
 
-/// Joins the non-empty parts with commas.
-pub fn joined<const N: usize>(parts: [String; N]) -> String {
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
-}
-
 /// Returns a document's Russian name. If the case's service does not list its kind, the officer's note is
 /// used.
 pub fn document_name(catalogue: &Catalogue, case: &Case, document: &Document) -> String {
@@ -195,7 +175,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         documents: case.documents().filter(|one| one.kind != RESULT).map(document).collect(),
         missing: own.map(|own| missing(case, own)).unwrap_or_default(),
         fee: fee::fee(case, catalogue),
-        operator: crate::features::privacy::operator(directory.privacy()),
+        operator: super::sheets::operator(directory.privacy()),
         retention: directory
             .privacy()
             .period(RecordClass::Case, &head.service)
@@ -250,6 +230,17 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         }
     }
     sheet
+}
+
+/// Returns the operator of personal data as forms print it.
+pub(crate) fn operator(policy: &privacy::Policy) -> Operator {
+    let settings = policy.settings();
+    Operator {
+        name: settings.operator_name.clone(),
+        address: settings.operator_address.clone(),
+        inn: settings.operator_inn.clone(),
+        processor: settings.processor.clone(),
+    }
 }
 
 #[cfg(test)]

@@ -2,15 +2,10 @@
 //! and to the JSON that a channel sends.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
-    features::{
-        cases::{
-            convert::{deadline, stamp_actor, summary},
-            history::{EventText, event_text},
-        },
-        scans::convert::file_ref,
-    },
-    wire::{Converted, timestamp},
+    features::cases::convert::{deadline, stamp_actor, summary},
+    wire::{Converted, file_ref, timestamp},
 };
 use okno_application::Answers;
 use okno_domain::{
@@ -232,22 +227,6 @@ pub fn set_body(
         "reason": if set.gaps.is_empty() { "" } else { reason },
     });
     body.to_string().into_bytes()
-}
-
-pub fn review(case: &Case) -> Option<v1::ApplicationReview> {
-    let review = case.review()?;
-    let (refused, text, until) = match &review.verdict {
-        ReviewResult::PapersAsked { what, until } => (false, what, until.to_string()),
-        ReviewResult::Refused { reason } => (true, reason, String::new()),
-    };
-    Some(v1::ApplicationReview {
-        refused,
-        text: text.clone(),
-        until,
-        papers_came: case.documents_arrived(),
-        time: timestamp(review.stamp.at_ms),
-        actor: stamp_actor(&review.stamp),
-    })
 }
 
 pub fn describe(event: &HandoverEvent, language: Language) -> EventText {

@@ -6,10 +6,8 @@ use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::{
-        cases::{case_ref, case_unknown},
-        migration::cases::id_by_old_number,
-    },
+    features::cases::old_numbers::id_by_old_number,
+    lookup::{case_ref, case_unknown},
     middleware::CallContext,
     node_backend::NodeBackend,
     wire::required,

@@ -4,10 +4,8 @@ use super::convert;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::cases::{
-        self, case_ref,
-        convert::{stamp_actor, summary},
-    },
+    features::cases::convert::{stamp_actor, summary},
+    lookup::case_ref,
     middleware::CallContext,
     paging::{cursor_bytes, cursor_from},
     wire,
@@ -203,7 +201,7 @@ pub async fn send(
     };
     match backend.command_to::<Case>(&context, request, target, Command::SendSet(Box::new(dispatch))).await? {
         (Reply::Asked { asking, state }, meta) => {
-            Ok(v1::SendDocumentSetResponse { meta, asking, state: cases::convert::state(state).into() })
+            Ok(v1::SendDocumentSetResponse { meta, asking, state: wire::state(state).into() })
         }
         _ => Err(unexpected_reply()),
     }
@@ -219,7 +217,7 @@ pub async fn inbox(
     let entries = found.iter().filter(|case| case.is_in_inbox()).map(|case| v1::InboxEntry {
         case: Some(summary(case)),
         opened_by: case.head().opened.as_ref().and_then(stamp_actor),
-        review: convert::review(case),
+        review: crate::features::cases::convert::review(case),
     });
     Ok(v1::ListInboxResponse { meta, entries: entries.collect(), next_page_token })
 }

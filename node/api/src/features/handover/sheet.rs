@@ -6,6 +6,7 @@ use crate::{
     failure::{Failure, Language},
     features::forms::sheets,
     middleware::CallContext,
+    written,
 };
 use okno_domain::{
     case::{Case, Document, DocumentForm, DocumentHandling, Lifecycle, Outcome, set::Medium},
@@ -73,7 +74,7 @@ pub async fn print(
         date: today.strftime("%d.%m.%Y").to_string(),
         office: sheets::office(&world.directory, transfer.office()),
         authority: match transfer.destination().map(|code| sheets::office(&world.directory, code)) {
-            Some(receiver) => sheets::joined([receiver.name, receiver.address]),
+            Some(receiver) => written::joined([receiver.name, receiver.address]),
             None => {
                 world.catalogue.authority(&root.authority).map_or(&root.authority, |one| &one.name.ru).clone()
             }

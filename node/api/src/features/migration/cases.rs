@@ -4,7 +4,10 @@ use super::{admit, convert, outcome, preview, row_missing};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::{Failure, Language},
-    features::cases::convert::{number, summary},
+    features::cases::{
+        convert::number,
+        old_numbers::{by_old_number, by_own_number},
+    },
     middleware::CallContext,
     node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
@@ -16,7 +19,6 @@ use okno_domain::{
     },
     directory::Role,
     entity::{Entity, EntityRef, Kind, RefusalClass},
-    number::CaseNumber,
 };
 use okno_infra::identity;
 use okno_proto::v1::{self, ImportEffect};
@@ -41,18 +43,6 @@ const OPEN: [State; 8] = [
 /// How long an import waits for the new case's number, and the first pause between two looks.
 const NUMBER_WAIT_MAX: Duration = Duration::from_secs(3);
 const NUMBER_PAUSE: Duration = Duration::from_millis(10);
-
-/// Returns the case whose own number is `text`.
-fn by_own_number(backend: &Backend, text: &str) -> Result<Option<Case>, Failure> {
-    let Ok(number) = text.parse::<CaseNumber>() else { return Ok(None) };
-    let found = backend.query.list_cases(&CaseFilter::Number(number), None, 1);
-    Ok(found.map_err(|error| backend.storage_failure(error))?.cases.pop().map(|read| read.value))
-}
-
-fn by_old_number(backend: &Backend, text: &str) -> Result<Vec<Case>, Failure> {
-    let found = backend.query.snapshot().and_then(|snapshot| snapshot.cases_by_old_number(text));
-    found.map_err(|error| backend.storage_failure(error))
-}
 
 fn load(backend: &Backend, id: &str) -> Result<Option<Case>, Failure> {
     Ok(backend.query.case(id).map_err(|error| backend.storage_failure(error))?.map(|read| read.value))
@@ -219,46 +209,4 @@ pub(super) async fn export(
             .unwrap_or_default(),
         blocked: u32::try_from(blocked.len()).unwrap_or(u32::MAX),
     })
-}
-
-/// Answers a search by number if the caller may read a case that had this number in another system. A case that has
-/// it as its own number comes first.
-pub(crate) async fn find_by_old_number(
-    backend: &Backend,
-    context: &CallContext,
-    message: &v1::ListCasesRequest,
-) -> Result<Option<v1::ListCasesResponse>, Failure> {
-    let Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number(text)) }) = &message.filter else {
-        return Ok(None);
-    };
-    backend.read_barrier(context, message.read.as_ref()).await?;
-    let (meta, scope) = (backend.read_meta(), backend.scope(context)?);
-    let mut cases = by_old_number(backend, text)?;
-    cases.retain(|case| scope.covers_case(case));
-    if cases.is_empty() {
-        return Ok(None);
-    }
-    context.audit.access_granted();
-    backend.record_read(context, "list number=*")?;
-    let own = by_own_number(backend, text)?.filter(|own| scope.covers_case(own) && !cases.contains(own));
-    let cases = own.iter().chain(&cases).map(summary).collect();
-    Ok(Some(v1::ListCasesResponse { meta, cases, ..Default::default() }))
-}
-
-/// Returns the id of the caller's only case that had this number in another system, unless one of the caller's cases has
-/// it as its own number.
-pub(crate) async fn id_by_old_number(
-    backend: &Backend,
-    context: &CallContext,
-    text: &str,
-) -> Result<Option<String>, Failure> {
-    backend.read_barrier(context, None).await?;
-    let mut cases = by_old_number(backend, text)?;
-    if cases.is_empty() {
-        return Ok(None);
-    }
-    let scope = backend.scope(context)?;
-    cases.extend(by_own_number(backend, text)?);
-    cases.retain(|case| scope.covers_case(case));
-    Ok(if let [only] = &cases[..] { Some(only.id().to_owned()) } else { None })
 }

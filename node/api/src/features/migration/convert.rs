@@ -1,16 +1,13 @@
 //! Converts the rows of an import or export between protobuf and domain types.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
     features::{
-        cases::{
-            convert::{number, state, state_from},
-            history::{EventText, event_text},
-            people,
-        },
+        cases::{convert::number, people},
         queue::convert::{moment_from, purpose_from},
     },
-    wire::{date, date_opt, date_text, invalid_enum, plain_name, required},
+    wire::{date, date_opt, date_text, invalid_enum, plain_name, required, state, state_from},
 };
 use okno_domain::{
     case::{
@@ -99,15 +96,6 @@ pub(super) fn exported(case: &Case, catalogue: &Catalogue, offset_minutes: i32) 
         number: number(case),
         row: Some(row),
         more_parties: is_represented || case.applicants().len() > 1,
-    }
-}
-
-/// Returns the document that the authority had sent before the case was imported.
-pub(crate) fn imported_outcome(case: &Case) -> v1::CaseOutcome {
-    match case.imported().and_then(Imported::outcome) {
-        Some(Outcome::Result) => v1::CaseOutcome::Result,
-        Some(Outcome::Refusal) => v1::CaseOutcome::Refusal,
-        None => v1::CaseOutcome::Unspecified,
     }
 }
 

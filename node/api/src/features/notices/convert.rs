@@ -2,11 +2,9 @@
 //! templates with example data.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
-    features::{
-        cases::history::{EventText, event_text},
-        channels,
-    },
+    features::channels,
     wire::timestamp,
 };
 use okno_domain::{

@@ -6,7 +6,7 @@ use self::convert::SentText;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::cases::case_ref,
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,

@@ -4,7 +4,7 @@
 
 use crate::{
     failure::Language,
-    features::cases::{convert::step_note, history},
+    features::{cases::convert::step_note, history},
     wire::timestamp,
 };
 use jiff::civil::Date;
@@ -84,7 +84,7 @@ pub fn task(
     v1::OfficeTask {
         number: task.number,
         why: why.to_owned(),
-        title: formatter.t(title).to_owned(),
+        title: formatter.pick(title).to_owned(),
         stands: warning.stands,
         case_id: if is_of_case { entry.entity.clone() } else { String::new() },
         case_number: case
@@ -96,7 +96,7 @@ pub fn task(
         found_at: timestamp(task.found_ms),
         in_office: bounded(formatter.in_office(entry, case)),
         in_cluster: bounded(formatter.in_cluster(entry, warning)),
-        advice: formatter.t(advice).to_owned(),
+        advice: formatter.pick(advice).to_owned(),
     }
 }
 
@@ -238,16 +238,16 @@ impl TaskFormatter<'_> {
     }
 
     fn line(&self, label: Bilingual, value: &str) -> String {
-        format!("{}: {value}", self.t(label))
+        format!("{}: {value}", self.pick(label))
     }
 
     fn day(&self, day: Date) -> String {
-        day.strftime(self.t(("%d.%m.%Y", "%Y-%m-%d"))).to_string()
+        day.strftime(self.pick(("%d.%m.%Y", "%Y-%m-%d"))).to_string()
     }
 
     fn moment(&self, at_ms: i64) -> String {
         let local = at_ms.saturating_add(i64::from(self.offset_minutes) * MINUTE_MS);
-        let form = self.t(("%d.%m.%Y %H:%M", "%Y-%m-%d %H:%M"));
+        let form = self.pick(("%d.%m.%Y %H:%M", "%Y-%m-%d %H:%M"));
         jiff::Timestamp::from_millisecond(local)
             .map_or_else(|_| at_ms.to_string(), |at| at.strftime(form).to_string())
     }
@@ -267,12 +267,12 @@ impl TaskFormatter<'_> {
     fn principal_name(&self, principal: &str) -> String {
         match principal.split_once('/') {
             Some(("operator", id)) => self.person(id),
-            Some(("portal", id)) => format!("{} {id}", self.t(("портал", "the portal"))),
+            Some(("portal", id)) => format!("{} {id}", self.pick(("портал", "the portal"))),
             Some(("connector", id)) => {
-                format!("{} {id}", self.t(("внешняя система", "the outside system")))
+                format!("{} {id}", self.pick(("внешняя система", "the outside system")))
             }
-            Some(("web", _)) => self.t(("заявитель на сайте", "the applicant on the site")).to_owned(),
-            Some(("node", _)) => self.t(("система", "the system")).to_owned(),
+            Some(("web", _)) => self.pick(("заявитель на сайте", "the applicant on the site")).to_owned(),
+            Some(("node", _)) => self.pick(("система", "the system")).to_owned(),
             Some((_, id)) => id.to_owned(),
             None => self.person(principal),
         }
@@ -310,7 +310,7 @@ impl TaskFormatter<'_> {
             }
         };
         if lines.is_empty() {
-            vec![self.t(("Служебная запись", "a note of the system")).to_owned()]
+            vec![self.pick(("Служебная запись", "a note of the system")).to_owned()]
         } else {
             lines
         }
@@ -384,7 +384,7 @@ impl TaskFormatter<'_> {
             queue::Event::Consulted { consultation, .. } => {
                 self.line(("Записана консультация", "consultation recorded"), &consultation.note)
             }
-            queue::Event::DayClosed(_) => self.t(("Закрыт день", "the day was closed")).to_owned(),
+            queue::Event::DayClosed(_) => self.pick(("Закрыт день", "the day was closed")).to_owned(),
             _ => return None,
         })
     }
@@ -403,7 +403,7 @@ impl TaskFormatter<'_> {
             self.line(("Отказ", "refused"), self.language.t(&refusal.text_ru, &refusal.text_en))
         }));
         if lines.is_empty() {
-            lines.push(self.t(("Подробностей нет", "no details")).to_owned());
+            lines.push(self.pick(("Подробностей нет", "no details")).to_owned());
         }
         lines
     }
@@ -450,7 +450,7 @@ impl TaskFormatter<'_> {
                     "new-password" => ("пароль сменён", "its password was changed"),
                     _ => ("больше не относится к этому офису", "no longer this office's"),
                 };
-                (("Учётная запись", "the account"), self.t(what).to_owned())
+                (("Учётная запись", "the account"), self.pick(what).to_owned())
             }
             ("told", _) => {
                 let between = format!("{value} … {}", entry.sequence);
@@ -458,7 +458,7 @@ impl TaskFormatter<'_> {
             }
             ("reason", _) => {
                 let known = okno_domain::refusal::all().find(|reason| reason.code == value);
-                let text = known.map_or(value, |reason| self.t((reason.text_ru, reason.text_en)));
+                let text = known.map_or(value, |reason| self.pick((reason.text_ru, reason.text_en)));
                 (("Причина", "reason"), text.to_owned())
             }
             _ => return Some(format!("{name}: {value}")),

@@ -1,12 +1,12 @@
 //! Lists erased records, and renders their act of destruction and log extract (Roskomnadzor's order 179).
 
 use super::{
-    Also, operator,
+    Also,
     records::{Content, Record},
 };
 use crate::{
-    backend::Backend, failure::Failure, features::forms::sheets, middleware::CallContext,
-    node_backend::NodeBackend, wire::date_opt,
+    backend::Backend, failure::Failure, features::forms::sheets::operator, middleware::CallContext,
+    node_backend::NodeBackend, wire::date_opt, written,
 };
 use okno_domain::{
     directory::Directory,
@@ -122,7 +122,7 @@ impl Backend {
                     .collect::<Vec<_>>()
                     .join(", "),
                 reason: reason(tombstone),
-                at: sheets::moment(directory, office, tombstone.at_ms),
+                at: written::moment(directory, office, tombstone.at_ms),
                 by: destroyer(&tombstone.by, directory),
             }
         };
@@ -130,7 +130,7 @@ impl Backend {
             erased().filter(|(_, one)| one.by.kind != "node").map(|(_, one)| destroyer(&one.by, directory));
         Destruction {
             operator: operator(directory.privacy()),
-            date: sheets::day(Some(privacy::day_of(self.wall_ms(), directory))),
+            date: written::day(Some(privacy::day_of(self.wall_ms(), directory))),
             categories: categories.iter().map(|category| category.text_ru().to_owned()).collect(),
             destroyers: people.collect::<BTreeSet<_>>().into_iter().collect(),
             records: erased().map(row).collect(),

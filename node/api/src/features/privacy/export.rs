@@ -6,7 +6,6 @@
 use super::{
     Also,
     find::Match,
-    operator,
     records::{Content, scope_name},
     requests::{consent_withdrawn_ms, matches_of, visit_events},
 };
@@ -15,10 +14,11 @@ use crate::{
     failure::Failure,
     features::{
         cases::corrections::{label, value},
-        forms::sheets,
+        forms::sheets::{self, operator},
     },
     middleware::CallContext,
     node_backend::NodeBackend,
+    written,
 };
 use okno_domain::{
     case::{Case, Event},
@@ -68,7 +68,7 @@ impl Writer<'_> {
     }
 
     fn day(&self, at_ms: i64) -> String {
-        sheets::day(Some(privacy::day_of(at_ms, &self.world.directory)))
+        written::day(Some(privacy::day_of(at_ms, &self.world.directory)))
     }
 
     fn retention(&mut self, class: RecordClass, scope: &str, since: &str) {
@@ -86,7 +86,7 @@ impl Writer<'_> {
         {
             let date = text.parse().ok().filter(|_| path.ends_with("_date") || path.ends_with("_on"));
             let text =
-                date.map_or_else(|| value(path, text, true).to_owned(), |date| sheets::day(Some(date)));
+                date.map_or_else(|| value(path, text, true).to_owned(), |date| written::day(Some(date)));
             self.fact(path, &label(path, true), &text);
         }
     }
@@ -185,16 +185,16 @@ impl Writer<'_> {
     fn complaint(&mut self, complaint: &Complaint) {
         let Some(recorded) = &complaint.head().recorded else { return };
         self.section("complaint", "Жалоба");
-        self.fact("registered_on", "Дата регистрации", &sheets::day(Some(recorded.on)));
+        self.fact("registered_on", "Дата регистрации", &written::day(Some(recorded.on)));
         self.fact("complainant", "Кто жалуется", &recorded.lodged.complainant);
         self.fact("contact", "Куда ответить", &recorded.lodged.contact);
         self.text("text", "Суть жалобы", &recorded.lodged.text, true);
         if let Some(ended) = &complaint.head().ended {
-            self.fact("ended_on", "Дата решения", &sheets::day(Some(ended.on)));
+            self.fact("ended_on", "Дата решения", &written::day(Some(ended.on)));
             self.text("answer", "Ответ", &ended.answer, true);
         }
         if let Some(sent) = &complaint.head().sent {
-            self.fact("sent_on", "Дата отправки ответа", &sheets::day(Some(sent.on)));
+            self.fact("sent_on", "Дата отправки ответа", &written::day(Some(sent.on)));
             self.text("sent_means", "Способ отправки", &sent.means, true);
         }
         for file in &complaint.head().attachments {
@@ -336,7 +336,7 @@ pub(super) async fn get(
     let mut export = Export {
         operator: operator(world.directory.privacy()),
         request: request.number(),
-        date: sheets::day(Some(privacy::day_of(backend.wall_ms(), &world.directory))),
+        date: written::day(Some(privacy::day_of(backend.wall_ms(), &world.directory))),
         records: Vec::new(),
     };
     for one in &found {

@@ -15,7 +15,6 @@ use crate::{backend::Backend, failure::Failure, middleware::CallContext, rpc::Ro
 use okno_domain::{directory::Role, entity::RefusalClass, level, privacy, refusal::ACCESS_DENIED};
 use okno_infra::identity::Kind;
 use okno_proto::v1;
-use okno_templates::data::Operator;
 use std::time::Instant;
 
 /// The default and maximum page size of the lists of holds and requests.
@@ -82,15 +81,4 @@ impl Backend {
 fn scan_deadline(context: &CallContext) -> Instant {
     let now = Instant::now();
     now + context.deadline.saturating_duration_since(now) / 2
-}
-
-/// Returns the operator of personal data as forms print it.
-pub(crate) fn operator(policy: &privacy::Policy) -> Operator {
-    let settings = policy.settings();
-    Operator {
-        name: settings.operator_name.clone(),
-        address: settings.operator_address.clone(),
-        inn: settings.operator_inn.clone(),
-        processor: settings.processor.clone(),
-    }
 }

@@ -1,10 +1,7 @@
 //! Purges this node's disk and the bucket on request. A purge may take hours, so it runs apart from the calls that wait for it.
 
 use super::scan_deadline;
-use crate::{
-    failure::Failure, features::files::store::purge_bucket, middleware::CallContext,
-    node_backend::NodeBackend,
-};
+use crate::{blobs::purge_bucket, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use okno_proto::v1;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;

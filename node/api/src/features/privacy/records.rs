@@ -3,11 +3,9 @@
 use super::{Also, PAGE};
 use crate::{
     backend::{Backend, WriteRequest},
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
-    features::cases::{
-        case_ref, case_unknown,
-        history::{EventText, event_text},
-    },
+    lookup::{case_ref, case_unknown},
     middleware::CallContext,
     node_backend::NodeBackend,
     wire::{actor, required, timestamp},

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::cases::case_ref,
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},

@@ -21,7 +21,7 @@ use okno_domain::{
     typed,
 };
 use okno_proto::v1;
-use okno_runtime::privacy::RetentionScan;
+use okno_runtime::query::privacy::RetentionScan;
 use std::{sync::Arc, time::Instant};
 
 /// How far ahead a preview looks.

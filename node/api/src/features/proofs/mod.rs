@@ -7,9 +7,10 @@ use self::{
     journal::Range,
     notary::{Notary, signed, signing_failure},
 };
-use super::cases::{case_ref, case_unknown, history::describe};
+use super::history::describe;
 use crate::{
     failure::{Failure, Language},
+    lookup::{case_ref, case_unknown},
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,

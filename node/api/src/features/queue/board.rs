@@ -12,15 +12,10 @@
 use crate::{
     backend::Backend,
     failure::Failure,
-    features::{
-        cases::{
-            self,
-            watch::{STALL_TIMEOUT, stopping},
-        },
-        directory::lookup::office_unknown,
-    },
+    journal_stream::{STALL_TIMEOUT, stopping},
+    lookup::office_unknown,
     middleware::CallContext,
-    wire::timestamp,
+    wire::{self, timestamp},
 };
 use futures::{Stream, StreamExt};
 use okno_domain::{
@@ -509,7 +504,7 @@ fn shown(entry: &BoardEntry) -> v1::BoardEntry {
     };
     v1::BoardEntry {
         sequence: entry.sequence,
-        ticket: Some(cases::convert::ticket(&entry.ticket)),
+        ticket: Some(wire::ticket(&entry.ticket)),
         window: entry.window.clone(),
         state: state.into(),
         calls: u32::from(entry.calls),

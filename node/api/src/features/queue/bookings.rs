@@ -6,7 +6,7 @@ use crate::{
     access::grants::outside_rights,
     backend::Backend,
     failure::Failure,
-    features::directory::lookup,
+    lookup,
     middleware::CallContext,
     platform::link_needed_for,
     wire::{self, required},

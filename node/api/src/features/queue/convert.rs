@@ -2,8 +2,7 @@
 
 use crate::{
     failure::Failure,
-    features::cases,
-    wire::{Converted, date, timestamp},
+    wire::{self, Converted, date, timestamp},
 };
 use jiff::civil::Date;
 use okno_domain::{
@@ -188,7 +187,7 @@ pub fn booking(office: &str, booking: &Booking, hindrance: Option<Hindrance>) ->
     let (state, ticket) = match &booking.state {
         BookingState::Booked => (v1::BookingState::Booked, None),
         BookingState::Cancelled { .. } => (v1::BookingState::Cancelled, None),
-        BookingState::Came { ticket, .. } => (v1::BookingState::Came, Some(cases::convert::ticket(ticket))),
+        BookingState::Came { ticket, .. } => (v1::BookingState::Came, Some(wire::ticket(ticket))),
         BookingState::Lapsed { .. } => (v1::BookingState::Lapsed, None),
     };
     v1::Booking {
@@ -223,7 +222,7 @@ pub fn consultation(consultation: &Consultation) -> v1::Consultation {
         note: consultation.note.clone(),
         officer: consultation.officer.clone(),
         window: consultation.window.clone(),
-        ticket: consultation.ticket.as_ref().map(cases::convert::ticket),
+        ticket: consultation.ticket.as_ref().map(wire::ticket),
     }
 }
 

@@ -13,7 +13,7 @@ use self::bookings::BookingScope;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::{cases, directory::lookup},
+    lookup,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -24,7 +24,7 @@ use okno_domain::{
     queue::{Command, Purpose, Queue, Reply, Subset, Ticket},
     time::local_date,
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use std::sync::Arc;
 
 const PAGE: (u32, u32) = (100, 500);
@@ -88,7 +88,7 @@ impl Backend {
 
 /// Parses a request's required `ticket` field.
 fn named(ticket: Option<v1::TicketRef>) -> Result<okno_domain::queue::TicketRef, Failure> {
-    cases::convert::ticket_from("ticket", ticket.unwrap_or_default())
+    wire::ticket_from("ticket", ticket.unwrap_or_default())
 }
 
 /// Registers the handlers of `okno.v1.QueueService`.

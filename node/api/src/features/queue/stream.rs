@@ -14,8 +14,8 @@ use super::{
 use crate::{
     backend::Backend,
     failure::Failure,
-    features::directory::lookup::office_unknown,
     journal_stream::{self, Subscriber, Wakeup},
+    lookup::office_unknown,
     middleware::CallContext,
     platform::link_needed,
     wire,

@@ -1,23 +1,10 @@
 //! Converts a case's location to protobuf, and its changes to texts for the case's history.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::Language,
-    features::cases::history::{EventText, event_text},
 };
-use okno_domain::case::{
-    Case,
-    location::{Located, LocationChange},
-};
-use okno_proto::v1;
-
-pub fn location(case: &Case) -> Option<v1::CaseLocation> {
-    case.location().map(|location| v1::CaseLocation {
-        holding_office: location.holder.clone(),
-        issuing_office: location.issuer.clone(),
-        in_transit_to: case.in_transit_to().unwrap_or_default().to_owned(),
-        transfer_id: case.office_placement().map(|placement| placement.transfer.clone()).unwrap_or_default(),
-    })
-}
+use okno_domain::case::location::{Located, LocationChange};
 
 pub fn describe(event: &Located, language: Language) -> EventText {
     let (change, russian, english) = match event.change {

@@ -6,7 +6,8 @@ pub(crate) mod convert;
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::cases::{case_ref, convert::summary, filter_from, people},
+    features::cases::{convert::summary, filter_from, people},
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,

@@ -2,8 +2,7 @@
 
 use super::{convert, english, unknown};
 use crate::{
-    backend::Backend, failure::Failure, features::cases::case_ref, middleware::CallContext,
-    node_backend::NodeBackend,
+    backend::Backend, failure::Failure, lookup::case_ref, middleware::CallContext, node_backend::NodeBackend,
 };
 use okno_client::state::{Answer, Raw};
 use okno_domain::{
@@ -29,7 +28,7 @@ impl Backend {
             serde_json::from_slice::<Answer>(bytes).ok().filter(|one| *one != Answer::default())
         };
         let Some(brief) = self.body_bytes(body)?.and_then(|bytes| parse(&bytes)) else { return Ok(None) };
-        let Ok(id) = crate::features::scans::convert::file_id("whole", &brief.whole) else {
+        let Ok(id) = crate::wire::file_id("whole", &brief.whole) else {
             return Ok(Some(brief));
         };
         match self.read_file_bytes(context, id).await {

@@ -11,7 +11,8 @@ pub(crate) mod payment;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::{Failure, Language},
-    features::{cases::case_ref, exchanges::body_expired, forms::sheets},
+    features::forms::sheets,
+    lookup::{body_expired, case_ref},
     middleware::CallContext,
     rpc::Routes,
 };

@@ -7,12 +7,11 @@ use super::{convert::balance, unknown};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::{
-        cases::case_ref,
-        forms::{self, now, sheets},
-    },
+    features::forms::{self, now, sheets},
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
+    written,
 };
 use okno_client::{money::roubles, state::Charge};
 use okno_domain::{
@@ -122,10 +121,10 @@ pub(crate) async fn print(
         office: filled.office,
         number: filled.number.clone(),
         printed: sheets::act(&world.directory, office, &now(&backend, &context)),
-        known_at: sheets::moment(&world.directory, office, at_ms),
+        known_at: written::moment(&world.directory, office, at_ms),
         test,
         uin,
-        date: sheets::day(charge.date.parse().ok()),
+        date: written::day(charge.date.parse().ok()),
         amount: roubles(charge.amount),
         to_pay: roubles(charge.to_pay),
         purpose: charge.purpose,

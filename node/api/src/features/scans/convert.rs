@@ -1,41 +1,19 @@
 //! Converts files and a case's scans to and from protobuf, and describes scans for the case's history.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
-    features::{
-        cases::history::{EventText, event_text},
-        signatures::convert::{check, describe_check},
-    },
-    wire::{Converted, actor, timestamp},
+    features::signatures::convert::{check, describe_check},
+    wire::{Converted, actor, file_ref, timestamp},
 };
 use okno_domain::{
     case::{
         Case,
         scans::{ChangeKind, Scan, Signature},
     },
-    file::{FileId, FileRef},
+    file::FileId,
 };
 use okno_proto::v1;
-
-pub fn file_id(path: &str, text: &str) -> Converted<FileId> {
-    FileId::parse(text).ok_or_else(|| {
-        Failure::field(
-            path,
-            "ожидается SHA-256 файла: 64 шестнадцатеричные цифры",
-            "expected the file's SHA-256: 64 hexadecimal digits",
-        )
-    })
-}
-
-pub fn file_ref(file: &FileRef) -> v1::FileRef {
-    v1::FileRef {
-        id: file.id.to_string(),
-        size: file.size,
-        media_type: file.media.name().to_owned(),
-        pages: file.pages,
-        name: file.name.clone(),
-    }
-}
 
 /// Converts a clockwise rotation from degrees to quarter turns.
 pub fn turn_from(path: &str, degrees: u32) -> Converted<u8> {

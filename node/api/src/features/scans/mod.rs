@@ -4,17 +4,16 @@
 pub(crate) mod convert;
 pub mod pictures;
 
-use self::convert::{file_id, file_ref, turn_from};
+use self::convert::turn_from;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::{
-        cases::case_ref,
-        signatures::signer::{Expected, SignedContent},
-    },
+    features::signatures::signer::{Expected, SignedContent},
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
+    wire::{file_id, file_ref},
 };
 use okno_domain::{
     case::{
@@ -25,7 +24,7 @@ use okno_domain::{
     file::{FileId, FileRef},
     refusal::{CASE_LIMIT, SCAN_CHANGED, SCAN_MISSING, refuse},
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use std::sync::Arc;
 
 /// The document that a call changes, and the revision of its scan that the caller saw.

@@ -4,10 +4,7 @@
 //! A job may take longer than a client waits for one attempt. It therefore runs independently of its call,
 //! and a retry joins the running job.
 
-use crate::{
-    backend::Backend, failure::Failure, features::files::store::scan_failure, middleware::CallContext,
-    rpc::Routes,
-};
+use crate::{backend::Backend, blobs::scan_failure, failure::Failure, middleware::CallContext, rpc::Routes};
 use bytes::Bytes;
 use futures::{
     FutureExt,

@@ -2,16 +2,11 @@
 //! officers sign.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::{Failure, Language},
-    features::{
-        cases::{
-            convert::step_note,
-            history::{EventText, event_text},
-        },
-        forms::sheets,
-        scans::convert::file_ref,
-    },
-    wire::{Converted, actor, timestamp},
+    features::{cases::convert::step_note, forms::sheets},
+    wire::{Converted, actor, file_ref, timestamp},
+    written,
 };
 use okno_domain::{
     case::{
@@ -224,7 +219,7 @@ impl NamedCase<'_> {
                 let request = case.requests().find(|one| one.number == number)?;
                 text.line(&format!("Межведомственный запрос № {number}"), &request.subject);
                 text.line("Куда", &request.authority);
-                text.line("Когда", &sheets::moment(self.directory, office, request.sent_ms));
+                text.line("Когда", &written::moment(self.directory, office, request.sent_ms));
                 if let Some(exchange) = case.exchanges().find(|one| one.number == number) {
                     text.line("Вид сведений", &exchange.kind);
                     let fields =

@@ -14,11 +14,12 @@ use self::{
 use crate::{
     backend::{Backend, WriteRequest, not_applied, unexpected_reply},
     failure::Failure,
-    features::{cases::case_ref, requests::filling, scans::convert::file_id},
+    features::requests::filling,
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
-    wire::{actor, timestamp},
+    wire::{actor, file_id, timestamp},
 };
 use okno_client::state::{EXTRAS, Enclosure, Extras};
 use okno_domain::{

@@ -1,9 +1,7 @@
 //! The node's client of its signer (`docs/operator/signer.md`). The node only has signatures verified, and
 //! holds no signing key.
 
-use crate::{
-    backend::Backend, failure::Failure, features::files::store::RangeReader, middleware::CallContext,
-};
+use crate::{backend::Backend, blobs::RangeReader, failure::Failure, middleware::CallContext};
 use okno_domain::{
     case::signatures::{Check, Fault, Holder},
     entity::RefusalClass,

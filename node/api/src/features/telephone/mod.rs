@@ -16,13 +16,14 @@ use crate::{
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
+    wire,
 };
 use okno_domain::{
     case::{Case, State},
     number::CaseNumber,
     typed,
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
 use okno_runtime::CaseFilter;
 use std::{cmp::Reverse, sync::Arc, time::Instant};
 
@@ -101,7 +102,7 @@ pub(crate) fn disclose_case(
     let office = world.directory.office(case.applicant_office()).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
         number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
-        state: cases::convert::state(case.applicant_state()).into(),
+        state: wire::state(case.applicant_state()).into(),
         outcome: view.outcome,
         deadline: view.deadline,
         suspended_until: view.suspension.map(|suspension| suspension.until).unwrap_or_default(),

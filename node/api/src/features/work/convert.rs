@@ -1,19 +1,16 @@
 //! Converts comments and counts to protobuf, and describes their events.
 
 use crate::{
+    event_text::{EventText, event_text},
     failure::Language,
-    features::cases::{
-        convert::state,
-        history::{EventText, event_text},
-    },
-    wire::timestamp,
+    wire::{state, timestamp},
 };
 use okno_domain::{
     case::work::{Comment, Event},
     directory::Directory,
 };
 use okno_proto::v1;
-use okno_runtime::work_lists::Page;
+use okno_runtime::query::work_lists::Page;
 
 /// Returns a person's name, or the id of someone who has left the directory.
 pub fn name(id: &str, directory: &Directory) -> String {

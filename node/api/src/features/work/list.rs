@@ -4,10 +4,10 @@ use super::{convert, person_id};
 use crate::{
     backend::Backend,
     failure::Failure,
-    features::cases::convert::{state_from, summary},
+    features::cases::convert::summary,
     middleware::CallContext,
     platform::link_needed,
-    wire::{date_opt, from_wire, invalid_enum, to_wire},
+    wire::{date_opt, from_wire, invalid_enum, state_from, to_wire},
 };
 use okno_domain::{
     case::Case,
@@ -18,7 +18,7 @@ use okno_domain::{
 use okno_proto::v1::{self, WorkOrder, WorkUrgency};
 use okno_runtime::{
     office::CLOSED,
-    work_lists::{Filter, Order, ROWS_MAX, Request, Urgency},
+    query::work_lists::{Filter, Order, ROWS_MAX, Request, Urgency},
     world::World,
 };
 use std::sync::Arc;

@@ -3,10 +3,11 @@
 pub(crate) mod convert;
 mod list;
 
-use super::cases::{case_ref, convert::summary};
+use super::cases::convert::summary;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
+    lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,

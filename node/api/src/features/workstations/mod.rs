@@ -7,7 +7,8 @@ pub mod attendance;
 use crate::{
     backend::Backend,
     failure::{Failure, Language},
-    features::{cases::watch::stopping, cluster::notices::NoticeText},
+    features::cluster::notices::NoticeText,
+    journal_stream::stopping,
     middleware::CallContext,
     rpc::Routes,
 };

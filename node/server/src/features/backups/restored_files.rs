@@ -4,7 +4,7 @@
 //! Invariant: a file is stored only if the state refers to it and its contents hash to its id. A restore
 //! therefore needs no commit.
 
-use okno_api::{failure::Failure, features::files::store::BlobStore};
+use okno_api::{blobs::BlobStore, failure::Failure};
 use okno_domain::{file::FileId, rows::Table};
 use okno_ops::backup::files::referenced;
 use okno_proto::v1;

@@ -2,7 +2,6 @@
 //! between accounts and ESIA person ids (oids) that it requires.
 
 pub mod protocol;
-pub mod settings;
 pub(crate) mod token;
 
 use self::protocol::{Esia, EsiaError};

@@ -1,14 +1,17 @@
 //! The client for both generations of ESIA's sign-in protocol (docs/operator/esia.md). It builds the signed
 //! URL of ESIA's sign-in page, and exchanges an authorization code for the person's id (oid).
 
-use super::{settings::EsiaSection, token::Token};
-use crate::sessions::now_ms;
+use super::token::Token;
+use crate::{
+    sessions::now_ms,
+    web::esia::{EsiaSection, certificates, proxy},
+};
 use base64::{
     Engine,
     engine::general_purpose::{URL_SAFE, URL_SAFE_NO_PAD},
 };
-use http::{HeaderValue, Request, header};
-use okno_connectors::https::{Proxy, exchange::Exchange, settings::Service};
+use http::{Request, header};
+use okno_http::{Client, Options};
 use okno_signing::Signer;
 use serde::Deserialize;
 use uuid::Uuid;
@@ -58,8 +61,8 @@ impl Esia<'_> {
     pub async fn exchange_code(&self, code: &str) -> Result<u64, EsiaError> {
         let settings = self.settings.clone();
         let url = self.address("/aas/oauth2/te", "/aas/oauth2/v3/te");
-        let files = move || Ok::<_, String>((certificates(&settings)?, exchange(&settings, &url)?));
-        let (certificates, (exchange, url)) =
+        let files = move || Ok::<_, String>((certificates(&settings)?, client(&settings, &url)?));
+        let (certificates, (client, url)) =
             tokio::task::spawn_blocking(files).await.map_err(unavailable)?.map_err(EsiaError::Unavailable)?;
         let state = Uuid::new_v4();
         let more = [("code", code), ("grant_type", "authorization_code"), ("token_type", "Bearer")];
@@ -68,13 +71,14 @@ impl Esia<'_> {
             .header(header::CONTENT_TYPE, FORM)
             .body(self.signed_form(state, code, &more).await?.into())
             .map_err(unavailable)?;
-        let response = exchange.send(request, "").await.map_err(unavailable)?;
-        let tokens: Tokens = serde_json::from_slice(&response.body).unwrap_or_default();
-        if !response.status.is_success() {
+        let response =
+            client.fetch(request, self.settings.timeout, RESPONSE_BYTES_MAX).await.map_err(unavailable)?;
+        let tokens: Tokens = serde_json::from_slice(response.body()).unwrap_or_default();
+        if !response.status().is_success() {
             let message: String =
                 tokens.error.chars().chain([' ']).chain(tokens.error_description.chars()).take(300).collect();
-            let message = format!("ESIA answers {} {message:?}", response.status);
-            return Err(if response.status.is_client_error() {
+            let message = format!("ESIA answers {} {message:?}", response.status());
+            return Err(if response.status().is_client_error() {
                 EsiaError::Refused(message)
             } else {
                 EsiaError::Unavailable(message)
@@ -140,38 +144,18 @@ fn unavailable(error: impl ToString) -> EsiaError {
     EsiaError::Unavailable(error.to_string())
 }
 
-/// Reads ESIA's certificates and returns them as DER. An error names the setting and the file.
-pub fn certificates(settings: &EsiaSection) -> Result<Vec<Vec<u8>>, String> {
-    let mut all = Vec::new();
-    for path in &settings.certificates {
-        let named = |error: String| format!("web.esia.certificates: {}: {error}", path.display());
-        let bytes = okno_pki::files::read(path).map_err(|error| named(error.to_string()))?;
-        let found = okno_pki::files::certificates(&bytes).map_err(|error| named(error.to_string()))?;
-        all.extend(found.iter().map(|certificate| certificate.to_vec()));
-    }
-    Ok(all)
-}
-
-/// Returns the outbound proxy, if one is set. An error names the setting.
-pub fn proxy(settings: &EsiaSection) -> Result<Option<Proxy>, String> {
-    let url = Some(settings.proxy.as_str()).filter(|url| !url.is_empty());
-    let file = Some(settings.proxy_credentials_file.as_path()).filter(|file| !file.as_os_str().is_empty());
-    Proxy::from_settings(url, file).map_err(|error| format!("web.esia.{error}"))
-}
-
-fn exchange(settings: &EsiaSection, url: &str) -> Result<(Exchange, http::Uri), String> {
+fn client(settings: &EsiaSection, url: &str) -> Result<(Client, http::Uri), String> {
     let url: http::Uri = url.parse().map_err(|error| format!("web.esia.url: {error}"))?;
-    let service = Service {
-        url: url.clone(),
-        ca: settings.ca.clone(),
-        own: None,
-        connect: settings.timeout,
-        answer: settings.timeout,
-        answer_bytes_max: RESPONSE_BYTES_MAX,
-        content_type: HeaderValue::from_static(FORM),
+    let tls = || {
+        let bytes = okno_pki::files::read(&settings.ca).map_err(|error| error.to_string())?;
+        let authorities = okno_pki::files::certificates(&bytes).map_err(|error| error.to_string())?;
+        let mut config = okno_http::tls_config(authorities, None).map_err(|error| error.to_string())?;
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        Ok::<_, String>(config)
     };
-    Ok((
-        Exchange::with_proxy(service, proxy(settings)?).map_err(|error| format!("web.esia.ca: {error:#}"))?,
-        url,
-    ))
+    let tls = (url.scheme_str() != Some("http")).then(tls).transpose();
+    let tls = tls.map_err(|error| format!("web.esia.ca: {}: {error}", settings.ca.display()))?;
+    let options =
+        Options { tls, proxy: proxy(settings)?, connect_timeout: settings.timeout, ..Options::default() };
+    Ok((Client::new(&url, options).map_err(|error| format!("web.esia.url: {error}"))?, url))
 }

@@ -2,32 +2,18 @@
 //! access to the file nor reveals whether it exists.
 
 use super::cold::cold_file;
-use crate::{
-    backend::Backend,
-    failure::Failure,
-    features::{authority, channels, connectors},
-    middleware::CallContext,
-    node_backend::NodeBackend,
-    platform::link_needed_for,
-};
+use crate::{backend::Backend, failure::Failure, middleware::CallContext, platform::link_needed_for};
 use okno_bucket::cold::ColdFile;
 use okno_domain::{
     access,
-    case::Case,
     entity::RefusalClass,
     file::{File, FileId, FileRef, Reader},
     form::BLANK_READERS,
     time::{local_date, local_hour_ms},
 };
 use okno_infra::identity::Kind;
-use okno_proto::v1;
-use okno_runtime::{
-    channels::{LeaderRequest, LeaderResponse},
-    files::FileStatus,
-    work::entity_key,
-};
+use okno_runtime::{files::FileStatus, work::entity_key};
 use okno_storage::{error::StorageError, files::Id};
-use std::sync::Arc;
 
 /// The metadata of a file that the cluster stores.
 pub struct FileInfo {
@@ -36,18 +22,18 @@ pub struct FileInfo {
     pub holders: Vec<u64>,
     pub until_ms: Option<i64>,
     /// The file's place in the bucket, if it has been moved there.
-    pub(super) cold: Option<ColdFile>,
-    readers: Vec<Reader>,
+    pub(crate) cold: Option<ColdFile>,
+    pub(crate) readers: Vec<Reader>,
 }
 
 impl FileInfo {
     /// Returns true if the file was uploaded as an official blank.
-    pub(super) fn is_blank(&self) -> bool {
+    pub(crate) fn is_blank(&self) -> bool {
         self.readers.iter().any(is_of_blanks)
     }
 }
 
-pub(super) fn is_of_blanks(reader: &Reader) -> bool {
+pub(crate) fn is_of_blanks(reader: &Reader) -> bool {
     matches!(reader, Reader::Office(office) if office == BLANK_READERS)
 }
 
@@ -61,7 +47,7 @@ pub fn id_of(text: &str) -> Result<Id, Failure> {
     })
 }
 
-pub(super) fn unknown() -> Failure {
+pub(crate) fn unknown() -> Failure {
     Failure::not_found(
         "Такого файла нет, или он принадлежит другому офису. Загрузите его заново",
         "there is no such file, or it is somebody else's",
@@ -82,7 +68,7 @@ pub fn in_transit() -> Failure {
 }
 
 /// Returns the error that an office server gives for a file whose content it does not have.
-pub(super) fn not_here() -> Failure {
+pub(crate) fn not_here() -> Failure {
     link_needed_for(
         "Этого файла нет на сервере офиса. Загрузите его заново или повторите, когда восстановится связь",
         "the office's machine does not have this file: upload it again, or repeat this when the line is back",
@@ -92,7 +78,11 @@ pub(super) fn not_here() -> Failure {
 impl Backend {
     /// Returns true if an entity refers to the file and one of the file's readers satisfies `matches`, but
     /// its content has not been stored yet. This happens only to files that an office accepted offline.
-    fn file_awaited(&self, id: FileId, matches: impl Fn(&Reader) -> bool) -> Result<bool, Failure> {
+    pub(crate) fn file_awaited(
+        &self,
+        id: FileId,
+        matches: impl Fn(&Reader) -> bool,
+    ) -> Result<bool, Failure> {
         let found = self.query.snapshot().and_then(|view| view.entity::<File>(&id.to_string()));
         Ok(found.map_err(|error| self.storage_failure(error))?.is_some_and(|file| {
             let head = file.value.head();
@@ -100,7 +90,7 @@ impl Backend {
         }))
     }
 
-    pub(super) fn file_info(&self, id: &Id) -> Result<Option<FileInfo>, StorageError> {
+    pub(crate) fn file_info(&self, id: &Id) -> Result<Option<FileInfo>, StorageError> {
         let found = self.query.snapshot()?.entity::<File>(&FileId(*id).to_string())?;
         Ok(found.and_then(|found| {
             let (file, head) = (&found.value, found.value.head());
@@ -118,13 +108,13 @@ impl Backend {
         }))
     }
 
-    pub(super) fn file_status(&self, id: &Id) -> Result<FileStatus, StorageError> {
+    pub(crate) fn file_status(&self, id: &Id) -> Result<FileStatus, StorageError> {
         self.query.snapshot()?.file_status(FileId(*id))
     }
 
     /// Returns the owner of the caller's uploads: the office for its server or one of its officers, or the
     /// calling portal or connector itself. Official blanks have an owner of their own.
-    pub(super) fn uploader(&self, context: &CallContext, office: &str) -> Result<Reader, Failure> {
+    pub(crate) fn uploader(&self, context: &CallContext, office: &str) -> Result<Reader, Failure> {
         let caller = context.caller();
         if caller.kind == Kind::Office {
             return Ok(Reader::Office(caller.id.to_string()));
@@ -163,7 +153,7 @@ impl Backend {
 
     /// Returns the number of bytes that `reader` has uploaded since its local midnight (UTC for portals and
     /// connectors). Blocks.
-    pub(super) fn uploaded_today(&self, reader: &Reader) -> Result<u64, StorageError> {
+    pub(crate) fn uploaded_today(&self, reader: &Reader) -> Result<u64, StorageError> {
         let (world, snapshot) = (self.query.world(), self.query.snapshot()?);
         let offset = match reader {
             Reader::Office(code) => {
@@ -196,7 +186,7 @@ impl Backend {
 
     /// Waits for the messages that add readers to a file. A case shows a file, such as the attachment of an answer, one
     /// commit before the file learns that the case's office may read it.
-    async fn wait_for_readers(&self, context: &CallContext, id: FileId) -> Result<(), Failure> {
+    pub(crate) async fn wait_for_readers(&self, context: &CallContext, id: FileId) -> Result<(), Failure> {
         if self.platform.office().is_some() {
             return Ok(());
         }
@@ -248,95 +238,6 @@ impl Backend {
         }
         self.record_denial(context, "FILE_UNKNOWN");
         Err(unknown())
-    }
-
-    /// Returns the metadata of a file of the set that the caller's authority has in this case.
-    pub(crate) fn authority_file(
-        &self,
-        context: &CallContext,
-        id: FileId,
-        case: &str,
-    ) -> Result<FileInfo, Failure> {
-        if !authority::set_files(self, context, case)?.contains(&id) {
-            self.record_denial(context, "FILE_UNKNOWN");
-            return Err(unknown());
-        }
-        match self.file_info(&id.0).map_err(|error| self.storage_failure(error))? {
-            Some(known) => Ok(known),
-            // An office accepted the file offline and has yet to upload it.
-            None => Err(in_transit()),
-        }
-    }
-
-    /// Returns the metadata of an attachment of a message that the calling connector has leased (R-I1). The
-    /// message body must contain the file's id, and the office of the message's case must be a reader of the
-    /// file.
-    pub async fn leased_attachment(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: FileId,
-        carried: v1::CarriedMessage,
-    ) -> Result<FileInfo, Failure> {
-        let denied = || {
-            self.record_denial(context, "FILE_UNKNOWN");
-            unknown()
-        };
-        if context.caller().kind != Kind::Connector {
-            return Err(Failure::field("carried", "только для программ обмена", "only for connectors"));
-        }
-        let v1::CarriedMessage { channel, message_id, token } = carried;
-        channels::convert::channel_ref(&channel)?;
-        let delivery =
-            channels::convert::delivered_from(vec![v1::DeliveryName { message_id, token }])?.swap_remove(0);
-        let request = LeaderRequest::Holds {
-            channel: channel.clone(),
-            connector: context.caller().id.to_string(),
-            delivery,
-        };
-        let node = NodeBackend::of(self).ok_or_else(not_here)?;
-        let LeaderResponse::Holds(Ok(sequence)) = node.query_leader(request).await? else {
-            return Err(denied());
-        };
-        self.read_barrier(context, None).await?;
-        self.wait_for_readers(context, id).await?;
-        let found = || {
-            let view = self.query.snapshot()?;
-            let Some(message) = view.channel_message(&channel, sequence)? else { return Ok(None) };
-            let (body, name) = (view.body(&message.body)?.unwrap_or_default(), id.to_string());
-            let named = body.windows(name.len()).any(|seen| seen.eq_ignore_ascii_case(name.as_bytes()));
-            let Some(case) = view.entity::<Case>(&message.case)?.filter(|_| named) else { return Ok(None) };
-            Ok(Some((Reader::Office(case.value.head().office.clone()), self.file_info(&id.0)?)))
-        };
-        match found().map_err(|error| self.storage_failure(error))? {
-            Some((office, Some(known))) if known.readers.contains(&office) => {
-                context.audit.access_granted();
-                Ok(known)
-            }
-            // The office has not uploaded the file yet. Report a temporary failure rather than a refusal, so
-            // that the connector retries the message.
-            Some((office, None)) if self.file_awaited(id, |reader| *reader == office)? => {
-                Err(Failure::not_applied(
-                    "FILE_OUT_OF_REACH",
-                    std::time::Duration::from_secs(5),
-                    "the file is still on its way from the office",
-                ))
-            }
-            _ => Err(denied()),
-        }
-    }
-
-    /// Returns the metadata of a file of a parked inbound message that the calling connector checks again.
-    pub(crate) async fn parked_file(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: &str,
-        letter: &v1::ParkedLetterName,
-    ) -> Result<FileInfo, Failure> {
-        let id = connectors::parked::held_file(self, context, id, letter).await?;
-        let known =
-            self.file_info(&id.0).map_err(|error| self.storage_failure(error))?.ok_or_else(unknown)?;
-        context.audit.access_granted();
-        Ok(known)
     }
 
     /// Checks a file that the caller refers to in a command, and returns its reference with the given name.

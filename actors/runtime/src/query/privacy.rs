@@ -1,8 +1,8 @@
 //! The queries behind retention terms, holds and people's requests.
 
+use super::registers::ListPage;
 use crate::{
     query::{ListCursor, Snapshot, after_prefix},
-    registers::ListPage,
     work::entity_ref,
 };
 use okno_domain::{

@@ -13,7 +13,7 @@
 mod blanks;
 mod clamd;
 mod cold;
-mod known;
+pub(crate) mod known;
 mod locks;
 pub(crate) mod members;
 mod office;

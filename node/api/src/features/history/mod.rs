@@ -1,37 +1,20 @@
 //! Describes journal events for people and programs. Each event gets a stable kind name, a sentence in the
 //! caller's language, and key-value details.
 
-use super::{convert::step_note, corrections, fee};
-use crate::failure::Language;
+pub(crate) mod handlers;
+pub(crate) mod watch;
+
+use super::cases::{convert::step_note, corrections, fee};
+use crate::{
+    event_text::{EventText, event_text},
+    failure::Language,
+};
 use okno_domain::{
     case::{Event, LinkAnswer, Marker, Step},
     exchange::hex,
     registry::AnyEvent,
 };
 use okno_runtime::sys::{PowerNote, PowerState, SysEvent, SystemJournalEvent};
-use std::collections::BTreeMap;
-
-/// The description of one event: its stable kind name, localized text and details.
-pub struct EventText {
-    pub kind: &'static str,
-    pub text: String,
-    pub details: BTreeMap<String, String>,
-}
-
-pub(crate) fn event_text<const N: usize>(
-    kind: &'static str,
-    language: Language,
-    russian: String,
-    english: String,
-    details: [(&str, String); N],
-) -> EventText {
-    let text = match language {
-        Language::Russian => russian,
-        Language::English => english,
-    };
-    let details = details.into_iter().filter(|(_, value)| !value.is_empty());
-    EventText { kind, text, details: details.map(|(name, value)| (name.to_owned(), value)).collect() }
-}
 
 /// Describes an event. Case events are described in full, and events of other entities only by their kind.
 pub fn describe(event: &AnyEvent, language: Language) -> EventText {

@@ -4,12 +4,11 @@
 //! it can resume by log index on any node. A stream is closed only if its client reads nothing for
 //! [`STALL_TIMEOUT`].
 
-use super::{convert, history};
 use crate::{
-    access::grants::Visibility,
-    access::scope::Scope,
+    access::{grants::Visibility, scope::Scope},
     backend::Backend,
     failure::{Failure, Language},
+    features::history,
     journal_stream::{self, Subscriber, Wakeup},
     middleware::CallContext,
     wire,
@@ -23,13 +22,11 @@ use okno_domain::{
 };
 use okno_infra::identity::Caller;
 use okno_proto::v1::{self, watch_cases_response::Change as WireChange};
-use std::{collections::HashMap, pin::Pin, sync::Arc, time::Duration};
+use std::{collections::HashMap, pin::Pin, sync::Arc};
 use tonic::Status;
 
 /// The maximum number of journal rows read in one batch, so that the reads of many watches interleave.
 const ROWS_MAX: usize = 256;
-/// The time after which the stream of a client that reads nothing is closed. The client can then resume.
-pub const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of cases whose office and state one watch caches.
 const CACHE_MAX: usize = 10_000;
 
@@ -189,7 +186,7 @@ impl Watch {
             let changed = v1::CaseChanged {
                 case_id: commit.id.clone(),
                 event: Some(event),
-                state: convert::state(state).into(),
+                state: wire::state(state).into(),
             };
             // Only a commit's last event advances the resume token. A client that resumes earlier gets the
             // whole commit again, so events may repeat but are never lost.
@@ -253,12 +250,4 @@ fn state_after(event: &AnyEvent) -> Option<State> {
         }
         _ => None,
     }
-}
-
-pub fn stopping() -> Failure {
-    Failure::not_applied(
-        "NODE_STOPPING",
-        Duration::from_millis(200),
-        "the node is going down: resume on another",
-    )
 }

@@ -1,5 +1,6 @@
 //! The section `[web.esia]`: signing in through ESIA.
 
+use okno_http::Proxy;
 use okno_settings::{InvalidSetting, between, section};
 use std::{path::PathBuf, time::Duration};
 
@@ -88,4 +89,23 @@ fn validate(esia: &EsiaSection) -> Result<(), InvalidSetting> {
         return Err(InvalidSetting::new("certificates", "required: no token is taken unchecked"));
     }
     Ok(())
+}
+
+/// Reads ESIA's certificates and returns them as DER. An error names the setting and the file.
+pub fn certificates(settings: &EsiaSection) -> Result<Vec<Vec<u8>>, String> {
+    let mut all = Vec::new();
+    for path in &settings.certificates {
+        let named = |error: String| format!("web.esia.certificates: {}: {error}", path.display());
+        let bytes = okno_pki::files::read(path).map_err(|error| named(error.to_string()))?;
+        let found = okno_pki::files::certificates(&bytes).map_err(|error| named(error.to_string()))?;
+        all.extend(found.iter().map(|certificate| certificate.to_vec()));
+    }
+    Ok(all)
+}
+
+/// Returns the outbound proxy, if one is set. An error names the setting.
+pub fn proxy(settings: &EsiaSection) -> Result<Option<Proxy>, String> {
+    let url = Some(settings.proxy.as_str()).filter(|url| !url.is_empty());
+    let file = Some(settings.proxy_credentials_file.as_path()).filter(|file| !file.as_os_str().is_empty());
+    Proxy::from_settings(url, file).map_err(|error| format!("web.esia.{error}"))
 }

@@ -1,14 +1,14 @@
 //! Resolves typed office codes, window numbers and person ids to their spelling in the directory. An unknown
 //! value is left unchanged. It is refused later, by the entity that decides the command or by a list that
-//! finds nothing for it.
+//! finds nothing for it. The refusals for what is not found are here too.
 
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, wire::required};
 use okno_domain::{
     directory::Directory,
-    entity::{Refusal, RefusalClass},
+    entity::{EntityRef, Kind, Refusal, RefusalClass},
     queue::{Command, Destination, ExternalEventKind, Queue, Subset},
     refusal::{OFFICE_FOREIGN, OFFICE_UNKNOWN, refuse},
-    typed::with_known,
+    typed::{self, with_known},
     validators::expect_code,
 };
 use okno_runtime::{CaseFilter, Read};
@@ -134,4 +134,32 @@ impl Backend {
         context.audit.access_granted();
         Ok(office)
     }
+}
+
+/// Parses a case id into an entity reference with the canonical form of the UUID. A malformed id gets a clear
+/// field error.
+pub fn case_ref(id: &str) -> Result<EntityRef, Failure> {
+    required("case_id", id)?;
+    // An id pasted from a document may contain typographic hyphens.
+    let uuid = uuid::Uuid::try_parse(id).or_else(|_| uuid::Uuid::try_parse(&typed::code(id)));
+    let uuid = uuid.ok().map(|uuid| uuid.to_string());
+    match uuid {
+        Some(id) => Ok(EntityRef { kind: Kind::Case, id }),
+        None => Err(Failure::field("case_id", "ожидается UUID дела", "expected the case's UUID")),
+    }
+}
+
+pub fn case_unknown() -> Failure {
+    Failure::not_found("Нет такого дела", "there is no such case", "CASE_UNKNOWN")
+}
+
+/// Returns the refusal for a message body that has been deleted after its retention period, or was never
+/// stored here.
+pub fn body_expired() -> Failure {
+    Failure::refused(
+        RefusalClass::NotFound,
+        "BODY_FORGOTTEN",
+        "Срок хранения сообщения истёк",
+        "the message is kept no longer: its year is over",
+    )
 }

@@ -2,10 +2,27 @@
 //! reports the applied index of that view. The caller establishes the consistency it needs beforehand (rule
 //! "reads name their consistency"). Reads that must agree with each other share one [`Snapshot`].
 
+pub mod accounts;
+pub(crate) mod authority_sets;
+pub(crate) mod complex;
+pub(crate) mod cursors;
+pub(crate) mod drafts;
+pub mod entries;
+pub(crate) mod feeds;
+pub(crate) mod internal_requests;
+pub(crate) mod names;
+pub(crate) mod old_numbers;
+pub(crate) mod outdated;
+pub mod privacy;
+pub(crate) mod ratings;
+pub mod registers;
+pub(crate) mod transfers;
+pub mod work_lists;
+
 use crate::{
     codec::{self, RecordKind},
-    cursors::is_personal,
     load::{LoadedState, load_partial, load_state, unreadable},
+    query::cursors::is_personal,
     sys::{
         POWER_ENTITY, PowerNote, QUARANTINE_ENTITY, QUARANTINES_MAX, SysEvent, SystemJournalEvent, TrailHead,
         WITH_EVENTS,
