@@ -135,6 +135,41 @@ fn hint(messages: &BTreeMap<String, &DescriptorProto>, response: &DescriptorProt
     )
 }
 
+/// Implements `src/fields.rs` for the message `name` and the messages within it, unless they are already in `code`.
+fn fields(descriptors: &FileDescriptorSet, name: &str, code: &mut String) -> Result<(), Box<dyn Error>> {
+    let head = format!("impl Fields for v1::{name} {{");
+    if code.contains(&head) {
+        return Ok(());
+    }
+    let files = descriptors.file.iter().filter(|file| file.package() == "okno.v1");
+    let message = files.flat_map(|file| &file.message_type).find(|one| one.name() == name).ok_or(name)?;
+    let inner = |field: &prost_types::FieldDescriptorProto| field.type_name().replace(".okno.v1.", "");
+    let arms = |borrow: &str, call: &str| {
+        let (mut own, mut variants) = (String::new(), String::new());
+        for field in &message.field {
+            match field.oneof_index.filter(|_| !field.proto3_optional()) {
+                None => own += &format!("({0:?}, path) => self.{0}.{call},\n", field.name()),
+                // The only oneof is the kind of an applicant, whose variants are named after their types.
+                Some(_) => {
+                    let variant = format!("Some(v1::applicant::Kind::{}(one))", inner(field));
+                    variants += &format!("_ if let {variant} = {borrow}self.kind => one.{call},\n");
+                }
+            }
+        }
+        own + &variants
+    };
+    let (get, set) = (arms("&", "field(path)"), arms("&mut ", "set_field(path, text)"));
+    writeln!(
+        code,
+        "{head}
+    fn field(&self, path: &str) -> Option<String> {{ match split(path) {{ {get} _ => path.is_empty().then(String::new) }} }}
+    fn set_field(&mut self, path: &str, text: &str) -> bool {{ match split(path) {{ {set} _ => false }} }}
+}}"
+    )?;
+    let mut within = message.field.iter().filter(|field| field.r#type() == Type::Message);
+    within.try_for_each(|field| fields(descriptors, &inner(field), code))
+}
+
 /// Generates tonic's client and server of each service.
 struct Stubs;
 
@@ -168,6 +203,11 @@ fn main() -> Result<(), Box<dyn Error>> {
     fs::write(out.join("okno.bin"), descriptors.encode_to_vec())?;
     println!("cargo::metadata=descriptors={}", out.join("okno.bin").display());
     fs::write(out.join("calls.rs"), calls(&descriptors)?)?;
+    let mut code = String::new();
+    for root in ["Applicant", "Service"] {
+        fields(&descriptors, root, &mut code)?;
+    }
+    fs::write(out.join("fields.rs"), code)?;
     let mut config = tonic_prost_build::Config::new();
     // Use `Bytes` to avoid copying bodies, ordered maps for stable printing and hashing, and type names to
     // look up a message's JSON form.

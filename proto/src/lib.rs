@@ -30,6 +30,7 @@ pub mod okno {
 
 pub mod address;
 pub mod calls;
+pub mod fields;
 
 pub use okno::{multiplex, peer, v1};
 

@@ -213,7 +213,7 @@ fn fill(field: &Field) -> Result<(), Fault> {
     }
     if FILL_SOURCES.iter().all(|(source, ..)| *source != field.fill) {
         let source = excerpt(&field.fill);
-        let known = FILL_SOURCES.iter().map(|(source, ..)| *source).collect::<Vec<_>>().join(", ");
+        let known = FILL_SOURCES.iter().map(|(source, ..)| source.as_str()).collect::<Vec<_>>().join(", ");
         return Err(fault!(
             "Неизвестный источник данных «{source}». Есть источники: {known}.",
             "The source \"{source}\" is unknown. The sources are {known}."

@@ -1,4 +1,4 @@
-//! The limits of forms and answers.
+//! The limits of forms and answers, and those of the cluster that pages, imports and `oknoctl` check too.
 
 /// The size of a form's canonical JSON.
 pub const MAX_FORM_BYTES: usize = 64 * 1024;
@@ -24,3 +24,39 @@ pub const MAX_TEXT_CHARS: usize = 2_000;
 pub const MAX_LONG_TEXT_CHARS: usize = 10_000;
 /// The number of problems that one check reports.
 pub const MAX_PROBLEMS: usize = 200;
+
+/// The maximum number of applicants per case, enough for a family's joint application.
+pub const APPLICANTS_MAX: usize = 8;
+
+/// The maximum length of a code, in characters.
+pub const CODE_MAX: usize = 64;
+
+/// The maximum length of names, addresses and references, in characters.
+pub const LINE_MAX: usize = 300;
+
+/// The maximum length of notes, reasons and answers, in characters.
+pub const TEXT_MAX: usize = 4_000;
+
+/// The maximum number of sheets in one document, about a box of files. A larger number is treated as a typo.
+pub const SHEETS_MAX: u32 = 10_000;
+
+/// The maximum number of a register's columns.
+pub const COLUMNS_MAX: usize = 20;
+
+/// The maximum length of a value in a register, in characters.
+pub const VALUE_MAX: usize = 500;
+
+/// The maximum number of files per document. Their names and messages then fit in one commit.
+pub const FILES_MAX: usize = 100;
+
+/// The maximum number of signatures per document, enough for a contract with many owners.
+pub const SIGNATURES_MAX: usize = 32;
+
+/// The maximum length of the note that closes a task, in characters.
+pub const NOTE_MAX: usize = 500;
+
+/// The longest an office may keep deciding without contact with the cluster.
+pub const OFFLINE_MAX_MS: i64 = 10 * 86_400_000;
+
+/// The maximum length of the name of a service, authority, document or ground, in characters.
+pub const NAME_MAX: usize = 1_000;

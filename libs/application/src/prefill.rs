@@ -4,36 +4,26 @@
 use crate::{
     Answers, Field, FieldType, Form, address,
     answers::{Validator, collect_shown, is_empty},
+    party,
 };
+use okno_text::{Language, capitalised};
 use serde_json::Value;
+use std::sync::LazyLock;
 
 /// The values that [`Field::fill`] may have, each with its Russian and its English title.
-pub const FILL_SOURCES: &[(&str, &str, &str)] = &[
-    ("applicant.name", "ФИО или наименование заявителя", "Applicant's full name"),
-    ("applicant.last_name", "Фамилия заявителя", "Applicant's last name"),
-    ("applicant.first_name", "Имя заявителя", "Applicant's first name"),
-    ("applicant.middle_name", "Отчество заявителя", "Applicant's middle name"),
-    ("applicant.birth_date", "Дата рождения заявителя", "Applicant's date of birth"),
-    ("applicant.birth_place", "Место рождения заявителя", "Applicant's place of birth"),
-    ("applicant.citizenship", "Гражданство заявителя", "Applicant's citizenship"),
-    ("applicant.snils", "СНИЛС заявителя", "Applicant's SNILS"),
-    ("applicant.inn", "ИНН заявителя", "Applicant's INN"),
-    ("applicant.kpp", "КПП заявителя", "Applicant's KPP"),
-    ("applicant.ogrn", "ОГРН или ОГРНИП заявителя", "Applicant's OGRN or OGRNIP"),
-    ("applicant.phone", "Телефон заявителя", "Applicant's telephone"),
-    ("applicant.email", "Электронная почта заявителя", "Applicant's e-mail"),
-    ("applicant.address", "Адрес заявителя", "Applicant's address"),
-    ("applicant.document.kind", "Вид документа заявителя", "Kind of the applicant's document"),
-    ("applicant.document.series", "Серия документа заявителя", "Series of the applicant's document"),
-    ("applicant.document.number", "Номер документа заявителя", "Number of the applicant's document"),
-    (
-        "applicant.document.issued_on",
-        "Дата выдачи документа заявителя",
-        "Issue date of the applicant's document",
-    ),
-    ("applicant.document.issued_by", "Кем выдан документ заявителя", "Issuer of the applicant's document"),
-    ("today", "Сегодняшняя дата", "Today's date"),
-];
+pub static FILL_SOURCES: LazyLock<Vec<(String, String, String)>> = LazyLock::new(|| {
+    let own = party::fields().filter(|field| !field.source.is_empty()).map(|field| {
+        let [russian, english] = [Language::Russian, Language::English].map(|language| field.title(language));
+        (
+            format!("applicant.{}", field.source),
+            capitalised(&russian) + " заявителя",
+            format!("Applicant: {english}"),
+        )
+    });
+    let name = ["applicant.name", "ФИО или наименование заявителя", "Applicant: full name"];
+    let today = ["today", "Сегодняшняя дата", "Today's date"];
+    [name.map(String::from).into()].into_iter().chain(own).chain([today.map(String::from).into()]).collect()
+});
 
 /// Returns the initial answers: for each field, what `source` returns for its `fill`, else the answer in an
 /// `earlier` case that still fits the field, else its default.
@@ -133,7 +123,11 @@ impl Filler<'_> {
             return None;
         }
         if field.kind != FieldType::Address {
-            return self.validator.fitting(field, &Value::String((self.source)(&field.fill)?));
+            let stored = (self.source)(&field.fill)?;
+            // A text gets «мужской», and a choice gets whichever of «мужской» and `male` it has.
+            let own = party::fields().find(|own| field.fill.strip_prefix("applicant.") == Some(own.source));
+            let texts = [own.map_or(stored.as_str(), |own| own.word(&stored)), &stored];
+            return texts.into_iter().find_map(|text| self.validator.fitting(field, &Value::from(text)));
         }
         let parts = address::members().iter().filter_map(|member| {
             let text = Value::String((self.source)(&format!("{}.{}", field.fill, member.name))?);
@@ -145,5 +139,26 @@ impl Filler<'_> {
         }
         // An incomplete address still saves typing.
         (!parts.is_empty()).then_some(Value::Object(parts))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_form_takes_the_sex_and_the_issuers_code_from_the_applicant() {
+        let form = Form::parse(
+            r#"{"fields": [
+            {"name": "word", "label": "Пол", "fill": "applicant.sex"},
+            {"name": "code", "label": "Код", "fill": "applicant.document.issuer_code"},
+            {"name": "sex", "label": "Пол", "type": "choice", "fill": "applicant.sex",
+             "choices": [{"value": "male", "label": "М"}, {"value": "female", "label": "Ж"}]}]}"#,
+        )
+        .unwrap();
+        assert_eq!(form.check(), []);
+        let source = |fill: &str| Some(if fill == "applicant.sex" { "female" } else { "770-001" }.to_owned());
+        let expected = serde_json::json!({"word": "женский", "code": "770-001", "sex": "female"});
+        assert_eq!(Value::Object(prefill(&form, &source, &Answers::new())), expected);
     }
 }

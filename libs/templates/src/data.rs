@@ -118,6 +118,9 @@ pub struct Party {
     pub document: IdentityDocument,
     /// The parts of `address`, if it was entered in parts.
     pub address_parts: Address,
+    /// The fields that came after feature level 9, by name.
+    #[serde(flatten)]
+    pub later: std::collections::BTreeMap<String, String>,
 }
 
 #[derive(Debug, Clone, Default, Serialize)]

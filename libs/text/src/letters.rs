@@ -143,3 +143,9 @@ pub fn lower_look_alike(letter: char) -> char {
 pub fn fold(text: &str) -> String {
     text.to_lowercase().replace('ё', "е").chars().map(lower_look_alike).collect()
 }
+
+/// Returns the text with its first letter in upper case.
+pub fn capitalised(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}

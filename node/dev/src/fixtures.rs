@@ -197,7 +197,7 @@ fn person(last_name: &str, first_name: &str, middle_name: &str, n: u32) -> proto
                 kind: "passport".into(),
                 series: "0000".into(),
                 number: format!("{:06}", n % 1_000_000),
-                issued_on: "2010-03-01".into(),
+                issued_on: "2025-03-03".into(),
                 issued_by: "Вымышленным отделом".into(),
                 ..Default::default()
             }),

@@ -211,6 +211,10 @@ impl SignedIn {
         self.me.feature_level >= EDITIONS_LEVEL
     }
 
+    pub fn has_level(&self, level: u32) -> bool {
+        self.me.feature_level >= level
+    }
+
     pub fn is(&self, role: &str) -> bool {
         self.me.role == role
     }

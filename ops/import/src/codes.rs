@@ -1,10 +1,9 @@
 //! Derives catalogue codes from names. A code depends only on the text, so it is the same in every import.
 
+use okno_application::limits::CODE_MAX;
 use okno_tables::values::{clean, fold};
 use sha2::{Digest as _, Sha256};
 
-/// The catalogue's limit for a code, in bytes.
-const CODE_MAX: usize = 64;
 /// The maximum length of the readable part of a code that is made from a name.
 const WORDS_MAX: usize = 32;
 const LATIN: [&str; 32] = [

@@ -50,7 +50,7 @@ pub use okno_settings::{TomlError, from_toml};
 
 pub use okno_proto::{
     calls::{Call, Effect, Hints, PATHS, WithCall, with_call},
-    v1,
+    fields, v1,
 };
 
 /// Returns a random code for people to read and retype. It has no look-alike characters; each character

@@ -8,6 +8,8 @@
 //! The checks that application forms share come from `okno-application`.
 
 use crate::refusal::{FIELD_INVALID, FIELD_TOO_LONG, Refusal, refuse};
+
+pub use okno_application::limits::CODE_MAX;
 pub use okno_application::validators::{
     Check, bik, country, email, fias, inn_of_entity, inn_of_person, kbk, kpp, ogrn, ogrnip, oktmo,
     passport_number, passport_series, phone, snils, uin,
@@ -94,8 +96,5 @@ fn named(refusal: Refusal, label: &str, max: usize) -> Refusal {
 /// Returns true if the text is a valid code: 1 to 64 of a-z, 0-9, '.', '-', '_'.
 pub fn is_code(text: &str) -> bool {
     let legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '-' | '_');
-    !text.is_empty() && text.len() <= crate::exchange::CODE_MAX && text.chars().all(legal)
+    !text.is_empty() && text.len() <= CODE_MAX && text.chars().all(legal)
 }
-
-/// The maximum length of a code, in characters.
-pub const CODE_MAX: usize = 64;

@@ -12,8 +12,8 @@ mod papers;
 mod party;
 mod search;
 
-pub use okno_application::typed::BirthDate;
-pub use party::{PostalAddress, RepresentationBasis, Sex};
+pub use okno_application::{party::RepresentationBasis, typed::BirthDate};
+pub use party::{PostalAddress, Sex};
 pub use search::{NameKey, NameQuery};
 
 use crate::{rows::ApplicantKey, since::Since};

@@ -95,7 +95,7 @@ pub fn person(n: u32) -> proto::Person {
             kind: "passport".into(),
             series: "0000".into(),
             number: format!("{:06}", n % 1_000_000),
-            issued_on: "2010-03-01".into(),
+            issued_on: "2025-03-03".into(),
             issued_by: "Вымышленным отделом".into(),
             ..Default::default()
         }),

@@ -9,7 +9,10 @@ const LIFE_YEARS: i32 = 130;
 /// The age from which citizens have a passport.
 pub const PASSPORT_YEARS: i32 = 14;
 
-/// The reason why a date is impossible.
+/// The ages at which a Russian passport expires. It remains usable for another 90 days.
+const PASSPORT_EXPIRY_AGES: [i32; 2] = [20, 45];
+
+/// The reason why a date is impossible, or a document has expired.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DateFault {
     Future,
@@ -19,10 +22,12 @@ pub enum DateFault {
     TooYoungForPassport,
     EndsBeforeIssue,
     Ended,
+    YearEnded,
+    PassportEnded,
 }
 
 impl DateFault {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 9] = [
         Self::Future,
         Self::TooOld,
         Self::BeforeBirth,
@@ -30,6 +35,8 @@ impl DateFault {
         Self::TooYoungForPassport,
         Self::EndsBeforeIssue,
         Self::Ended,
+        Self::YearEnded,
+        Self::PassportEnded,
     ];
 
     /// Checks a date that must lie in the past, within a lifetime.
@@ -55,6 +62,11 @@ impl DateFault {
         Self::of_past(issued, today).or(earliest.filter(|earliest| issued < *earliest).map(|_| fault))
     }
 
+    /// Checks that a passport has not expired. This never causes a refusal, because its holder comes to renew it.
+    pub fn of_expiry(kind: &str, issued: Option<Date>, born: Option<BirthDate>, today: Date) -> Option<Self> {
+        (kind == "passport" && passport_expired(born?, issued?, today)).then_some(Self::PassportEnded)
+    }
+
     /// Checks the last day of a power of attorney.
     pub fn of_validity(issued: Option<Date>, until: Date, today: Date) -> Option<Self> {
         if issued.is_some_and(|issued| until < issued) {
@@ -73,6 +85,8 @@ impl DateFault {
             Self::TooYoungForPassport => "a birth certificate: the holder is under 14",
             Self::EndsBeforeIssue => "not before issued_on",
             Self::Ended => "not over: this power of attorney has ended",
+            Self::YearEnded => "not over: a power of attorney without a term lasts a year",
+            Self::PassportEnded => "not over: a passport is renewed at 20 and at 45",
         }
     }
 
@@ -104,8 +118,24 @@ impl DateFault {
                 ("Срок кончается раньше даты выдачи", "The validity ends before the date of issue")
             }
             Self::Ended => ("Срок доверенности вышел", "The power of attorney has ended"),
+            Self::YearEnded => (
+                "Доверенность без срока действует год, он истёк",
+                "A power of attorney without a term lasts a year, which has ended",
+            ),
+            Self::PassportEnded => (
+                "Срок паспорта вышел: его меняют в 20 и в 45 лет.",
+                "The passport is over: it is renewed at 20 and at 45.",
+            ),
         }
     }
+}
+
+/// Returns true if the passport has expired whenever in the possible days its holder was born.
+fn passport_expired(born: BirthDate, issued: Date, today: Date) -> bool {
+    PASSPORT_EXPIRY_AGES.into_iter().any(|age| {
+        let [first, last] = [born.earliest(), born.latest()].map(|day| day.saturating_add(age.years()));
+        issued < first && last.saturating_add(90.days()) < today
+    })
 }
 
 #[cfg(test)]
@@ -128,5 +158,17 @@ mod tests {
             assert_eq!(found, fault, "{kind} {issued:?} {born}");
             assert_eq!(found.and_then(|fault| DateFault::from_expected(fault.expected())), fault);
         }
+    }
+
+    #[test]
+    fn a_passport_ends_at_20_and_at_45() {
+        let born = date(1990, 2, 1).into();
+        let today = date(2026, 12, 22);
+        assert!(passport_expired(born, date(2004, 3, 1), today), "given at 14");
+        assert!(!passport_expired(born, date(2010, 2, 1), today), "given at 20");
+        assert!(
+            !passport_expired(date(2006, 11, 1).into(), date(2020, 12, 1), today),
+            "90 days are not over"
+        );
     }
 }

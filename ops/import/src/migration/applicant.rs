@@ -1,9 +1,15 @@
 //! The columns of a case's applicant.
 
 use super::cells::{Cells, Choices, Written, serial_date};
-use okno_application::typed::{self, BirthDate, DOCUMENT_KINDS, DocumentKind};
-use okno_proto::v1::{self, ReceiverKind, applicant::Kind};
-use okno_tables::values::{fold, without_time};
+use okno_application::{
+    party,
+    typed::{self, BirthDate, DOCUMENT_KINDS, DocumentKind},
+};
+use okno_proto::{
+    fields::Fields as _,
+    v1::{self, ReceiverKind, applicant::Kind},
+};
+use okno_tables::values::{clean, fold, without_time};
 use std::sync::LazyLock;
 
 pub(super) static KINDS: LazyLock<Choices<ReceiverKind>> = LazyLock::new(|| {
@@ -21,6 +27,12 @@ pub(super) static KINDS: LazyLock<Choices<ReceiverKind>> = LazyLock::new(|| {
         (ReceiverKind::ForeignLegalEntity, &["иностранная организация", "foreign entity"]),
     ])
 });
+
+/// Returns a person's fields that are plain text. Each has a column under its label.
+pub(super) fn plain_fields() -> impl Iterator<Item = &'static party::Field> {
+    let own = party::fields().filter(|field| field.is_of("person") && field.group().is_empty());
+    own.filter(|field| matches!(field.format, party::Format::Line))
+}
 
 /// Tells the kind of an applicant from the other cells.
 fn likely_kind(name: &str, inn: &str, citizenship: &str) -> ReceiverKind {
@@ -136,56 +148,53 @@ pub(super) fn read(cells: &mut Cells) -> v1::Applicant {
             Kind::Person(v1::Person { name, birth_date, snils, inn, identity, contact, ..Default::default() })
         }
     };
-    v1::Applicant { kind: Some(kind), role: String::new() }
-}
-
-fn full_name(name: Option<v1::PersonName>) -> String {
-    let name = name.unwrap_or_default();
-    okno_tables::values::clean(&[name.last_name, name.first_name, name.middle_name].join(" "))
-}
-
-fn personal(born: &str, snils: String, identity: Option<v1::IdentityDocument>) -> Written {
-    let identity = identity.unwrap_or_default();
-    vec![
-        ("birth_date", BirthDate::parse(born).map(BirthDate::written).unwrap_or_default()),
-        ("snils", snils),
-        ("identity_kind", DocumentKind::of(&identity.kind).map_or("", |kind| kind.russian).to_owned()),
-        ("identity", format!("{} {}", identity.series, identity.number).trim().to_owned()),
-    ]
+    let mut applicant = v1::Applicant { kind: Some(kind), role: String::new() };
+    for field in plain_fields() {
+        applicant.set_field(field.path, &cells.optional(field.path));
+    }
+    for column in plain_fields().map(|field| field.path).chain(["birth_date", "snils", "identity"]) {
+        if !cells.optional(column).is_empty() && applicant.field("birth_date").is_none() {
+            cells.remark(
+                column,
+                "не переносится для ИП и организаций",
+                "not imported for sole traders and organisations",
+            );
+        }
+    }
+    applicant
 }
 
 pub(super) fn write(applicant: v1::Applicant) -> Written {
-    let (kind, name, contact, mut cells) = match applicant.kind {
-        Some(Kind::Person(one)) => {
-            let cells = [personal(&one.birth_date, one.snils, one.identity), vec![("inn", one.inn)]];
-            (ReceiverKind::Person, full_name(one.name), one.contact, cells.concat())
-        }
-        Some(Kind::ForeignPerson(one)) => {
-            let cells =
-                [personal(&one.birth_date, one.snils, one.identity), vec![("citizenship", one.citizenship)]];
-            (ReceiverKind::NonCitizen, full_name(one.name), one.contact, cells.concat())
-        }
-        Some(Kind::SoleTrader(one)) => (
-            ReceiverKind::SoleTrader,
-            full_name(one.name),
-            one.contact,
-            vec![("inn", one.inn), ("ogrn", one.ogrnip)],
-        ),
-        Some(Kind::LegalEntity(one)) => (
-            ReceiverKind::LegalEntity,
-            one.name,
-            one.contact,
-            vec![("inn", one.inn), ("kpp", one.kpp), ("ogrn", one.ogrn)],
-        ),
-        Some(Kind::ForeignEntityRepresentative(one)) => {
-            let cells = vec![("citizenship", one.country), ("ogrn", one.registration_number)];
-            (ReceiverKind::ForeignLegalEntity, one.organisation, one.contact, cells)
-        }
+    // Each kind of applicant has only some of the paths.
+    let text = |paths: &str| {
+        clean(&paths.split(' ').filter_map(|path| applicant.field(path)).collect::<Vec<_>>().join(" "))
+    };
+    let person = "name.last_name name.first_name name.middle_name";
+    let (kind, name) = match applicant.kind {
+        Some(Kind::Person(_)) => (ReceiverKind::Person, person),
+        Some(Kind::ForeignPerson(_)) => (ReceiverKind::NonCitizen, person),
+        Some(Kind::SoleTrader(_)) => (ReceiverKind::SoleTrader, person),
+        Some(Kind::LegalEntity(_)) => (ReceiverKind::LegalEntity, "name"),
+        Some(Kind::ForeignEntityRepresentative(_)) => (ReceiverKind::ForeignLegalEntity, "organisation"),
         // The cluster exports the represented applicant.
         Some(Kind::AuthorisedRepresentative(_)) | None => return Vec::new(),
     };
-    let contact = contact.unwrap_or_default();
-    cells.extend([("applicant", name), ("applicant_kind", KINDS.label(kind))]);
-    cells.extend([("phone", contact.phone), ("email", contact.email), ("address", contact.address)]);
+    let mut cells = vec![
+        ("applicant", text(name)),
+        ("applicant_kind", KINDS.label(kind)),
+        ("citizenship", text("citizenship country")),
+        ("ogrn", text("ogrn ogrnip registration_number")),
+    ];
+    cells.extend(["phone", "email", "address"].map(|name| (name, text(&format!("contact.{name}")))));
+    let plain = plain_fields().map(|field| field.path).chain(["snils", "inn", "kpp"]);
+    cells.extend(plain.map(|path| (path, text(path))));
+    if let Some(born) = applicant.field("birth_date") {
+        let document = DocumentKind::of(&text("identity.kind")).map_or("", |kind| kind.russian);
+        cells.push(("birth_date", BirthDate::parse(&born).map(BirthDate::written).unwrap_or_default()));
+        cells.extend([
+            ("identity_kind", document.into()),
+            ("identity", text("identity.series identity.number")),
+        ]);
+    }
     cells
 }

@@ -1,6 +1,7 @@
 //! The four tables, their columns, and the headers under which other systems keep them.
 
 use crate::Message;
+use std::sync::LazyLock;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Table {
@@ -11,7 +12,7 @@ pub enum Table {
 }
 
 /// A column. Its name is the API's field where there is one.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Field {
     pub name: &'static str,
     /// The patterns of [`okno_tables::Column::headers`]. The first is the title that an export writes.
@@ -218,11 +219,16 @@ impl Table {
         }
     }
 
-    pub(super) const fn fields(self) -> &'static [Field] {
+    pub(super) fn fields(self) -> &'static [Field] {
+        static WITH_PARTY: LazyLock<Vec<Field>> = LazyLock::new(|| {
+            let plain = super::applicant::plain_fields()
+                .map(|field| text(field.path, std::slice::from_ref(&field.label.0)));
+            CASES.iter().cloned().chain(plain).collect()
+        });
         match self {
             Self::Offices => OFFICES,
             Self::Staff => STAFF,
-            Self::Cases => CASES,
+            Self::Cases => &WITH_PARTY,
             Self::Bookings => BOOKINGS,
         }
     }

@@ -13,7 +13,7 @@ use super::{
     parties::{self, Block, Role},
     scalar, shapes,
 };
-use okno_application::{Condition, Field, FieldType, Form, MAX_DEPTH, MAX_FIELDS, Problem};
+use okno_application::{Condition, Field, FieldType, Form, MAX_DEPTH, MAX_FIELDS, Problem, limits::NAME_MAX};
 use std::collections::BTreeMap;
 
 /// The nesting of a schema. It exceeds that of a form, because needless groups are removed.
@@ -22,8 +22,6 @@ const DEPTH_MAX: usize = 2 * MAX_DEPTH;
 const PROPERTIES_MAX: usize = 2 * MAX_FIELDS;
 /// The number of documents of a service.
 const DOCUMENTS_MAX: usize = 100;
-/// The lengths of a service's name or a ground, and of a party's name.
-const NAME_MAX: usize = 1_000;
 const PARTY_NAME_MAX: usize = 400;
 /// The keywords that are taken, or that neither constrain a value nor tell a clerk anything.
 const KNOWN: &str = "$schema $id id $anchor $ref $comment $defs definitions title description type nullable \

@@ -7,31 +7,15 @@ use super::{
     node::{Node, Resolver},
     notes::{Place, words},
 };
+use okno_application::party;
 use okno_proto::v1::ReceiverKind;
 
 const APPLICANTS: [&str; 5] = ["applicant", "applicants", "declarant", "zayavitel", "заявитель"];
 const AGENTS: [&str; 4] = ["agent", "representative", "predstavitel", "представитель"];
 const ORGANISATIONS: [&str; 4] = ["organization", "organisation", "company", "legal_entity"];
-const OF_PERSON: [&str; 18] = [
-    "fio",
-    "full_name",
-    "surname",
-    "last_name",
-    "first_name",
-    "middle_name",
-    "patronymic",
-    "birth_date",
-    "date_of_birth",
-    "birth_place",
-    "snils",
-    "sex",
-    "gender",
-    "citizenship",
-    "passport",
-    "passport_series",
-    "passport_number",
-    "identity_document",
-];
+/// What schemas call a person's details, besides the names in the table of fields.
+const OF_PERSON: &str =
+    "fio full_name date_of_birth gender passport passport_series passport_number identity_document";
 const OF_ORGANISATION: [&str; 3] = ["ogrn", "ogrnip", "kpp"];
 const OF_ANYONE: [&str; 8] =
     ["name", "inn", "phone", "phone_number", "mobile", "email", "address", "registration_address"];
@@ -56,7 +40,13 @@ pub(super) struct Block {
 /// Returns true if reception asks for this member of every party.
 pub(super) fn is_party_data(name: &str) -> bool {
     let name = snake(name);
-    OF_PERSON.iter().chain(&OF_ORGANISATION).chain(&OF_ANYONE).any(|known| *known == name)
+    is_personal(&name) || OF_ORGANISATION.iter().chain(&OF_ANYONE).any(|known| *known == name)
+}
+
+fn is_personal(name: &str) -> bool {
+    let own = party::fields().filter(|one| one.is_of("foreign_person") && matches!(one.group(), "" | "name"));
+    let mut names = own.flat_map(|one| [one.source, one.blank]).chain(OF_PERSON.split(' '));
+    !name.is_empty() && names.any(|known| known == name)
 }
 
 /// Returns true for the name of a block that a schema may keep as an empty placeholder.
@@ -84,13 +74,12 @@ pub(super) fn role(name: &str, label: &str, node: &Node<'_>, siblings: &[String]
 
 /// Returns the kinds of applicant that have the block's members.
 pub(super) fn receivers(node: &Node<'_>) -> Vec<ReceiverKind> {
-    let has =
-        |known: &[&str]| node.properties().iter().any(|(name, _)| known.contains(&snake(name).as_str()));
+    let has = |is: fn(&str) -> bool| node.properties().iter().any(|(name, _)| is(&snake(name)));
     let mut kinds = Vec::new();
-    if has(&OF_PERSON) {
+    if has(is_personal) {
         kinds.extend([ReceiverKind::Person, ReceiverKind::NonCitizen]);
     }
-    if has(&OF_ORGANISATION) {
+    if has(|name| OF_ORGANISATION.contains(&name)) {
         kinds.extend([ReceiverKind::SoleTrader, ReceiverKind::LegalEntity]);
     }
     kinds

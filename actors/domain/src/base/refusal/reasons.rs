@@ -189,6 +189,9 @@ reasons! {
     FIELD_DOUBTFUL InvalidArgument
         "Значение похоже на опечатку"
         "A name or a telephone number looks mistyped, and is stored as it was given. This is only a warning";
+    DOCUMENT_EXPIRED FailedPrecondition
+        "Срок паспорта или полномочий истёк"
+        "A passport, or a representative's authority, has expired. This is only a warning";
     MINOR_UNREPRESENTED FailedPrecondition
         "Несовершеннолетний обращается без законного представителя"
         "An applicant is under 18 and has no representative. This is only a warning";

@@ -2,7 +2,7 @@
 //! syncs its journal (R-R8, R-R10; ADR 0021). Each office has an entity `outpost/<office code>`. Each server
 //! installed for the office is a numbered generation.
 //!
-//! - `types`: commands, events and state. `entry`: journal entries. `replay`: helpers for replaying them.
+//! - `types`: commands, events and state. [`crate::replay`]: journal entries and their replay.
 //! - `servers`: generations and fencing. `sync`: syncing the journal, ownership of the hall, case numbers
 //!   and tasks.
 //!
@@ -32,19 +32,16 @@ pub use types::{
 use crate::{
     access,
     entity::{
-        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
-        Send, TimerChange,
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Send,
+        TimerChange,
     },
     level,
     message::Message,
-    time::DAY_MS,
 };
 use std::{collections::BTreeMap, sync::Arc};
 
 pub use crate::access::has_account;
-
-/// The longest an office may keep deciding without contact with the cluster.
-pub const OFFLINE_MAX_MS: i64 = 10 * DAY_MS;
+pub use okno_application::limits::OFFLINE_MAX_MS;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OfficeSync {
@@ -223,10 +220,6 @@ impl Entity for OfficeSync {
             }
         }
         sync
-    }
-
-    fn rows(&self, _part: Option<&str>) -> Vec<Row> {
-        Vec::new()
     }
 
     fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {

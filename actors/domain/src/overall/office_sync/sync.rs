@@ -18,6 +18,7 @@ use crate::{
     time::MINUTE_MS,
     validators::expect_len,
 };
+use okno_application::limits::NOTE_MAX;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// The maximum number of entries in one sync batch.
@@ -37,8 +38,6 @@ pub const RESERVE_MAX: u32 = 50_000;
 const ANSWER_TIMEOUT_MS: i64 = MINUTE_MS;
 /// The clock error of an office server above which a task is opened.
 const CLOCK_SLACK_MS: i64 = 5 * MINUTE_MS;
-/// The maximum length of the note that closes a task, in characters.
-const NOTE_MAX: usize = 500;
 const ANSWER_TIMER: &str = "patience";
 
 /// Returns true if the entry is a step of a case. Steps put dates on papers and fix deadlines.

@@ -16,14 +16,13 @@ use crate::{
 use jiff::civil::{Date, Weekday, date};
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
+pub use okno_application::limits::CODE_MAX;
+pub use okno_application::limits::NAME_MAX;
+
 /// The maximum number of problems reported at once, about a page. Further ones are only counted.
 pub const PROBLEMS_MAX: usize = 50;
 /// The maximum length of a short name, act or clause, in characters. These texts appear on receipts and boards.
 pub const TEXT_MAX: usize = 400;
-/// The maximum length of the name of a service, authority, document or ground, in characters.
-pub const NAME_MAX: usize = 1_000;
-/// The maximum length of a code, in bytes. Codes are used in the keys of parts and rows.
-pub const CODE_MAX: usize = 64;
 /// The maximum number of documents, suspension reasons, holidays or moved days in a record. It is several
 /// times the longest known list.
 pub const LIST_MAX: usize = 100;

@@ -17,10 +17,11 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::message::register::Source;
+pub use okno_application::limits::COLUMNS_MAX;
+pub use okno_application::limits::VALUE_MAX;
 
 /// The maximum number of registers in a region. Every node holds their definitions in memory.
 pub const REGISTERS_MAX: usize = 200;
-pub const COLUMNS_MAX: usize = 20;
 /// The maximum number of services that feed one register.
 pub const SERVICES_MAX: usize = 100;
 /// The maximum number of registers that one service feeds. Each adds a few commits to every result.
@@ -29,7 +30,6 @@ pub const FED_MAX: usize = 8;
 pub const CODE_MAX: usize = 32;
 /// The maximum length of a register's or column's name, in characters. The limit for values follows.
 pub const NAME_MAX: usize = 200;
-pub const VALUE_MAX: usize = 500;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Definition {

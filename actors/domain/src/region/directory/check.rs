@@ -7,11 +7,10 @@ use crate::{
     time::OFFSET_MINUTES,
     validators::{expect_code, expect_len, expect_one_letter},
 };
+use okno_application::limits::CODE_MAX;
 
 /// The maximum length of names and addresses, in characters.
 pub(super) const NAME_MAX: usize = 300;
-/// The maximum length of codes and ids.
-const CODE_MAX: usize = 64;
 /// The maximum length of an office code, which appears in the index keys of every case.
 const OFFICE_CODE_MAX: usize = 32;
 /// The maximum length of a window number, which is announced and displayed.

@@ -1,7 +1,7 @@
-//! What an applicant has as a party to a case: a role, a sex, an address in parts, and the basis on which a
-//! representative acts.
+//! What an applicant has as a party to a case: a role, a sex and an address in parts.
 
 use super::{Applicant, BirthDate};
+use okno_application::party::Principal;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,31 +15,6 @@ impl Sex {
         match self {
             Self::Male => "male",
             Self::Female => "female",
-        }
-    }
-}
-
-/// The capacity in which a representative acts. It determines the kind of the representative's document.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub enum RepresentationBasis {
-    /// The document is a power of attorney.
-    #[default]
-    Attorney,
-    /// The document is the child's birth certificate. Its details are optional.
-    Parent,
-    /// The document is the act of appointment as guardian or trustee.
-    Guardian,
-    /// The document is the decision that appointed the head of a legal entity.
-    Director,
-}
-
-impl RepresentationBasis {
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Attorney => "attorney",
-            Self::Parent => "parent",
-            Self::Guardian => "guardian",
-            Self::Director => "director",
         }
     }
 }
@@ -123,6 +98,16 @@ impl Applicant {
             Self::AuthorisedRepresentative(one) => &mut one.role,
         } = role.into();
         self
+    }
+
+    /// Returns the party that the case is for, as the shared rules see it.
+    pub fn principal(&self) -> Principal {
+        match self {
+            Self::Person(_) | Self::ForeignPerson(_) => Principal::Person(self.birth_date()),
+            Self::SoleTrader(_) => Principal::SoleTrader,
+            Self::LegalEntity(_) | Self::ForeignEntityRepresentative(_) => Principal::Organisation,
+            Self::AuthorisedRepresentative(one) => one.principal.principal(),
+        }
     }
 
     /// Returns the date of birth of a person who is not represented.

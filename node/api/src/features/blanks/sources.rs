@@ -3,10 +3,11 @@
 //! A key is `case.<name>`, `parties.<row>.<name>`, `roles.<code>.<row>.<name>` or `answers.<path>`. Rows count
 //! from 0. The list of sources has only row 0, which stands for every row.
 
-use okno_application::{Field, FieldType, Form};
+use okno_application::{Field, FieldType, Form, party};
 use okno_domain::catalogue::PartyRole;
 use okno_proto::v1;
 use okno_templates::data;
+use okno_text::{Language, capitalised};
 
 /// A value's name in keys, its label, and the function that reads it.
 type Source<T> = (&'static str, &'static str, fn(&T) -> String);
@@ -36,44 +37,24 @@ const APPLICANT: [Source<data::Applicant>; 3] = [
     }),
 ];
 
-const PARTY: [Source<data::Party>; 29] = [
-    ("name", "ФИО или наименование", |one| one.name.clone()),
-    ("surname", "Фамилия", |one| one.surname.clone()),
-    ("given_name", "Имя", |one| one.given_name.clone()),
-    ("patronymic", "Отчество", |one| one.patronymic.clone()),
-    ("sex", "Пол", |one| one.sex.clone()),
-    ("birth_date", "Дата рождения", |one| one.birth_date.clone()),
-    ("birth_place", "Место рождения", |one| one.birth_place.clone()),
-    ("identity", "Документ одной строкой", |one| one.identity.clone()),
-    ("document.kind", "Документ: вид", |one| one.document.kind.clone()),
-    ("document.series", "Документ: серия", |one| one.document.series.clone()),
-    ("document.number", "Документ: номер", |one| one.document.number.clone()),
-    ("document.issued_on", "Документ: дата выдачи", |one| one.document.issued_on.clone()),
-    ("document.issued_by", "Документ: кем выдан", |one| one.document.issued_by.clone()),
-    ("document.issuer_code", "Документ: код подразделения", |one| {
-        one.document.issuer_code.clone()
-    }),
-    ("snils", "СНИЛС", |one| one.snils.clone()),
-    ("inn", "ИНН", |one| one.inn.clone()),
-    ("kpp", "КПП", |one| one.kpp.clone()),
-    ("ogrn", "ОГРН", |one| one.ogrn.clone()),
-    ("phone", "Телефон", |one| one.phone.clone()),
-    ("email", "Электронная почта", |one| one.email.clone()),
-    ("address", "Адрес одной строкой", |one| one.address.clone()),
-    ("address.postcode", "Адрес: индекс", |one| one.address_parts.postcode.clone()),
-    ("address.region", "Адрес: регион", |one| one.address_parts.region.clone()),
-    ("address.district", "Адрес: район", |one| one.address_parts.district.clone()),
-    ("address.locality", "Адрес: населённый пункт", |one| {
-        one.address_parts.locality.clone()
-    }),
-    ("address.street", "Адрес: улица", |one| one.address_parts.street.clone()),
-    ("address.house", "Адрес: дом", |one| one.address_parts.house.clone()),
-    ("address.building", "Адрес: корпус", |one| one.address_parts.building.clone()),
-    ("address.flat", "Адрес: квартира", |one| one.address_parts.flat.clone()),
-];
+/// Returns the name and label of each value of a party, and whether a representative has it too.
+fn party_sources() -> impl Iterator<Item = (&'static str, String, bool)> {
+    let whole = [("name", "ФИО или наименование"), ("identity", "Документ одной строкой")];
+    let fields = party::fields().filter(|field| !field.blank.is_empty());
+    let fields =
+        fields.map(|field| (field.blank, capitalised(&field.title(Language::Russian)), field.is_of("rep")));
+    whole.into_iter().map(|(name, label)| (name, label.to_owned(), true)).chain(fields)
+}
 
-/// The values that a case does not record for a representative.
-const NOT_OF_REPRESENTATIVE: [&str; 6] = ["sex", "birth_date", "birth_place", "inn", "kpp", "ogrn"];
+fn read_party(name: &str, party: &data::Party) -> Option<(String, String)> {
+    let (_, label, _) = party_sources().find(|source| source.0 == name)?;
+    let (values, path) = (serde_json::to_value(party).ok()?, name.replace("address.", "address_parts."));
+    Some((
+        label,
+        path.split('.').fold(&values, |value, step| &value[step]).as_str().unwrap_or_default().to_owned(),
+    ))
+}
+
 const REPRESENTATIVE: &str = "representative.";
 
 /// Returns the acceptance, or the printing if the case is a draft.
@@ -93,9 +74,9 @@ pub fn case_value(case: &data::Case, name: &str) -> Option<(String, String)> {
 /// Returns the label and the text of a party's value `name`.
 pub fn party_value(one: &data::Applicant, name: &str) -> Option<(String, String)> {
     match name.strip_prefix(REPRESENTATIVE) {
-        Some(name) => read(&PARTY, name, &one.representative)
+        Some(name) => read_party(name, &one.representative)
             .map(|(label, text)| (format!("Представитель — {label}"), text)),
-        None => read(&APPLICANT, name, one).or_else(|| read(&PARTY, name, &one.party)),
+        None => read(&APPLICANT, name, one).or_else(|| read_party(name, &one.party)),
     }
 }
 
@@ -169,13 +150,13 @@ pub fn list(form: &Form, roles: &[PartyRole]) -> Vec<v1::BlankSource> {
     };
     let roles = roles.iter().map(|role| (format!("roles.{}.0.", role.code), role.name.ru.as_str()));
     for (key, group) in [("parties.0.".to_owned(), "Заявитель")].into_iter().chain(roles) {
-        let own = PARTY.iter().map(|source| (source.0, source.1));
-        for (name, label) in own.chain(APPLICANT.iter().map(|source| (source.0, source.1))) {
-            add(&key, group, name, label);
+        let own = party_sources().map(|source| (source.0, source.1));
+        for (name, label) in own.chain(APPLICANT.iter().map(|source| (source.0, source.1.to_owned()))) {
+            add(&key, group, name, &label);
         }
         let (key, group) = (format!("{key}{REPRESENTATIVE}"), format!("{group}: представитель"));
-        for (name, label, _) in PARTY.iter().filter(|source| !NOT_OF_REPRESENTATIVE.contains(&source.0)) {
-            add(&key, &group, name, label);
+        for (name, label, _) in party_sources().filter(|source| source.2) {
+            add(&key, &group, name, &label);
         }
     }
     for (name, label, _) in CASE {

@@ -5,7 +5,7 @@ use crate::{
     event_text::{EventText, event_text},
     failure::Language,
 };
-use okno_application::typed::DocumentKind;
+use okno_application::{party, typed::DocumentKind};
 use okno_domain::{
     case::{Corrected, Correction, Replaced},
     people::Applicant,
@@ -66,13 +66,7 @@ pub(crate) fn value<'a>(path: &str, text: &'a str, russian: bool) -> &'a str {
     match (path.trim_start_matches("principal."), text) {
         _ if !russian => text,
         ("identity.kind", code) => DocumentKind::of(code).map_or(code, |kind| kind.russian),
-        ("sex", "male") => "мужской",
-        ("sex", "female") => "женский",
-        ("basis", "attorney") => "по доверенности",
-        ("basis", "parent") => "родитель",
-        ("basis", "guardian") => "опекун или попечитель",
-        ("basis", "director") => "руководитель",
-        _ => text,
+        _ => party::by_path(path).map_or(text, |field| field.word(text)),
     }
 }
 
@@ -83,51 +77,12 @@ pub(crate) fn label(path: &str, russian: bool) -> String {
         let whose = if russian { "представляемого" } else { "of the principal" };
         return format!("{} {whose}", label(own, russian));
     }
-    let (ru, en) = match path {
-        "name.last_name" | "head.last_name" => ("фамилия", "last name"),
-        "name.first_name" | "head.first_name" => ("имя", "first name"),
-        "name.middle_name" | "head.middle_name" => ("отчество", "middle name"),
-        "name" => ("наименование", "name"),
-        "birth_date" => ("дата рождения", "date of birth"),
-        "birth_place" => ("место рождения", "place of birth"),
-        "sex" => ("пол", "sex"),
-        "role" => ("роль", "role"),
-        "basis" => ("основание полномочий", "basis of representation"),
-        "citizenship" => ("гражданство", "citizenship"),
-        "snils" => ("СНИЛС", "СНИЛС"),
-        "inn" => ("ИНН", "ИНН"),
-        "kpp" => ("КПП", "КПП"),
-        "ogrn" => ("ОГРН", "ОГРН"),
-        "ogrnip" => ("ОГРНИП", "ОГРНИП"),
-        "head_position" => ("должность руководителя", "position of the head"),
-        "organisation" => ("организация", "organisation"),
-        "country" => ("страна", "country"),
-        "registration_number" => ("регистрационный номер", "registration number"),
-        "identity.kind" => ("вид документа", "kind of document"),
-        "identity.series" => ("серия документа", "series of the document"),
-        "identity.number" => ("номер документа", "number of the document"),
-        "identity.issued_on" => ("дата выдачи документа", "day of issue of the document"),
-        "identity.issued_by" => ("кем выдан документ", "issuer of the document"),
-        "identity.issuer_code" => ("код подразделения", "code of the issuing office"),
-        "authority.number" => ("номер доверенности", "number of the power of attorney"),
-        "authority.issued_on" => ("дата доверенности", "day of the power of attorney"),
-        "authority.valid_until" => ("срок доверенности", "end of the power of attorney"),
-        "authority.certified_by" => ("кем удостоверена доверенность", "certifier of the power of attorney"),
-        "contact.phone" => ("телефон", "telephone"),
-        "contact.email" => ("электронная почта", "e-mail"),
-        "contact.address" => ("адрес", "address"),
-        "contact.address_parts.postcode" => ("индекс", "postcode"),
-        "contact.address_parts.region" => ("регион", "region"),
-        "contact.address_parts.district" => ("район", "district"),
-        "contact.address_parts.locality" => ("населённый пункт", "locality"),
-        "contact.address_parts.street" => ("улица", "street"),
-        "contact.address_parts.house" => ("дом", "house"),
-        "contact.address_parts.building" => ("корпус", "building"),
-        "contact.address_parts.flat" => ("квартира", "flat"),
-        "contact.address_parts.gar_id" => ("код адреса в ГАР", "id of the address in ГАР"),
-        other => return other.to_owned(),
-    };
-    if russian { ru } else { en }.to_owned()
+    let language = if russian { Language::Russian } else { Language::English };
+    match party::by_path(path) {
+        Some(field) => field.title(language),
+        None if path == "role" => language.t("роль", "role").to_owned(),
+        None => path.to_owned(),
+    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use crate::written::{day, joined};
 use okno_application::typed::{BirthDate, DocumentKind};
 use okno_domain::{
     catalogue::PartyRole,
+    level,
     people::{Applicant, Contact, IdentityDocument, PersonName, PowerOfAttorney, RepresentationBasis, Sex},
 };
 use okno_templates::data;
@@ -91,18 +92,14 @@ fn person(name: &PersonName, papers: Option<&IdentityDocument>, contact: &Contac
 }
 
 fn sex(sex: Option<Sex>) -> String {
-    String::from(match sex {
-        Some(Sex::Male) => "мужской",
-        Some(Sex::Female) => "женский",
-        None => "",
-    })
+    okno_application::party::by_path("sex").zip(sex).map_or("", |(field, sex)| field.word(sex.name())).into()
 }
 
 /// Returns a party's data. `roles` are those of the case's service.
 pub fn applicant(applicant: &Applicant, roles: &[PartyRole]) -> data::Applicant {
     let name = applicant.display_name();
     let unrepresented = |party| (party, data::Party::default(), String::new());
-    let (party, representative, acts_by) = match applicant {
+    let (mut party, mut representative, acts_by) = match applicant {
         Applicant::Person(one) => unrepresented(data::Party {
             name,
             birth_date: one.birth_date.map(BirthDate::written).unwrap_or_default(),
@@ -150,6 +147,15 @@ pub fn applicant(applicant: &Applicant, roles: &[PartyRole]) -> data::Applicant 
             authority(one.basis, &one.authority),
         ),
     };
+    let own = if matches!(applicant, Applicant::AuthorisedRepresentative(_)) {
+        &mut representative
+    } else {
+        &mut party
+    };
+    for field in okno_application::party::fields().filter(|field| field.level > level::SERVICES) {
+        let stored = applicant.fields().into_iter().find(|(path, _)| path == field.path);
+        own.later.extend(stored.map(|(_, text)| (field.blank.to_owned(), field.word(&text).to_owned())));
+    }
     let signs = if representative.name.is_empty() { &party.name } else { &representative.name }.clone();
     let role_code = applicant.role().to_owned();
     let role =
@@ -179,7 +185,8 @@ pub fn fingerprint(applicants: &[data::Applicant]) -> Vec<u8> {
     let applicant = |one: &data::Applicant| {
         let (own, representative) = (party(&one.party), party(&one.representative));
         let (acts_by, signs) = (text(&one.acts_by), text(&one.signs));
-        let later = format!("{}{}", one.party.sex, one.role_code);
+        let added = one.party.later.values().chain(one.representative.later.values());
+        let later: String = [&one.party.sex, &one.role_code].into_iter().chain(added).cloned().collect();
         format!(
             "{{{own},\"representative\":{{{representative}}},\"acts_by\":{acts_by},\"signs\":{signs}}}{later}"
         )

@@ -6,6 +6,7 @@ use super::{
     applicant::{self, Field as Own, Label},
     case,
     catalogue::Catalogue,
+    recipient,
     step_forms::suggest_field,
 };
 use crate::{
@@ -26,7 +27,7 @@ use axum::{
     response::{IntoResponse, Redirect},
 };
 use maud::{Markup, html};
-use okno_application::countries;
+use okno_application::{countries, party::Format};
 use okno_client::v1;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -34,12 +35,10 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases/{id}/applicants", get_post(show, save))
 }
 
-const WHO: Label = ("Заявитель", "Applicant");
-
 async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let mut case = case(&signed, &id).await?;
+    let case = case(&signed, &id).await?;
     let catalogue = Catalogue::of(&signed, &case).await?;
     let several = case.applicants.len() > 1;
     let title = l.t("Исправить сведения о заявителе", "Correct the applicant's details");
@@ -51,21 +50,21 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
         }
         form.correct method="post" action=(format!("/cases/{id}/applicants")) data-steps {
             (request())
-            @for (number, party) in case.applicants.iter_mut().enumerate() {
+            @for (number, party) in case.applicants.iter().enumerate() {
                 @let path = format!("applicants[{number}]");
                 @if several { h2 { (applicant::title(l, party)) } }
-                @for (place, group) in applicant::groups(party, &path, WHO).iter().enumerate() {
+                @for (place, group) in applicant::groups(party, &path).iter().enumerate() {
                     @let has_parts = group.fields.iter().any(Own::is_address_part);
                     @let typed = group.fields.iter().filter(|one| !(has_parts && one.follows_from_parts()));
-                    @let typed = typed.filter(|one| signed.has_editions() || !one.name.ends_with(".issuer_code"));
+                    @let typed = typed.filter(|one| signed.has_level(one.spec.level));
                     fieldset.panel {
                         legend { (l.t(group.title.0, group.title.1)) }
                         div.row { @for (n, one) in typed.enumerate() {
-                            div.long[is_long(&one.name)] { (input(l, one, number + place + n == 0, signed.has_editions())) }
+                            div.long[is_long(one)] { (input(l, one, number + place + n == 0, signed.has_editions())) }
                         } }
                     }
                 }
-                @if signed.has_editions() { div.row { (lists(l, party, &path, &catalogue)) } }
+                @if signed.has_editions() { div.row { (role(l, party, &path, &catalogue)) } }
             }
             (field(Field {
                 name: "reason", label: l.t("Почему исправляете", "Why you correct it"),
@@ -79,39 +78,31 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     Ok(page::full(&signed, title, content))
 }
 
-/// Renders the drop-down lists of a party: the role, the sex and the capacity of a representative.
-fn lists(l: Language, party: &mut v1::Applicant, path: &str, catalogue: &Catalogue) -> Markup {
+fn role(l: Language, party: &v1::Applicant, path: &str, catalogue: &Catalogue) -> Markup {
     let roles =
         catalogue.service.roles.iter().map(|role| (role.code.as_str(), catalogue.text(role.name.as_ref())));
     html! {
         @if !catalogue.service.roles.is_empty() {
             (choice(&format!("{path}.role"), l.t("Роль", "Role"), &party.role, std::iter::once(("", l.t("не указана", "not given"))).chain(roles)))
         }
-        @for one in applicant::chosen(party, path) {
-            @let options = one.options.iter().enumerate().filter(|(_, label)| !label.0.is_empty());
-            @let options = options.map(|(number, label)| (number.to_string(), l.t(label.0, label.1))).collect::<Vec<_>>();
-            (choice(&one.name, l.t(one.label.0, one.label.1), &one.value.to_string(), options.iter().map(|(number, label)| (number.as_str(), *label))))
-        }
     }
 }
 
 /// Applies the posted fields to a party. What the form does not have stays as it is.
 fn apply(party: &mut v1::Applicant, path: &str, form: &BTreeMap<String, String>) {
-    for mut group in applicant::groups(party, path, WHO) {
+    for group in applicant::groups(party, path) {
         let mut moved = false;
-        for field in &mut group.fields {
-            let Some(typed) = form.get(&field.name).cloned() else { continue };
-            moved |= field.is_address_part() && *field.value != typed;
-            let code = if is_country(&field.name) { countries::code(&typed) } else { None };
-            *field.value = code.map_or(typed, str::to_owned);
+        for field in &group.fields {
+            let Some(typed) = form.get(&field.name) else { continue };
+            moved |= field.is_address_part() && field.value != *typed;
+            let code =
+                if matches!(field.spec.format, Format::Country) { countries::code(typed) } else { None };
+            field.set(party, code.unwrap_or(typed));
         }
         // The cluster composes the line anew, and the id in ГАР was that of the old address.
-        for field in group.fields.iter_mut().filter(|field| moved && field.follows_from_parts()) {
-            field.value.clear();
+        for field in group.fields.iter().filter(|field| moved && field.follows_from_parts()) {
+            field.set(party, "");
         }
-    }
-    for one in applicant::chosen(party, path) {
-        *one.value = form.get(&one.name).and_then(|typed| typed.parse().ok()).unwrap_or(*one.value);
     }
     if let Some(role) = form.get(&format!("{path}.role")) {
         party.role.clone_from(role);
@@ -121,14 +112,28 @@ fn apply(party: &mut v1::Applicant, path: &str, form: &BTreeMap<String, String>)
 
 /// Renders the input for one applicant field. If `focus` is set, it receives the initial focus. `recent`
 /// offers the kinds of document that need feature level 9.
-fn input(l: Language, one: &Own<'_>, focus: bool, recent: bool) -> Markup {
-    let label = l.t(one.label.0, one.label.1);
+fn input(l: Language, one: &Own, focus: bool, recent: bool) -> Markup {
+    let label = l.t(one.spec.label.0, one.spec.label.1);
+    if let Format::Choice(all) = one.spec.format {
+        let options: Vec<_> = all
+            .iter()
+            .zip(1..)
+            .map(|((_, label), number): (_, u8)| (number.to_string(), l.t(label.0, label.1)))
+            .collect();
+        let unset = (one.spec.path != "basis").then_some(("0", l.t("не указан", "not given")));
+        return choice(
+            &one.name,
+            label,
+            &one.value,
+            unset.into_iter().chain(options.iter().map(|(number, label)| (number.as_str(), *label))),
+        );
+    }
     if one.name.ends_with(".kind") {
         let kinds: Vec<(&str, &str)> = document_kinds(l, recent).collect();
-        return choice(&one.name, label, one.value, kinds);
+        return choice(&one.name, label, &one.value, kinds);
     }
-    let value = applicant::display_value(l, &one.name, one.value);
-    if is_country(&one.name) {
+    let value = applicant::display_value(l, &one.name, &one.value);
+    if matches!(one.spec.format, Format::Country) {
         return suggest_field(&one.name, label, &value, false, countries::names());
     }
     let kind = if one.name.ends_with(".phone") { "tel" } else { "" };
@@ -136,15 +141,9 @@ fn input(l: Language, one: &Own<'_>, focus: bool, recent: bool) -> Markup {
 }
 
 /// Returns true for the fields whose values need a wide box.
-fn is_long(name: &str) -> bool {
-    [".name", "kind", "issued_by", "certified_by", "address", "birth_place"]
-        .iter()
-        .any(|end| name.ends_with(end))
-}
-
-/// Returns true for country fields, which are typed as names and must be converted to codes for the API.
-fn is_country(name: &str) -> bool {
-    name.ends_with(".citizenship") || name.ends_with(".country")
+fn is_long(one: &Own) -> bool {
+    matches!((one.spec.group(), one.spec.format), ("", Format::Line))
+        || ["kind", "_by", "address"].iter().any(|end| one.name.ends_with(end))
 }
 
 async fn save(
@@ -155,9 +154,20 @@ async fn save(
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let typed = |name: &str| form.get(name).cloned();
-    let mut applicants = case(&signed, &id).await?.applicants;
+    let case = case(&signed, &id).await?;
+    let today = crate::ui::time::today(signed.offset(&case.office));
+    let mut applicants = case.applicants;
     for (number, party) in applicants.iter_mut().enumerate() {
-        apply(party, &format!("applicants[{number}]"), &form);
+        let path = format!("applicants[{number}]");
+        let obstacle = |party: &v1::Applicant| {
+            recipient::known(l, party, today).into_iter().find_map(|one| one.obstacle)
+        };
+        let before = obstacle(party);
+        apply(party, &path, &form);
+        // An authority that has ended since the reception does not block other corrections.
+        if let Some(reason) = obstacle(party).filter(|reason| before.as_ref() != Some(reason)) {
+            return Err(PageError::new(l, reason));
+        }
     }
     let request = v1::CorrectApplicantsRequest {
         meta: forms::meta(&typed("request").unwrap_or_default(), 0),

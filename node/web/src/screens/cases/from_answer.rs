@@ -31,15 +31,9 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases/{id}/answers/{number}/fill", get_post(show, save))
 }
 
-/// The details that an answer may offer, each with the name of its field in [`applicant::groups`].
-const DETAILS: [(&str, &str); 5] = [
-    ("applicant.snils", "snils"),
-    ("applicant.inn", "inn"),
-    ("applicant.birth_date", "birth_date"),
-    ("applicant.birth_place", "birth_place"),
-    ("applicant.address", "contact.address"),
-];
-const WHO: Label = ("Заявитель", "Applicant");
+/// The details that an answer may offer.
+const DETAILS: &str =
+    "applicant.snils applicant.inn applicant.birth_date applicant.birth_place applicant.address";
 
 /// A value of an answer, beside the one that the case has.
 #[derive(Debug, PartialEq, Eq)]
@@ -60,13 +54,18 @@ fn fill(
     let is_represented = matches!(party.kind, Some(Kind::AuthorisedRepresentative(_)));
     let prefix = if is_represented { "party.principal." } else { "party." };
     let mut lines = Vec::new();
-    for field in applicant::groups(party, "party", WHO).into_iter().flat_map(|group| group.fields) {
-        let own = field.name.strip_prefix(prefix);
-        let Some((detail, _)) = DETAILS.into_iter().find(|(_, name)| own == Some(*name)) else { continue };
-        let Some(value) = offered.get(detail) else { continue };
-        lines.push(Line { detail, label: field.label, offered: value.clone(), present: field.value.clone() });
+    for field in applicant::groups(party, "party").into_iter().flat_map(|group| group.fields) {
+        let is_own = |detail: &&str| detail.strip_prefix("applicant.") == Some(field.spec.source);
+        let Some(detail) = DETAILS.split(' ').find(is_own) else { continue };
+        let Some(value) = offered.get(detail).filter(|_| field.name.starts_with(prefix)) else { continue };
+        lines.push(Line {
+            detail,
+            label: field.spec.label,
+            offered: value.clone(),
+            present: field.value.clone(),
+        });
         if field.value.is_empty() && is_chosen(detail) {
-            field.value.clone_from(value);
+            field.set(party, value);
         }
     }
     applicant::remove_empty(party);
@@ -302,7 +301,7 @@ mod tests {
         let principal = representative.principal.as_ref().and_then(|principal| principal.kind.as_ref());
         let Some(Kind::Person(person)) = principal else { panic!("another kind") };
         assert_eq!((person.snils.as_str(), person.inn.as_str()), ("112-233-445 95", "500100732259"));
-        assert_eq!(person.contact, Some(v1::Contact::default()));
+        assert_eq!(person.contact, None);
     }
 
     #[test]

@@ -38,31 +38,52 @@ pub fn details(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
 
 fn person(l: Language, applicant: &v1::Applicant, role: &str) -> Markup {
     let number = applicant::number(applicant);
-    let mut applicant = applicant.clone();
-    let title = applicant::title(l, &applicant);
-    let given = applicant::chosen(&mut applicant, "").into_iter().filter(|one| *one.value > 0);
-    let given: Vec<_> = given
-        .filter_map(|one| Some((one.label, *one.options.get(usize::try_from(*one.value).ok()?)?)))
-        .collect();
-    let groups = applicant::groups(&mut applicant, "", (l.t("Заявитель", "Applicant"), "Applicant"));
+    let (title, groups) = (applicant::title(l, applicant), applicant::groups(applicant, ""));
+    let is_principal = |group: &applicant::Group| group.fields[0].name.starts_with(".principal.");
     html! {
         h3 { (title) @if !role.is_empty() { " " span.tag { (role) } } }
-        dl { @for group in &groups { @if group.is_one_line() {
+        // The represented party comes first, under its name, and the representative has a list of their own.
+        @for (n, own) in groups.chunk_by(|one, next| is_principal(one) == is_principal(next)).rev().enumerate() {
+        @if n > 0 { h4 { (l.t("Сведения о представителе", "Details of the representative")) } }
+        dl { @for group in own { @if group.is_one_line() {
             @let line = group.line(l);
             // Skip a name that is already displayed as the heading.
             @if !line.is_empty() && line != title { dt { (l.t(group.title.0, group.title.1)) } dd { (line) } }
-        } @else { @for field in group.fields.iter().filter(|field| !field.value.is_empty() && **field.value != title && !field.is_address_part()) {
-            dt { (l.t(field.label.0, field.label.1)) }
-            dd {
-                @let shown = applicant::display_value(l, &field.name, field.value);
-                @if field.name.ends_with(".phone") { a href=(format!("tel:{}", field.value)) { (shown) } } @else { (shown) }
+        } @else { @for field in group.fields.iter().filter(|field| !field.value.is_empty() && field.value != title && !field.is_address_part()) {
+            @let shown = applicant::display_value(l, &field.name, &field.value);
+            @if !shown.is_empty() {
+                dt { (l.t(field.spec.label.0, field.spec.label.1)) }
+                dd { @if field.name.ends_with(".phone") { a href=(format!("tel:{}", field.value)) { (shown) } } @else { (shown) } }
             }
-        } } } @for (label, value) in &given { dt { (l.t(label.0, label.1)) } dd { (l.t(value.0, value.1)) } } }
+        } } } } }
         @if let Some(number) = number {
             form.unprinted method="post" action="/cases" data-personal {
                 input type="hidden" name="find" value=(number);
                 button.plain { (l.t("Найти другие дела заявителя", "Find other cases of the applicant")) }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_representative_is_listed_apart_from_the_applicant() {
+        use okno_client::{fields::Fields, v1::applicant::Kind};
+        let of = |kind| v1::Applicant { kind: Some(kind), role: String::new() };
+        let principal = Some(Box::new(of(Kind::Person(Default::default()))));
+        let mut party = of(Kind::AuthorisedRepresentative(Box::new(v1::AuthorisedRepresentative {
+            principal,
+            ..Default::default()
+        })));
+        assert!(party.set_field("name.last_name", "Поверенный") && party.set_field("principal.sex", "2"));
+        let page = person(Language::Russian, &party, "").into_string();
+        let (own, other) = page.split_once("</dl><h4>").unwrap();
+        assert!(
+            own.contains("женский") && other.contains("Поверенный") && !other.contains("женский"),
+            "{page}"
+        );
     }
 }

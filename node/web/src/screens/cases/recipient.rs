@@ -3,6 +3,7 @@
 use super::applicant::{self, Label, Recipient};
 use crate::{
     error::{PageError, PageResult},
+    screens::reception::people::{capacity, mismatch},
     ui::{
         Language,
         parts::{Field, choice, field},
@@ -11,7 +12,7 @@ use crate::{
 };
 use jiff::{ToSpan, civil::Date};
 use maud::{Markup, html};
-use okno_application::typed::{self, BirthDate, DateFault};
+use okno_application::typed::{self, DateFault};
 use okno_client::v1::{self, RepresentationBasis as Basis, applicant::Kind};
 use serde::Deserialize;
 
@@ -57,23 +58,24 @@ struct Mandate {
 }
 
 impl Mandate {
-    fn of(one: &v1::AuthorisedRepresentative) -> Self {
-        let paper = one.authority.clone().unwrap_or_default();
-        let basis = if one.basis() == Basis::Unspecified { Basis::Attorney } else { one.basis() };
-        Self {
+    fn of(party: &v1::Applicant) -> Option<Self> {
+        let (basis, paper) = match party.kind.as_ref()? {
+            Kind::AuthorisedRepresentative(one) => (one.basis(), &one.authority),
+            Kind::ForeignEntityRepresentative(one) => (Basis::Attorney, &one.authority),
+            _ => return None,
+        };
+        let paper = paper.clone().unwrap_or_default();
+        Some(Self {
             basis,
             issued: typed::date(&paper.issued_on),
             until: typed::date(&paper.valid_until),
             number: paper.number,
-        }
+        })
     }
 
-    /// Returns the reason if the document has expired. A power of attorney that states no term lasts a year
-    /// (Civil Code 186).
+    /// Returns the reason if the document has expired.
     fn expiry(&self, l: Language, today: Date) -> Option<String> {
-        let implied =
-            self.issued.filter(|_| self.basis == Basis::Attorney).map(|day| day.saturating_add(1.year()));
-        let last = self.until.or(implied).filter(|last| *last < today)?;
+        let last = capacity(self.basis).last_day(self.issued, self.until).filter(|last| *last < today)?;
         let words = match self.until {
             Some(_) => l.t("Срок полномочий истёк", "The authority ended on"),
             None => l.t(
@@ -98,31 +100,6 @@ impl Mandate {
     }
 }
 
-/// Returns the reason if nobody can act for this party in that capacity today.
-fn mismatch(l: Language, basis: Basis, party: &v1::Applicant, today: Date) -> Option<&'static str> {
-    let (organisation, born) = match party.kind.as_ref()? {
-        Kind::AuthorisedRepresentative(one) => return mismatch(l, basis, one.principal.as_ref()?, today),
-        Kind::Person(one) => (false, BirthDate::parse(&one.birth_date)),
-        Kind::ForeignPerson(one) => (false, BirthDate::parse(&one.birth_date)),
-        Kind::SoleTrader(_) => (false, None),
-        Kind::LegalEntity(_) | Kind::ForeignEntityRepresentative(_) => (true, None),
-    };
-    Some(match basis {
-        Basis::Parent | Basis::Guardian if organisation => l.t(
-            "За организацию получает её руководитель или представитель по доверенности",
-            "Only its head or the holder of a power of attorney collects for an organisation",
-        ),
-        Basis::Parent if born.is_some_and(|born| !born.may_be_minor(today)) => l.t(
-            "Заявителю уже есть 18 лет: родителю нужна доверенность",
-            "The applicant is of age, so a parent needs a power of attorney",
-        ),
-        Basis::Director if !organisation => {
-            l.t("Заявитель — не организация", "The applicant is not an organisation")
-        }
-        _ => return None,
-    })
-}
-
 /// A person whom the case names.
 pub struct Known {
     pub person: Recipient,
@@ -134,10 +111,7 @@ pub struct Known {
 
 /// Returns a party's people, the representative first.
 pub fn known(l: Language, party: &v1::Applicant, today: Date) -> Vec<Known> {
-    let mut mandate = match &party.kind {
-        Some(Kind::AuthorisedRepresentative(one)) => Some(Mandate::of(one)),
-        _ => None,
-    };
+    let mut mandate = Mandate::of(party);
     let all = applicant::recipients(l, party).into_iter().map(|person| {
         let mandate = mandate.take();
         let obstacle = mandate.as_ref().and_then(|one| {

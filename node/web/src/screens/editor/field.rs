@@ -162,7 +162,7 @@ fn details(l: Language, field: &Field) -> Markup {
     let unlisted = FILL_SOURCES.iter().all(|(own, ..)| *own != field.fill) && !field.fill.is_empty();
     let fills = FILL_SOURCES
         .iter()
-        .map(|(own, ru, en)| (*own, l.t(ru, en)))
+        .map(|(own, ru, en)| (own.as_str(), l.t(ru, en)))
         .chain(unlisted.then_some((field.fill.as_str(), field.fill.as_str())));
     let values = values_of(l, field);
     let default = l.t("Значение по умолчанию", "Default value");

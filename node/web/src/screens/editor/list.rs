@@ -25,11 +25,11 @@ use axum::{
     response::{IntoResponse, Redirect},
 };
 use maud::{Markup, html};
+use okno_application::limits::CODE_MAX;
 use serde::Deserialize;
 use std::sync::Arc;
 
 const PAGE_SIZE: usize = 40;
-const CODE_MAX: usize = 64;
 /// The addresses below `/services` that are not services.
 const RESERVED: [&str; 3] = ["new", "find", "import"];
 

@@ -10,12 +10,11 @@ use crate::{
     visit::SignedIn,
 };
 use maud::{Markup, html};
+use okno_application::limits::OFFLINE_MAX_MS;
 use prost_types::Timestamp;
 
 const DAY_MS: i64 = 24 * 3_600_000;
-/// How long an office server may work offline, followed by the time after which the banner warns of this
-/// limit.
-const OFFLINE_MAX_MS: i64 = 10 * DAY_MS;
+/// The offline time after which the banner warns of the limit.
 const WARN_AFTER_MS: i64 = 7 * DAY_MS;
 /// The number of remaining case numbers below which the banner warns. It is less than a large office uses in
 /// a day.

@@ -15,13 +15,12 @@ use crate::{
 };
 use axum::{Form, extract::Query, response::Redirect};
 use maud::{Markup, html};
+use okno_application::limits::NOTE_MAX;
 use okno_client::v1;
 use serde::Deserialize;
 
 pub const PATH: &str = "/tasks";
 const PAGE_SIZE: u32 = 20;
-/// The maximum length of a note that the cluster accepts, in characters.
-const NOTE_MAX: usize = 500;
 
 pub(super) async fn show(signed: SignedIn, Query(query): Query<TasksQuery>) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;

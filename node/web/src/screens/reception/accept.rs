@@ -11,13 +11,13 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     forms,
-    screens::scans::case,
-    screens::{complex, notices},
+    screens::{complex, notices, scans::case},
 };
 use axum::{
     Form,
     response::{IntoResponse, Redirect, Response},
 };
+use okno_application::limits::{LINE_MAX, TEXT_MAX};
 use okno_client::v1::{
     self, CaseState, Route,
     advance_case_request::Step,
@@ -27,10 +27,6 @@ use okno_client::v1::{
 /// The number from which [`forms::meta`] derives the acceptance's request id. It is above the number of any
 /// call that adds a document.
 const ACCEPTANCE_CALL: u32 = 1_000;
-
-/// The cluster's limits on a refusal's reason and on a result's reference, in characters.
-const REASON_MAX: usize = 4_000;
-const REFERENCE_MAX: usize = 300;
 
 /// Returns the step that the pressed button asks for, with its validated input.
 fn step(reception: &Reception, service: &v1::Service, sent: &StepForm) -> PageResult<Step> {
@@ -45,7 +41,7 @@ fn step(reception: &Reception, service: &v1::Service, sent: &StepForm) -> PageRe
             invalid("ground", l.t("Отметьте основание в списке выше", "Tick a ground in the list above"))
         } else if grounds.is_empty() && reason.is_empty() {
             invalid("ground", l.t("Напишите причину", "Say why"))
-        } else if reason.chars().count() > REASON_MAX {
+        } else if reason.chars().count() > TEXT_MAX {
             invalid("ground", too_long)
         } else {
             Ok(Step::RefuseAcceptance(v1::RefuseAcceptanceStep { grounds, reason }))
@@ -53,7 +49,7 @@ fn step(reception: &Reception, service: &v1::Service, sent: &StepForm) -> PageRe
     }
     let reference = okno_application::typed::normalise(sent.fields.get("reference"));
     match service.route() {
-        _ if reference.chars().count() > REFERENCE_MAX => invalid("reference", too_long),
+        _ if reference.chars().count() > LINE_MAX => invalid("reference", too_long),
         Route::OnTheSpot => {
             let received_by = parties::present(&reception.fields);
             Ok(Step::CompleteOnTheSpot(v1::CompleteOnTheSpotStep { reference, received_by }))

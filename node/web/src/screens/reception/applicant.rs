@@ -6,8 +6,8 @@
 
 use super::{
     draft::{Fields, Reception, StepForm},
-    parties::{self, PARTIES_MAX},
-    people::{self, BASES, KINDS, REPRESENTATIVE, SEXES},
+    parties,
+    people::{self, BASES, KINDS, REPRESENTATIVE},
     service, visits,
 };
 use crate::{
@@ -22,128 +22,37 @@ use axum::{Form, extract::Query, response::IntoResponse};
 use maud::{Markup, html};
 use okno_application::{
     countries,
+    limits::APPLICANTS_MAX,
+    party,
     typed::{DOCUMENT_KINDS, DocumentKind},
 };
 use okno_client::v1;
 use serde::Deserialize;
 
-/// A field of the applicant form: its name, its labels, and the kinds of applicant that have it. The kind
-/// `rep` is a representative.
-pub struct FieldSpec {
-    pub name: &'static str,
-    russian: &'static str,
-    english: &'static str,
-    of: &'static str,
-    /// True if the field needs feature level 9.
-    recent: bool,
+/// Returns a field's label. That of a representative's document depends on the capacity, `basis`.
+pub fn label(l: Language, field: &party::Field, basis: &str) -> &'static str {
+    match (field.input, basis) {
+        ("poa_number", "parent") => l.t("Свидетельство о рождении №", "Birth certificate №"),
+        ("poa_number", "guardian") => l.t("Акт о назначении №", "Act of appointment №"),
+        ("poa_number", "director") => l.t("Решение о назначении №", "Decision of appointment №"),
+        ("poa_issued_on", basis) if !basis.is_empty() => l.t("Дата документа", "Date of the document"),
+        ("poa_certified_by", basis) if !basis.is_empty() => l.t("Кто выдал", "Issued by"),
+        _ => l.t(field.question.0, field.question.1),
+    }
 }
 
-impl FieldSpec {
-    /// Returns the label. That of a representative's document depends on the capacity, `basis`.
-    pub fn label(&self, l: Language, basis: &str) -> &'static str {
-        match (self.name, basis) {
-            ("poa_number", "parent") => l.t("Свидетельство о рождении №", "Birth certificate №"),
-            ("poa_number", "guardian") => l.t("Акт о назначении №", "Act of appointment №"),
-            ("poa_number", "director") => l.t("Решение о назначении №", "Decision of appointment №"),
-            ("poa_issued_on", basis) if !basis.is_empty() => l.t("Дата документа", "Date of the document"),
-            ("poa_certified_by", basis) if !basis.is_empty() => l.t("Кто выдал", "Issued by"),
-            _ => l.t(self.russian, self.english),
+/// Returns the values and labels of a drop-down list. A text field has none. `recent` adds the values that
+/// need feature level 9.
+pub fn choices(l: Language, field: &party::Field, recent: bool) -> Vec<(&'static str, &'static str)> {
+    match field.input {
+        "document_kind" => document_kinds(l, recent).collect(),
+        "basis" => BASES.iter().map(|(one, russian, english, _)| (*one, l.t(russian, english))).collect(),
+        _ if let party::Format::Choice(all) = field.format => {
+            [("", "—")].into_iter().chain(all.iter().map(|(one, (ru, en))| (*one, l.t(ru, en)))).collect()
         }
-    }
-
-    /// Returns the values and labels of a drop-down list. A text field has none. `recent` adds the values that
-    /// need feature level 9.
-    pub fn choices(&self, l: Language, recent: bool) -> Vec<(&'static str, &'static str)> {
-        match self.name {
-            "document_kind" => document_kinds(l, recent).collect(),
-            "sex" => SEXES.iter().map(|(one, russian, english, _)| (*one, l.t(russian, english))).collect(),
-            "basis" => BASES.iter().map(|(one, russian, english, _)| (*one, l.t(russian, english))).collect(),
-            _ => Vec::new(),
-        }
-    }
-
-    const fn recent(self) -> Self {
-        Self { recent: true, ..self }
-    }
-
-    pub fn is_of(&self, kind: &str) -> bool {
-        self.of.split(' ').any(|one| one == kind)
+        _ => Vec::new(),
     }
 }
-
-const fn line(
-    name: &'static str,
-    russian: &'static str,
-    english: &'static str,
-    of: &'static str,
-) -> FieldSpec {
-    FieldSpec { name, russian, english, of, recent: false }
-}
-
-const BEARERS: &str = "person foreign_person foreign_entity_representative rep";
-const PEOPLE: &str = "person foreign_person";
-const NAMED: &str = "person foreign_person sole_trader legal_entity foreign_entity_representative rep";
-const ORGANISATIONS: &str = "legal_entity foreign_entity_representative";
-const TRUSTED: &str = "foreign_entity_representative rep";
-
-/// The form's fields, grouped by row.
-pub const ROWS: [&[FieldSpec]; 10] = [
-    &[line("basis", "На каком основании", "In what capacity", "rep").recent()],
-    &[
-        line("document_kind", "Документ", "Document", BEARERS),
-        line("document", "Серия и номер", "Series and number", BEARERS),
-        line("snils", "СНИЛС", "СНИЛС", "person foreign_person rep"),
-        line("inn", "ИНН", "ИНН", "person sole_trader legal_entity"),
-        line("ogrnip", "ОГРНИП", "ОГРНИП", "sole_trader"),
-        line("ogrn", "ОГРН", "ОГРН", "legal_entity"),
-        line("kpp", "КПП", "КПП", "legal_entity"),
-    ],
-    &[
-        line("organisation", "Название организации", "Organisation", ORGANISATIONS),
-        line("country", "Страна регистрации", "Country of registration", "foreign_entity_representative"),
-        line("registration", "Регистрационный номер", "Registration number", "foreign_entity_representative"),
-    ],
-    &[
-        line("position", "Должность руководителя", "Position of the head", "legal_entity"),
-        line("last_name", "Фамилия", "Last name", NAMED),
-        line("first_name", "Имя", "First name", NAMED),
-        line("middle_name", "Отчество", "Patronymic", NAMED),
-    ],
-    &[
-        line("birth_date", "Дата рождения", "Date of birth", PEOPLE),
-        line("sex", "Пол", "Sex", PEOPLE).recent(),
-        line("birth_place", "Место рождения", "Place of birth", PEOPLE),
-        line("citizenship", "Гражданство", "Citizenship", "foreign_person"),
-    ],
-    &[
-        line("issued_on", "Документ выдан (дата)", "Document issued on", BEARERS),
-        line("issued_by", "Кем выдан", "Issued by", BEARERS),
-        line("issuer_code", "Код подразделения", "Issuer's code", BEARERS).recent(),
-    ],
-    &[
-        line("poa_number", "Доверенность №", "Power of attorney №", TRUSTED),
-        line("poa_issued_on", "Выдана (дата)", "Issued on", TRUSTED),
-        line("poa_valid_until", "Действует до", "Valid until", TRUSTED),
-        line("poa_certified_by", "Кем удостоверена", "Certified by", TRUSTED),
-    ],
-    &[
-        line("phone", "Телефон", "Telephone", NAMED),
-        line("email", "Электронная почта", "E-mail", NAMED),
-        line("address", "Адрес одной строкой", "Address on one line", NAMED),
-    ],
-    &[
-        line("address_postcode", "Или по частям: индекс", "Or in parts: postcode", NAMED).recent(),
-        line("address_region", "Регион", "Region", NAMED).recent(),
-        line("address_district", "Район", "District", NAMED).recent(),
-        line("address_locality", "Населённый пункт", "Town or village", NAMED).recent(),
-    ],
-    &[
-        line("address_street", "Улица", "Street", NAMED).recent(),
-        line("address_house", "Дом", "House", NAMED).recent(),
-        line("address_building", "Корпус, строение", "Building", NAMED).recent(),
-        line("address_flat", "Квартира", "Flat", NAMED).recent(),
-    ],
-];
 
 /// Returns the codes and labels of the kinds of identity document. `recent` adds those of feature level 9.
 pub fn document_kinds(l: Language, recent: bool) -> impl Iterator<Item = (&'static str, &'static str)> {
@@ -206,8 +115,8 @@ fn form(reception: &Reception, service: &v1::Service, n: usize) -> Markup {
         () if service.has_form => l.t("Дальше: заявление", "Next: application"),
         () => l.t("Дальше: документы", "Next: documents"),
     };
-    let has_room =
-        all.len() < PARTIES_MAX && (service.roles.is_empty() || parties::next_role(service, &all).is_some());
+    let has_room = all.len() < APPLICANTS_MAX
+        && (service.roles.is_empty() || parties::next_role(service, &all).is_some());
     html! {
         @if all.len() > 1 {
             nav.states aria-label=(l.t("Участники", "Parties")) {
@@ -264,8 +173,9 @@ fn lines(
     let from = fields.get(&format!("{prefix}filled_from")).to_owned();
     let place = format!("{prefix}known");
     let find = format!("#{place}");
-    let is_shown = |line: &&FieldSpec| {
-        (!line.recent || reception.has_services_level())
+    let is_shown = |line: &&party::Field| {
+        !line.input.is_empty()
+            && reception.signed.has_level(line.level)
             && if prefix.is_empty() { line.of != "rep" } else { line.is_of("rep") }
     };
     // With a choice of capacities, the labels of the representative's document must fit all of them.
@@ -274,34 +184,34 @@ fn lines(
         div id=(place) {
             @if !filled.is_empty() { (visits::notice(l, prefix, &from, filled.iter())) }
         }
-        @for row in ROWS {
+        @for row in party::ROWS {
             div.row {
                 @for line in row.iter().filter(is_shown) {
-                    @let name = format!("{prefix}{}", line.name);
-                    @let choices = line.choices(l, reception.has_services_level());
+                    @let name = format!("{prefix}{}", line.input);
+                    @let choices = choices(l, line, reception.has_services_level());
                     @let kinds = prefix.is_empty().then(|| serde_json::Value::from_iter(line.of.split(' ')).to_string());
-                    div.line data-name=(line.name) data-when=[kinds.as_ref().map(|_| "kind")] data-equals=[kinds]
+                    div.line data-name=(line.input) data-when=[kinds.as_ref().map(|_| "kind")] data-equals=[kinds]
                         hidden[prefix.is_empty() && !line.is_of(kind)] {
                         @if !choices.is_empty() {
                             @let usual = people::usual_document(kind, prefix);
-                            @let chosen = if fields.has(&name) || line.name != "document_kind" { fields.get(&name) } else { usual };
-                            (choice(&name, line.label(l, ""), chosen, choices))
+                            @let chosen = if fields.has(&name) || line.input != "document_kind" { fields.get(&name) } else { usual };
+                            (choice(&name, label(l, line, ""), chosen, choices))
                             @if errors.has(&name) { small.wrong { (errors.get(&name)) } }
                         } @else {
-                            @let is_authority = any_basis && line.name == "poa_number";
+                            @let is_authority = any_basis && line.input == "poa_number";
                             (field(Field {
                                 name: &name,
-                                label: if is_authority { l.t("Документ о полномочиях №", "Document of authority №") } else { line.label(l, if any_basis { "any" } else { "" }) },
+                                label: if is_authority { l.t("Документ о полномочиях №", "Document of authority №") } else { label(l, line, if any_basis { "any" } else { "" }) },
                                 hint: if is_authority { l.t("Родителю не нужен, если выше указано свидетельство о рождении", "A parent needs none if the birth certificate is given above") } else { "" },
                                 value: fields.get(&name),
                                 error: errors.get(&name),
                                 filled: filled.has(&name),
                                 focus: name == first,
-                                digits: ["snils", "inn", "ogrn", "ogrnip", "address_postcode"].contains(&line.name),
-                                kind: if line.name == "phone" { "tel" } else { "text" },
-                                find: visits::NUMBERS.contains(&line.name).then_some(("/reception/known", &find)),
-                                personal: visits::NUMBERS.contains(&line.name),
-                                list: if ["citizenship", "country"].contains(&line.name) { "countries" } else { "" },
+                                digits: ["snils", "inn", "ogrn", "ogrnip", "address_postcode"].contains(&line.input),
+                                kind: if line.input == "phone" { "tel" } else { "text" },
+                                find: visits::NUMBERS.contains(&line.input).then_some(("/reception/known", &find)),
+                                personal: visits::NUMBERS.contains(&line.input),
+                                list: if matches!(line.format, party::Format::Country) { "countries" } else { "" },
                                 ..Field::default()
                             }))
                         }
@@ -387,8 +297,8 @@ pub async fn next(mut reception: Reception, Form(form): Form<StepForm>) -> PageR
         // Normalise the fields with grouped numbers and full years, so that they are easy to compare with a
         // document. This also drops input for other kinds of applicant.
         let written = people::write(applicant);
-        for line in ROWS.iter().copied().flatten() {
-            for name in [line.name.to_owned(), format!("{REPRESENTATIVE}{}", line.name)] {
+        for line in party::fields().filter(|field| !field.input.is_empty()) {
+            for name in [line.input.to_owned(), format!("{REPRESENTATIVE}{}", line.input)] {
                 fields.set(&name, written.get(&name));
             }
         }

@@ -28,9 +28,10 @@ pub fn typed(draft: &Fields, service: &v1::Service) -> Option<Answers> {
 
 /// Returns the first party's details that can prefill answers, by source.
 fn from_applicant(draft: &Fields) -> BTreeMap<String, String> {
-    let whole = okno_application::FILL_SOURCES.iter().map(|(source, ..)| (*source).to_owned());
-    let parts = people::ADDRESS_PARTS.iter().map(|part| format!("applicant.address.{part}"));
-    whole.chain(parts).filter_map(|source| people::fill(draft, &source).map(|text| (source, text))).collect()
+    okno_application::FILL_SOURCES
+        .iter()
+        .filter_map(|(source, ..)| Some((source.clone(), people::fill(draft, source)?)))
+        .collect()
 }
 
 /// Applies corrections of the applicant to the answers that were prefilled and have not been edited.

@@ -1,8 +1,7 @@
 //! The last step of a reception: a summary to review before accepting, with warnings at the top.
 
 use super::{
-    applicant::{self, ROWS},
-    application, documents,
+    applicant, application, documents,
     draft::{Fields, ISSUING_OFFICE, Reception},
     fee, parties,
     people::{self, KINDS, REPRESENTATIVE},
@@ -18,17 +17,14 @@ use crate::{
     },
 };
 use axum::response::IntoResponse;
-use jiff::{ToSpan, civil::Date};
+use jiff::civil::Date;
 use maud::{Markup, html};
 use okno_application::{
-    Answers,
-    typed::{self, BirthDate},
+    Answers, party,
+    typed::{self, BirthDate, DateFault},
 };
 use okno_client::v1::{self, Route};
 use std::collections::BTreeMap;
-
-/// The ages at which a Russian passport expires. It remains usable for another 90 days.
-const PASSPORT_EXPIRY_AGES: [i32; 2] = [20, 45];
 
 /// The form field whose answer prefills the number of a result from the state portal.
 const PORTAL_NUMBER: &str = "order_number";
@@ -231,7 +227,7 @@ fn person(l: Language, fields: &Fields, prefix: &str) -> Markup {
     let mut own = fields.within(prefix);
     own.set("address", people::address(&own));
     own.retain(|name, text| !name.starts_with("address_") && !text.is_empty());
-    let lines = ROWS.iter().copied().flatten().filter(|line| line.is_of(kind) && own.has(line.name));
+    let lines = party::fields().filter(|line| line.is_of(kind) && own.has(line.input));
     // For an organisation, also list the person's name, because its head is not the applicant.
     let organisation = people::name(&own) != people::person(&own);
     let hidden = |name: &str| TITLE.contains(&name) && !(organisation && name.ends_with("_name"));
@@ -239,10 +235,10 @@ fn person(l: Language, fields: &Fields, prefix: &str) -> Markup {
         p { strong { (people::name(&own)) } }
         @if let Some((_, russian, english, _)) = KINDS.iter().find(|(one, ..)| *one == kind) { p { (l.t(russian, english)) } }
         dl {
-            @for line in lines.filter(|line| !hidden(line.name)) {
-                dt { @if line.name == "document" { (applicant::document_kind(l, own.get("document_kind"))) } @else if line.name == "address" { (l.t("Адрес", "Address")) } @else { (line.label(l, own.get("basis"))) } }
-                @let text = own.get(line.name);
-                dd { (line.choices(l, true).into_iter().find(|(value, _)| *value == text).map_or(text, |(_, label)| label)) }
+            @for line in lines.filter(|line| !hidden(line.input)) {
+                dt { @if line.input == "document" { (applicant::document_kind(l, own.get("document_kind"))) } @else if line.input == "address" { (l.t("Адрес", "Address")) } @else { (applicant::label(l, line, own.get("basis"))) } }
+                @let text = own.get(line.input);
+                dd { (applicant::choices(l, line, true).into_iter().find(|(value, _)| *value == text).map_or(text, |(_, label)| label)) }
             }
         }
     }
@@ -311,45 +307,17 @@ fn has_phone(party: &Fields) -> bool {
     party.has("phone") || party.has("rep_phone")
 }
 
-/// Returns a party's warnings, which do not block acceptance: an expired passport or power of attorney, or a
+/// Returns a party's warnings, which do not block acceptance: an expired passport, or a
 /// minor without a representative.
 fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
-    let day = |name: &str| typed::date(fields.get(name));
-    let passport = fields.get("document_kind") == "passport";
-    let over = passport
-        && BirthDate::parse(fields.get("birth_date"))
-            .zip(day("issued_on"))
-            .is_some_and(|(born, issued)| passport_expired(born, issued, today));
-    let authority =
-        ["poa_valid_until", "rep_poa_valid_until"].into_iter().filter_map(day).any(|last| last < today);
-    [
-        (
-            over,
-            l.t(
-                "Срок паспорта вышел: его меняют в 20 и в 45 лет.",
-                "The passport is over: it is renewed at 20 and at 45.",
-            ),
-        ),
-        (authority, l.t("Срок доверенности вышел.", "The power of attorney is over.")),
-        (
-            people::is_minor(fields, today) && !people::is_represented(fields),
-            l.t(
-                "Заявителю нет 18 лет, а представителя нет. Проверьте, может ли он обратиться сам.",
-                "The applicant is under 18 and has no representative. Check that they may apply alone.",
-            ),
-        ),
-    ]
-    .into_iter()
-    .filter_map(|(holds, text)| holds.then_some(text))
-    .collect()
-}
-
-/// Returns true if the passport has expired whenever in the possible days its holder was born.
-fn passport_expired(born: BirthDate, issued: Date, today: Date) -> bool {
-    PASSPORT_EXPIRY_AGES.into_iter().any(|age| {
-        let [first, last] = [born.earliest(), born.latest()].map(|day| day.saturating_add(age.years()));
-        issued < first && last.saturating_add(90.days()) < today
-    })
+    let (issued, born) = (typed::date(fields.get("issued_on")), BirthDate::parse(fields.get("birth_date")));
+    let expired =
+        DateFault::of_expiry(fields.get("document_kind"), issued, born, today).map(DateFault::message);
+    let alone = (people::is_minor(fields, today) && !people::is_represented(fields)).then_some((
+        "Заявителю нет 18 лет, а представителя нет. Проверьте, может ли он обратиться сам.",
+        "The applicant is under 18 and has no representative. Check that they may apply alone.",
+    ));
+    expired.into_iter().chain(alone).map(|(russian, english)| l.t(russian, english)).collect()
 }
 
 #[cfg(test)]
@@ -358,19 +326,7 @@ mod tests {
     use jiff::civil::date;
 
     #[test]
-    fn a_passport_ends_at_20_and_at_45() {
-        let born = date(1990, 2, 1).into();
-        let today = date(2026, 12, 22);
-        assert!(passport_expired(born, date(2004, 3, 1), today), "given at 14");
-        assert!(!passport_expired(born, date(2010, 2, 1), today), "given at 20");
-        assert!(
-            !passport_expired(date(2006, 11, 1).into(), date(2020, 12, 1), today),
-            "90 days are not over"
-        );
-    }
-
-    #[test]
-    fn a_minor_alone_and_an_ended_power_of_attorney_get_warnings() {
+    fn a_minor_alone_gets_a_warning() {
         let mut fields = Fields::default();
         fields.set("birth_date", "22.12.2008");
         assert_eq!(warnings(Language::English, &fields, date(2026, 12, 21)).len(), 1);
@@ -379,10 +335,6 @@ mod tests {
         fields.set("birth_date", "01.02.2020");
         fields.set("rep_phone", "+7 900 000-00-00");
         assert!(has_phone(&fields));
-        fields.set("rep_poa_valid_until", "21.12.2026");
-        assert_eq!(
-            warnings(Language::English, &fields, date(2026, 12, 22)),
-            ["The power of attorney is over."]
-        );
+        assert!(warnings(Language::English, &fields, date(2026, 12, 22)).is_empty());
     }
 }

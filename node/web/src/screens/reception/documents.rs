@@ -17,15 +17,14 @@ use axum::{
     response::{IntoResponse, Redirect},
 };
 use maud::{Markup, html};
-use okno_application::typed::{self, Citation, DocumentKind};
+use okno_application::{
+    limits::{LINE_MAX, SHEETS_MAX},
+    typed::{self, Citation, DocumentKind},
+};
 use okno_client::v1::{self, DocumentForm, DocumentHandling, DocumentNeed, DocumentPresentation};
 
 /// The kind of a document that is not in the catalogue. Its name is stored in the note.
 const OTHER: &str = "other";
-/// The cluster's limit on a document's sheets. A larger number must be a typo.
-const SHEETS_MAX: u32 = 10_000;
-/// The cluster's limit on a document's name and reference, in characters.
-const LINE_MAX: usize = 300;
 /// The maximum number of documents added beyond the catalogue's checklist.
 const ADDED_MAX: usize = 100;
 

@@ -22,15 +22,13 @@ use crate::{
 };
 use axum::{Form, response::IntoResponse};
 use maud::{Markup, html};
-use okno_application::kopecks;
+use okno_application::{kopecks, limits::CODE_MAX};
 use okno_client::{money, v1};
 
 /// The data kind that lists a payer's payments in GIS GMP.
 const PAYMENTS_KIND: &str = "gmp.payments-by-payer";
 /// The number from which [`forms::meta`] derives the request id of a button's own call.
 const BUTTON_CALL: u32 = 994;
-/// The longest reference of a payment that the page takes, in characters.
-const REFERENCE_MAX: usize = 64;
 
 /// What a draft says about the fee. A payment with errors is left out.
 #[derive(Debug, Default)]
@@ -48,9 +46,8 @@ impl Payment {
     pub fn of(l: Language, service: &v1::Service, draft: &Fields) -> Option<Self> {
         let fee = service.fee.as_ref()?;
         let exemption = fee.exemptions.iter().find(|one| one.code == draft.get("fee_exemption"));
-        let full = full_sum(fee, draft);
         let mut payment = Self {
-            due: exemption.map_or(full, |one| one.kopecks.min(full)),
+            due: due(fee, draft, exemption),
             exemption: exemption.map(|one| one.code.clone()).unwrap_or_default(),
             ..Self::default()
         };
@@ -62,7 +59,7 @@ impl Payment {
                 "fee_reference",
                 l.t("Впишите УИН или номер квитанции", "Type the УИН or the receipt's number").to_owned(),
             ),
-            _ if reference.chars().count() > REFERENCE_MAX => {
+            _ if reference.chars().count() > CODE_MAX => {
                 ("fee_reference", l.t("Слишком длинно", "Too long").to_owned())
             }
             None => (
@@ -88,10 +85,14 @@ impl Payment {
     }
 }
 
-/// Returns the sum without exemptions. The first party pays.
-fn full_sum(fee: &v1::Fee, draft: &Fields) -> u64 {
-    let entity = matches!(people::kind(draft), "legal_entity" | "foreign_entity_representative");
-    fee.legal_entity_kopecks.filter(|_| entity).unwrap_or(fee.kopecks)
+fn due(fee: &v1::Fee, draft: &Fields, exemption: Option<&v1::FeeExemption>) -> u64 {
+    let payer = people::principal(people::kind(draft), None);
+    okno_application::party::fee_due(
+        payer,
+        fee.kopecks,
+        fee.legal_entity_kopecks,
+        exemption.map(|one| one.kopecks),
+    )
 }
 
 fn roubles(kopecks: u64) -> String {
@@ -161,7 +162,7 @@ async fn page(reception: &Reception, slip: Markup) -> PageResult {
         form.panel #fee method="post" action=(reception.path("fee")) data-steps data-draft=(reception.path("draft")) data-start {
             button.unseen tabindex="-1" aria-hidden="true" { (l.t("Дальше", "Next")) }
             (reception.hidden())
-            h2 { (service::text(l, fee.name.as_ref())) ": " (roubles(full_sum(fee, draft))) }
+            h2 { (service::text(l, fee.name.as_ref())) ": " (roubles(due(fee, draft, None))) }
             @if !fee.exemptions.is_empty() { (choice("fee_exemption", l.t("Льгота и сумма с ней", "Exemption and the sum with it"), &payment.exemption, exemptions)) }
             h2 { (l.t("Заявитель уже заплатил", "The applicant has paid")) }
             div.row {

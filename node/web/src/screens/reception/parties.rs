@@ -10,18 +10,16 @@ use super::{
 };
 use crate::ui::Language;
 use jiff::civil::Date;
+use okno_application::limits::APPLICANTS_MAX;
 use okno_client::v1;
 
-/// The cluster's limit on a case's applicants.
-pub const PARTIES_MAX: usize = 8;
-
 pub fn count(draft: &Fields) -> usize {
-    draft.get("parties").parse::<usize>().unwrap_or(1).clamp(1, PARTIES_MAX)
+    draft.get("parties").parse::<usize>().unwrap_or(1).clamp(1, APPLICANTS_MAX)
 }
 
 /// Parses a party's position, starting at 0. The position after the last party stands for a new one.
 pub fn position(draft: &Fields, text: &str) -> usize {
-    text.parse::<usize>().unwrap_or(0).min(count(draft)).min(PARTIES_MAX - 1)
+    text.parse::<usize>().unwrap_or(0).min(count(draft)).min(APPLICANTS_MAX - 1)
 }
 
 pub fn prefix(n: usize) -> String {

@@ -13,10 +13,13 @@ use jiff::{ToSpan, civil::Date};
 use messages::expected;
 use okno_application::{
     countries,
+    party::{self, Format, Principal},
     typed::{self, BirthDate, DateFault, DocumentKind, PASSPORT_YEARS, Phone},
-    validators,
 };
-use okno_client::v1::{self, ReceiverKind, RepresentationBasis, Sex, applicant::Kind};
+use okno_client::{
+    fields::Fields as _,
+    v1::{self, ReceiverKind, RepresentationBasis, applicant::Kind},
+};
 use std::collections::BTreeMap;
 
 /// The prefix of a representative's field names.
@@ -67,18 +70,7 @@ pub const BASES: [(&str, &str, &str, RepresentationBasis); 4] = [
     ),
 ];
 
-/// The sexes, in the same layout as [`BASES`].
-pub const SEXES: [(&str, &str, &str, Sex); 3] = [
-    ("", "—", "—", Sex::Unspecified),
-    ("male", "Мужской", "Male", Sex::Male),
-    ("female", "Женский", "Female", Sex::Female),
-];
-
 const NAME: [&str; 3] = ["last_name", "first_name", "middle_name"];
-
-/// The parts of an address in their written order. Each has the form field `address_<part>`.
-pub const ADDRESS_PARTS: [&str; 8] =
-    ["postcode", "region", "district", "locality", "street", "house", "building", "flat"];
 
 /// Returns a party's address on one line.
 pub fn address(fields: &Fields) -> String {
@@ -92,7 +84,10 @@ pub fn address(fields: &Fields) -> String {
             _ => text.to_owned(),
         }
     };
-    let parts = ADDRESS_PARTS.map(written).into_iter().chain([fields.get("address").to_owned()]);
+    let parts = party::fields()
+        .filter_map(|field| field.input.strip_prefix("address_"))
+        .map(written)
+        .chain([fields.get("address").to_owned()]);
     parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
@@ -107,10 +102,10 @@ pub fn fill(party: &Fields, source: &str) -> Option<String> {
         "ogrn" if party.has("ogrnip") => own("ogrnip"),
         // A child is reached through the parent.
         contact @ ("phone" | "email") if !party.has(contact) => own(&format!("{REPRESENTATIVE}{contact}")),
-        "document.kind" => own("document_kind"),
+        "citizenship" if kind(party) == "person" => countries::name("RUS").to_owned(),
         "document.series" => series,
         "document.number" => number,
-        other => own(&other.trim_start_matches("document.").replace('.', "_")),
+        other => own(party::fields().find(|field| field.source == other)?.input),
     };
     Some(text).filter(|text| !text.is_empty())
 }
@@ -121,6 +116,54 @@ pub fn kind(fields: &Fields) -> &str {
         "" => "person",
         kind => kind,
     }
+}
+
+/// Returns the kind of an applicant as forms name it. A representative is `rep`.
+pub const fn kind_of(applicant: &v1::Applicant) -> &'static str {
+    match applicant.kind {
+        Some(Kind::Person(_)) => "person",
+        Some(Kind::ForeignPerson(_)) => "foreign_person",
+        Some(Kind::SoleTrader(_)) => "sole_trader",
+        Some(Kind::LegalEntity(_)) => "legal_entity",
+        Some(Kind::ForeignEntityRepresentative(_)) => "foreign_entity_representative",
+        Some(Kind::AuthorisedRepresentative(_)) => "rep",
+        None => "",
+    }
+}
+
+pub fn principal(kind: &str, born: Option<BirthDate>) -> Principal {
+    match kind {
+        "legal_entity" | "foreign_entity_representative" => Principal::Organisation,
+        "sole_trader" => Principal::SoleTrader,
+        _ => Principal::Person(born),
+    }
+}
+
+/// Returns a capacity as the shared rules name it.
+pub const fn capacity(basis: RepresentationBasis) -> party::RepresentationBasis {
+    match basis {
+        RepresentationBasis::Unspecified | RepresentationBasis::Attorney => {
+            party::RepresentationBasis::Attorney
+        }
+        RepresentationBasis::Parent => party::RepresentationBasis::Parent,
+        RepresentationBasis::Guardian => party::RepresentationBasis::Guardian,
+        RepresentationBasis::Director => party::RepresentationBasis::Director,
+    }
+}
+
+/// Returns the reason if nobody can act for this party in that capacity today.
+pub fn mismatch(
+    l: Language,
+    basis: RepresentationBasis,
+    party: &v1::Applicant,
+    today: Date,
+) -> Option<&'static str> {
+    if let Some(Kind::AuthorisedRepresentative(one)) = &party.kind {
+        return mismatch(l, basis, one.principal.as_ref()?, today);
+    }
+    let born = party.field("birth_date").and_then(|text| BirthDate::parse(&text));
+    let (_, (russian, english)) = capacity(basis).mismatch(principal(kind_of(party), born), today)?;
+    Some(l.t(russian, english))
 }
 
 /// Returns true if the applicant has a representative, meaning that any of the representative's fields was
@@ -184,23 +227,19 @@ pub fn written_phone(text: &str) -> String {
 /// Builds the applicant from a form's fields, or returns the validation errors.
 pub fn read(l: Language, fields: &Fields, today: Date) -> Result<v1::Applicant, FieldErrors> {
     let mut form = FormReader { l, fields, today, prefix: "", errors: FieldErrors::new() };
-    let principal = v1::Applicant { kind: Some(form.applicant(kind(fields))), ..Default::default() };
+    let principal = form.applicant(kind(fields));
     let applicant = if is_represented(fields) {
         form.prefix = REPRESENTATIVE;
-        let basis = form.basis();
+        let basis = form.basis(&principal);
         let representative = v1::AuthorisedRepresentative {
             name: form.name(true),
-            snils: form.number("snils", typed::snils),
             identity: form.identity(None),
             authority: form.authority_by(basis, &principal),
-            contact: form.contact(),
             principal: Some(Box::new(principal)),
             basis: basis.into(),
-        };
-        v1::Applicant {
-            kind: Some(Kind::AuthorisedRepresentative(Box::new(representative))),
             ..Default::default()
-        }
+        };
+        form.with_plain_fields(Kind::AuthorisedRepresentative(Box::new(representative)))
     } else {
         principal
     };
@@ -244,14 +283,6 @@ impl FormReader<'_> {
         })
     }
 
-    fn needed_number(&mut self, name: &str, check: fn(&str) -> Option<String>) -> String {
-        let number = self.number(name, check);
-        if number.is_empty() {
-            self.mark_invalid(name);
-        }
-        number
-    }
-
     /// Reads an optional field with `parse`, and marks it if that fails.
     fn parsed<T>(&mut self, name: &str, parse: impl FnOnce(&str) -> Option<T>) -> Option<T> {
         let text = Some(self.text(name)).filter(|text| !text.is_empty())?;
@@ -293,76 +324,81 @@ impl FormReader<'_> {
         born
     }
 
-    fn country(&mut self, name: &str) -> String {
-        self.parsed(name, countries::code).unwrap_or_default().to_owned()
-    }
-
-    fn applicant(&mut self, kind: &str) -> Kind {
-        match kind {
-            "foreign_person" => {
-                let born = self.born();
-                let (identity, snils) = (self.identity(born), self.number("snils", typed::snils));
-                if identity.is_none() && snils.is_empty() {
-                    self.mark_invalid("document");
-                }
-                Kind::ForeignPerson(v1::ForeignPerson {
-                    identity,
-                    snils,
-                    name: self.name(true),
-                    birth_date: written(born),
-                    birth_place: self.text("birth_place"),
-                    citizenship: self.country("citizenship"),
-                    contact: self.contact(),
-                    sex: self.sex(),
-                })
-            }
-            "sole_trader" => Kind::SoleTrader(v1::SoleTrader {
-                inn: self.needed_number("inn", typed::inn_of_person),
-                ogrnip: self.number("ogrnip", typed::ogrnip),
-                name: self.name(true),
-                contact: self.contact(),
-            }),
-            "legal_entity" => Kind::LegalEntity(v1::LegalEntity {
-                inn: self.needed_number("inn", typed::inn_of_entity),
-                name: self.needed("organisation"),
-                kpp: self.number("kpp", typed::kpp),
-                ogrn: self.number("ogrn", typed::ogrn),
-                head: self.name(false),
-                head_position: self.text("position"),
-                contact: self.contact(),
-            }),
+    /// Reads an applicant, beginning with the fields that depend on each other.
+    fn applicant(&mut self, kind: &str) -> v1::Applicant {
+        let name = self.name(kind != "legal_entity");
+        let (started, needed): (_, &[&str]) = match kind {
+            "sole_trader" => (Kind::SoleTrader(v1::SoleTrader { name, ..Default::default() }), &["inn"]),
+            "legal_entity" => (
+                Kind::LegalEntity(v1::LegalEntity { head: name, ..Default::default() }),
+                &["inn", "organisation"],
+            ),
             "foreign_entity_representative" => {
-                self.needed("country");
-                Kind::ForeignEntityRepresentative(v1::ForeignEntityRepresentative {
-                    organisation: self.needed("organisation"),
-                    country: self.country("country"),
-                    registration_number: self.text("registration"),
-                    identity: self.identity(None),
-                    name: self.name(true),
-                    authority: self.authority(),
-                    contact: self.contact(),
-                })
+                let (identity, authority) =
+                    (self.identity(None), self.authority(RepresentationBasis::Attorney));
+                let one = v1::ForeignEntityRepresentative { name, identity, authority, ..Default::default() };
+                (Kind::ForeignEntityRepresentative(one), &["country", "organisation"])
             }
             _ => {
                 let born = self.born();
-                let identity = self.identity(born);
-                let (snils, inn) =
-                    (self.number("snils", typed::snils), self.number("inn", typed::inn_of_person));
-                if identity.is_none() && snils.is_empty() && inn.is_empty() {
-                    self.mark_invalid("document");
+                let (identity, birth_date) = (self.identity(born), written(born));
+                let one = match kind {
+                    "foreign_person" => Kind::ForeignPerson(v1::ForeignPerson {
+                        name,
+                        identity,
+                        birth_date,
+                        ..Default::default()
+                    }),
+                    _ => Kind::Person(v1::Person { name, identity, birth_date, ..Default::default() }),
+                };
+                (one, &[])
+            }
+        };
+        let applicant = self.with_plain_fields(started);
+        let lacks = |path: &str| applicant.field(path).is_none_or(|text| text.is_empty());
+        for field in
+            party::fields().filter(|field| needed.contains(&field.path) && lacks(&field.path_in(kind)))
+        {
+            self.mark_invalid(field.input);
+        }
+        if needed.is_empty() && ["identity.kind", "snils", "inn"].into_iter().all(lacks) {
+            self.mark_invalid("document");
+        }
+        applicant
+    }
+
+    /// Adds the fields that their format alone describes.
+    fn with_plain_fields(&mut self, started: Kind) -> v1::Applicant {
+        let mut applicant = v1::Applicant { kind: Some(started), role: String::new() };
+        let kind = kind_of(&applicant);
+        for field in
+            party::fields().filter(|field| field.is_of(kind) && matches!(field.group(), "" | "contact"))
+        {
+            let text = match field.format {
+                _ if (kind, field.path) == ("legal_entity", "inn") => {
+                    self.number(field.input, typed::inn_of_entity)
                 }
-                Kind::Person(v1::Person {
-                    identity,
-                    snils,
-                    inn,
-                    name: self.name(true),
-                    birth_date: written(born),
-                    birth_place: self.text("birth_place"),
-                    contact: self.contact(),
-                    sex: self.sex(),
-                })
+                Format::Line if !field.input.is_empty() => self.text(field.input),
+                Format::Checked(check) => self.number(field.input, check),
+                Format::Country => written(self.parsed(field.input, countries::code)),
+                Format::Date if field.path != "birth_date" => written(self.past(field.input)),
+                Format::Choice(all) => {
+                    written(all.iter().position(|one| one.0 == self.text(field.input)).map(|at| at + 1))
+                }
+                _ => continue,
+            };
+            if !text.is_empty() || !field.path.contains(".address_parts.") {
+                applicant.set_field(&field.path_in(kind), &text);
             }
         }
+        if applicant.field("contact.address_parts").is_some() && !self.text("address").is_empty() {
+            let text = self.l.t(
+                "Оставьте одно: адрес по частям или одной строкой",
+                "Keep one: the address in parts or on one line",
+            );
+            self.errors.insert(format!("{}address", self.prefix), text.to_owned());
+        }
+        applicant
     }
 
     /// Reads a person's name. If `needed` is set, a last name or a first name is required.
@@ -418,25 +454,12 @@ impl FormReader<'_> {
         })
     }
 
-    fn sex(&self) -> i32 {
-        SEXES.iter().find(|(one, ..)| *one == self.text("sex")).map_or(0, |(.., sex)| (*sex).into())
-    }
-
     /// Reads a representative's capacity, which must suit the kind of applicant.
-    fn basis(&mut self) -> RepresentationBasis {
+    fn basis(&mut self, principal: &v1::Applicant) -> RepresentationBasis {
         let chosen = BASES.iter().find(|(one, ..)| *one == self.text("basis"));
         let basis = chosen.map_or(RepresentationBasis::Unspecified, |(.., basis)| *basis);
-        let suits = match basis {
-            RepresentationBasis::Parent | RepresentationBasis::Guardian => {
-                matches!(kind(self.fields), "person" | "foreign_person")
-            }
-            RepresentationBasis::Director => {
-                matches!(kind(self.fields), "legal_entity" | "foreign_entity_representative")
-            }
-            RepresentationBasis::Unspecified | RepresentationBasis::Attorney => true,
-        };
-        if !suits {
-            self.mark_invalid("basis");
+        if let Some(reason) = mismatch(self.l, basis, principal, self.today) {
+            self.errors.insert(format!("{}basis", self.prefix), reason.to_owned());
         }
         basis
     }
@@ -449,16 +472,22 @@ impl FormReader<'_> {
         principal: &v1::Applicant,
     ) -> Option<v1::PowerOfAttorney> {
         if basis != RepresentationBasis::Parent {
-            return self.authority();
+            return self.authority(basis);
         }
         birth_certificate(principal)
             .filter(|_| self.text("poa_number").is_empty())
-            .or_else(|| Some(v1::PowerOfAttorney { valid_until: String::new(), ..self.authority()? }))
+            .or_else(|| Some(v1::PowerOfAttorney { valid_until: String::new(), ..self.authority(basis)? }))
     }
 
-    fn authority(&mut self) -> Option<v1::PowerOfAttorney> {
+    fn authority(&mut self, basis: RepresentationBasis) -> Option<v1::PowerOfAttorney> {
         let (issued_on, latest) = (self.past("poa_issued_on"), self.today.saturating_add(50.years()));
         let valid_until = self.parsed("poa_valid_until", |text| typed::date_until(text, latest));
+        // Nobody can tell when a power of attorney without any date ends.
+        if capacity(basis) == party::RepresentationBasis::Attorney && valid_until.is_none() {
+            self.needed("poa_issued_on");
+        }
+        let expiry = capacity(basis).expiry(issued_on, valid_until, self.today);
+        self.mark_impossible("poa_valid_until", expiry.filter(|_| basis != RepresentationBasis::Parent));
         Some(v1::PowerOfAttorney {
             number: self.needed("poa_number"),
             issued_on: written(issued_on),
@@ -466,40 +495,9 @@ impl FormReader<'_> {
             certified_by: self.text("poa_certified_by"),
         })
     }
-
-    fn contact(&mut self) -> Option<v1::Contact> {
-        let parts = v1::PostalAddress {
-            postcode: self.number("address_postcode", typed::postcode),
-            region: self.text("address_region"),
-            district: self.text("address_district"),
-            locality: self.text("address_locality"),
-            street: self.text("address_street"),
-            house: self.text("address_house"),
-            building: self.text("address_building"),
-            flat: self.text("address_flat"),
-            gar_id: String::new(),
-        };
-        let (address, address_parts) =
-            (self.text("address"), Some(parts).filter(|parts| *parts != v1::PostalAddress::default()));
-        if address_parts.is_some() && !address.is_empty() {
-            let text = self.l.t(
-                "Оставьте одно: адрес по частям или одной строкой",
-                "Keep one: the address in parts or on one line",
-            );
-            self.errors.insert(format!("{}address", self.prefix), text.to_owned());
-        }
-        Some(v1::Contact {
-            phone: self.number("phone", |text| Phone::parse(text).map(|phone| phone.written())),
-            email: self.number("email", |text| {
-                Some(typed::email(text)).filter(|email| validators::email(email).is_ok())
-            }),
-            address,
-            address_parts,
-        })
-    }
 }
 
-/// Returns a date as the API takes it, or an empty text.
+/// Returns a value as the API takes it, or an empty text.
 fn written(date: Option<impl ToString>) -> String {
     date.map(|date| date.to_string()).unwrap_or_default()
 }
@@ -528,130 +526,40 @@ fn birth_certificate(child: &v1::Applicant) -> Option<v1::PowerOfAttorney> {
 
 /// Converts an applicant to form fields, with numbers and dates in their familiar formats.
 pub fn write(applicant: &v1::Applicant) -> Fields {
-    let mut fields = Fields::default();
-    match &applicant.kind {
-        Some(Kind::AuthorisedRepresentative(one)) => {
-            let mut own = Fields::default();
-            put_name(&mut own, one.name.as_ref());
-            put_identity(&mut own, one.identity.as_ref());
-            let implied = one.basis() == RepresentationBasis::Parent
-                && one.authority == one.principal.as_deref().and_then(birth_certificate);
-            put_authority(&mut own, one.authority.as_ref().filter(|_| !implied));
-            own.set(
-                "basis",
-                BASES.iter().find(|(.., basis)| *basis == one.basis()).map_or("", |(name, ..)| *name),
-            );
-            put_contact(&mut own, one.contact.as_ref());
-            own.set("snils", &one.snils);
-            fields = own.under(REPRESENTATIVE);
-            fields.merge(one.principal.as_deref().map(write).unwrap_or_default());
+    let (mut fields, kind) = (Fields::default(), kind_of(applicant));
+    for field in party::fields().filter(|field| field.is_of(kind) && !field.input.is_empty()) {
+        let text = written(applicant.field(&field.path_in(kind)));
+        let text = match (field.input, field.format) {
+            ("document", _) => {
+                format!("{} {text}", written(applicant.field("identity.series"))).trim().to_owned()
+            }
+            ("address", _) if applicant.field("contact.address_parts").is_some() => continue,
+            ("phone", _) => written_phone(&text),
+            (_, Format::Date) => time::day(&text),
+            (_, Format::Country) => countries::name(&text).to_owned(),
+            (_, Format::Choice(all)) => {
+                // The form leaves the usual capacity empty.
+                let chosen = text.parse().ok().and_then(|number: usize| all.get(number.checked_sub(1)?));
+                written(chosen.map(|(word, _)| *word).filter(|word| *word != "attorney"))
+            }
+            _ => text,
+        };
+        fields.set(field.input, text);
+    }
+    if let Some(Kind::AuthorisedRepresentative(one)) = &applicant.kind {
+        if one.basis() == RepresentationBasis::Parent
+            && one.authority == one.principal.as_deref().and_then(birth_certificate)
+        {
+            fields.retain(|name, _| !name.starts_with("poa_"));
         }
-        Some(Kind::Person(one)) => {
-            fields.set("kind", "person");
-            put_identity(&mut fields, one.identity.as_ref());
-            put_name(&mut fields, one.name.as_ref());
-            put_contact(&mut fields, one.contact.as_ref());
-            fields.set("snils", &one.snils);
-            fields.set("inn", &one.inn);
-            fields.set("birth_date", time::day(&one.birth_date));
-            fields.set("birth_place", &one.birth_place);
-            put_sex(&mut fields, one.sex());
-        }
-        Some(Kind::ForeignPerson(one)) => {
-            fields.set("kind", "foreign_person");
-            put_identity(&mut fields, one.identity.as_ref());
-            put_name(&mut fields, one.name.as_ref());
-            put_contact(&mut fields, one.contact.as_ref());
-            fields.set("snils", &one.snils);
-            fields.set("birth_date", time::day(&one.birth_date));
-            fields.set("birth_place", &one.birth_place);
-            put_sex(&mut fields, one.sex());
-            fields.set("citizenship", countries::name(&one.citizenship));
-        }
-        Some(Kind::SoleTrader(one)) => {
-            fields.set("kind", "sole_trader");
-            put_name(&mut fields, one.name.as_ref());
-            put_contact(&mut fields, one.contact.as_ref());
-            fields.set("inn", &one.inn);
-            fields.set("ogrnip", &one.ogrnip);
-        }
-        Some(Kind::LegalEntity(one)) => {
-            fields.set("kind", "legal_entity");
-            put_name(&mut fields, one.head.as_ref());
-            put_contact(&mut fields, one.contact.as_ref());
-            fields.set("organisation", &one.name);
-            fields.set("inn", &one.inn);
-            fields.set("kpp", &one.kpp);
-            fields.set("ogrn", &one.ogrn);
-            fields.set("position", &one.head_position);
-        }
-        Some(Kind::ForeignEntityRepresentative(one)) => {
-            fields.set("kind", "foreign_entity_representative");
-            put_identity(&mut fields, one.identity.as_ref());
-            put_name(&mut fields, one.name.as_ref());
-            put_authority(&mut fields, one.authority.as_ref());
-            put_contact(&mut fields, one.contact.as_ref());
-            fields.set("organisation", &one.organisation);
-            fields.set("country", countries::name(&one.country));
-            fields.set("registration", &one.registration_number);
-        }
-        None => {}
+        fields = fields.under(REPRESENTATIVE);
+        fields.merge(one.principal.as_deref().map(write).unwrap_or_default());
+    } else {
+        fields.set("kind", kind);
     }
     fields.set("role", &applicant.role);
     fields.merge(Fields::default());
     fields
-}
-
-fn put_name(fields: &mut Fields, name: Option<&v1::PersonName>) {
-    let Some(name) = name else { return };
-    fields.set("last_name", &name.last_name);
-    fields.set("first_name", &name.first_name);
-    fields.set("middle_name", &name.middle_name);
-}
-
-fn put_sex(fields: &mut Fields, sex: Sex) {
-    fields.set("sex", SEXES.iter().find(|(.., one)| *one == sex).map_or("", |(name, ..)| *name));
-}
-
-fn put_identity(fields: &mut Fields, identity: Option<&v1::IdentityDocument>) {
-    let Some(identity) = identity else { return };
-    fields.set("document_kind", &identity.kind);
-    fields.set("document", format!("{} {}", identity.series, identity.number).trim());
-    fields.set("issued_on", time::day(&identity.issued_on));
-    fields.set("issued_by", &identity.issued_by);
-    fields.set("issuer_code", &identity.issuer_code);
-}
-
-fn put_authority(fields: &mut Fields, authority: Option<&v1::PowerOfAttorney>) {
-    let Some(authority) = authority else { return };
-    fields.set("poa_number", &authority.number);
-    fields.set("poa_issued_on", time::day(&authority.issued_on));
-    fields.set("poa_valid_until", time::day(&authority.valid_until));
-    fields.set("poa_certified_by", &authority.certified_by);
-}
-
-fn put_contact(fields: &mut Fields, contact: Option<&v1::Contact>) {
-    let Some(contact) = contact else { return };
-    fields.set("phone", written_phone(&contact.phone));
-    fields.set("email", &contact.email);
-    match &contact.address_parts {
-        Some(one) => {
-            let texts = [
-                &one.postcode,
-                &one.region,
-                &one.district,
-                &one.locality,
-                &one.street,
-                &one.house,
-                &one.building,
-                &one.flat,
-            ];
-            for (part, text) in ADDRESS_PARTS.iter().zip(texts) {
-                fields.set(format!("address_{part}"), text);
-            }
-        }
-        None => fields.set("address", &contact.address),
-    }
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use axum::{
     response::Redirect,
 };
 use maud::{Markup, html};
+use okno_application::limits::COLUMNS_MAX;
 use okno_client::v1::{self, ColumnKind, ColumnSource};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
@@ -27,8 +28,6 @@ use std::sync::Arc;
 const PATH: &str = "/admin/registers";
 /// The placeholder code in the URL of a new register. No real code starts with a hyphen.
 const NEW: &str = "-new";
-/// The cluster's limit on a register's columns.
-const COLUMNS_MAX: usize = 20;
 /// The number of blank rows for new columns. Saving the form provides as many again.
 const BLANK_ROWS: usize = 5;
 

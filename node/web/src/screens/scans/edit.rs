@@ -5,11 +5,10 @@ use crate::{
     screens::files::{SIGNATURE, UploadForm},
     ui::Language,
 };
+use okno_application::limits::SIGNATURES_MAX;
 use okno_client::v1::{self, FileRef, Scan, ScanPage};
 
-/// The cluster's limits on the files and signatures of one scan.
-pub const FILES_MAX: usize = 100;
-const SIGNATURES_MAX: usize = 32;
+pub use okno_application::limits::FILES_MAX;
 
 #[derive(Debug, Clone)]
 pub enum Edit {

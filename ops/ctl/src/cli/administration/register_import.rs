@@ -7,7 +7,10 @@ use crate::cli::{
     spreadsheet::{self, file_error},
 };
 use clap::Args;
-use okno_application::typed::{decimal, line, short_date};
+use okno_application::{
+    limits::VALUE_MAX,
+    typed::{decimal, line, short_date},
+};
 use okno_client::v1::{self, ColumnKind};
 use okno_tables::{
     Sheet, Skipped,
@@ -15,8 +18,6 @@ use okno_tables::{
 };
 use std::{collections::BTreeMap, path::PathBuf};
 
-/// The cluster's limit for a value, in characters.
-const VALUE_MAX: usize = 500;
 /// The number of errors that are listed.
 const ERRORS_MAX: usize = 20;
 

@@ -28,12 +28,11 @@ use std::{
     sync::Arc,
 };
 
-/// The maximum number of files per document. Their names and messages then fit in one commit.
-pub const FILES_MAX: usize = 100;
+pub use okno_application::limits::FILES_MAX;
+pub use okno_application::limits::SIGNATURES_MAX;
+
 /// The maximum number of pages per document, which is the most a node can compose into one PDF.
 pub const PAGES_MAX: usize = 1_000;
-/// The maximum number of signatures per document, enough for a contract with many owners.
-pub const SIGNATURES_MAX: usize = 32;
 
 /// A page of a document, as displayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

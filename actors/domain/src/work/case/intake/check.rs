@@ -4,7 +4,7 @@
 
 use crate::{
     case::{roles, types::APPLICANTS_MAX},
-    catalogue::{ReceiverKind, Service},
+    catalogue::Service,
     entity::{Context, Origin, Refusal},
     level,
     limits::CODE_MAX,
@@ -12,21 +12,23 @@ use crate::{
         Applicant, AuthorisedRepresentative, BirthDate, Contact, IdentityDocument, PersonName,
         PowerOfAttorney, RepresentationBasis,
     },
-    refusal::{APPLICANT_INVALID, FIELD_INVALID, RECEIVER_NOT_ELIGIBLE, REPRESENTATIVE_NOT_ALLOWED, refuse},
+    refusal::{
+        APPLICANT_INVALID, DOCUMENT_EXPIRED, FIELD_INVALID, RECEIVER_NOT_ELIGIBLE,
+        REPRESENTATIVE_NOT_ALLOWED, refuse,
+    },
     time::local_date,
     typed,
     validators::{self, Check, expect_len},
 };
 use jiff::civil::Date;
 use okno_application::typed::{DateFault, DocumentKind, issuer_code, postcode};
+use okno_text::fold;
 use std::sync::Arc;
 
-/// The maximum length of names, addresses and references, in characters.
-pub(crate) const LINE_MAX: usize = 300;
-/// The maximum length of notes, reasons and answers, in characters.
-pub(crate) const TEXT_MAX: usize = 4_000;
-/// The maximum number of sheets in one document, about a box of files. A larger number is treated as a typo.
-pub(crate) const SHEETS_MAX: u32 = 10_000;
+pub(crate) use okno_application::limits::LINE_MAX;
+pub(crate) use okno_application::limits::SHEETS_MAX;
+pub(crate) use okno_application::limits::TEXT_MAX;
+
 /// The maximum number of validation errors reported at once, enough to fix a form in one pass.
 const ERRORS_MAX: usize = 32;
 /// The kind of a document that the catalogue does not list. The document's note describes it.
@@ -116,6 +118,52 @@ pub(crate) fn is_minor(applicant: &Applicant, today: Date) -> Option<bool> {
     applicant.birth_date().filter(|born| born.earliest() <= today).map(|born| born.may_be_minor(today))
 }
 
+fn expired(path: &str, expected: &str) -> String {
+    format!("{} {path}: {expected}", DOCUMENT_EXPIRED.code)
+}
+
+/// Returns why the party's representative may no longer act.
+fn ended_authority(party: &Applicant, today: Date) -> Option<&'static str> {
+    let (basis, paper) = match party {
+        Applicant::AuthorisedRepresentative(one) => (one.basis, &one.authority),
+        Applicant::ForeignEntityRepresentative(one) => (RepresentationBasis::Attorney, &one.authority),
+        _ => return None,
+    };
+    let ended = basis.expiry(paper.issued_on, paper.valid_until, today).map(DateFault::expected);
+    ended.or_else(|| Some(basis.mismatch(party.principal(), today)?.0))
+}
+
+/// Returns a warning for each authority or passport that has expired.
+pub(crate) fn expired_documents(applicants: &[Arc<Applicant>], today: Date) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (n, party) in applicants.iter().enumerate() {
+        let mut warn = |field, why| warnings.push(expired(&format!("applicants[{n}].{field}"), why));
+        ended_authority(party, today).inspect(|why| warn("authority", *why));
+        let (field, own) = match party.as_ref() {
+            Applicant::AuthorisedRepresentative(one) => ("principal.identity", one.principal.as_ref()),
+            own => ("identity", own),
+        };
+        if let Applicant::Person(one) = own
+            && let Some(paper) = &one.identity
+            && let Some(fault) = DateFault::of_expiry(&paper.kind, paper.issued_on, one.birth_date, today)
+        {
+            warn(field, fault.expected());
+        }
+    }
+    warnings
+}
+
+/// Returns a warning for each representative whom `received_by` names, and whose recorded authority has ended.
+pub(crate) fn recipient(applicants: &[Arc<Applicant>], received_by: &str, today: Date) -> Vec<String> {
+    let named =
+        applicants.iter().zip(0..).filter(|(one, _)| fold(received_by).contains(&fold(&one.visitor_name())));
+    named
+        .filter_map(|(one, n)| {
+            Some(expired(&format!("applicants[{n}].authority"), ended_authority(one, today)?))
+        })
+        .collect()
+}
+
 /// Validates the code of a passport's issuing office.
 fn office_code(text: &str) -> Check {
     issuer_code(text).map(drop).ok_or("six digits, such as 770-001")
@@ -150,7 +198,8 @@ pub(crate) fn corrected(
             if as_before { &mut unchanged } else { &mut invalid }.all.push(error);
         }
     }
-    invalid.refuse().map(|()| unchanged.into_warnings())
+    unchanged.expired = expired_documents(after, today);
+    invalid.refuse().map(|_| unchanged.into_warnings())
 }
 
 /// Refuses a required text that is blank or longer than `max` characters.
@@ -165,29 +214,34 @@ struct FieldErrors {
     today: Date,
     level: u32,
     all: Vec<FieldError>,
+    /// The warnings about expired documents that releases accepted, and that therefore cause no refusal.
+    expired: Vec<String>,
 }
 
 impl FieldErrors {
     const fn on(today: Date, level: u32) -> Self {
-        Self { today, level, all: Vec::new() }
+        Self { today, level, all: Vec::new(), expired: Vec::new() }
     }
 
     fn finish(self, origin: &Origin) -> Result<Vec<String>, Refusal> {
         match origin.principal.kind.as_str() {
             "connector" | "portal" => Ok(self.into_warnings()),
-            _ => self.refuse().map(|()| Vec::new()),
+            _ => self.refuse(),
         }
     }
 
     fn into_warnings(self) -> Vec<String> {
         let errors = self.all.into_iter().take(ERRORS_MAX);
-        errors.map(|(field, expected)| format!("FIELD_INVALID {field}: {expected}")).collect()
+        errors
+            .map(|(field, expected)| format!("FIELD_INVALID {field}: {expected}"))
+            .chain(self.expired)
+            .collect()
     }
 
-    fn refuse(self) -> Result<(), Refusal> {
+    fn refuse(self) -> Result<Vec<String>, Refusal> {
         let mut refusal = refuse(APPLICANT_INVALID);
         refusal.details.extend(self.all.into_iter().take(ERRORS_MAX));
-        if refusal.details.is_empty() { Ok(()) } else { Err(refusal) }
+        if refusal.details.is_empty() { Ok(self.expired) } else { Err(refusal) }
     }
 
     fn add(&mut self, path: &str, field: &str, expected: &str) {
@@ -234,7 +288,6 @@ impl FieldErrors {
                 self.birth(path, person.birth_date);
                 self.identity(path, person.identity.as_ref(), person.birth_date)?;
                 self.contact(path, &person.contact)?;
-                self.line(path, "birth_place", &person.birth_place, false)?;
                 self.identified(path, applicant, "snils, inn or identity");
             }
             Applicant::ForeignPerson(person) => {
@@ -244,7 +297,6 @@ impl FieldErrors {
                 self.birth(path, person.birth_date);
                 self.identity(path, person.identity.as_ref(), person.birth_date)?;
                 self.contact(path, &person.contact)?;
-                self.line(path, "birth_place", &person.birth_place, false)?;
                 self.identified(path, applicant, "identity or snils");
             }
             Applicant::SoleTrader(trader) => {
@@ -285,7 +337,12 @@ impl FieldErrors {
                 self.applicant(&format!("{path}.principal"), &representative.principal)?;
             }
         }
-        Ok(())
+        // The other texts need only fit on a line.
+        applicant
+            .fields()
+            .iter()
+            .filter(|(_, text)| text.len() > LINE_MAX)
+            .try_for_each(|(field, text)| self.line(path, field, text, false))
     }
 
     fn identified(&mut self, path: &str, applicant: &Applicant, expected: &str) {
@@ -364,24 +421,11 @@ impl FieldErrors {
 
     /// Validates that the represented applicant can have such a representative.
     fn basis(&mut self, path: &str, representative: &AuthorisedRepresentative) {
-        let principal = representative.principal.as_ref();
-        let kind = principal.receiver_kind();
-        let is_person = matches!(kind, ReceiverKind::Person | ReceiverKind::NonCitizen);
-        let expected = match representative.basis {
-            RepresentationBasis::Parent | RepresentationBasis::Guardian if !is_person => {
-                "attorney or director: only a person has a parent or a guardian"
-            }
-            RepresentationBasis::Parent if is_minor(principal, self.today) == Some(false) => {
-                "attorney or guardian: the child is of age"
-            }
-            RepresentationBasis::Director
-                if !matches!(kind, ReceiverKind::LegalEntity | ReceiverKind::ForeignLegalEntity) =>
-            {
-                "not director: only a legal entity has one"
-            }
-            _ => return,
-        };
-        self.add(path, "basis", expected);
+        if let Some((expected, _)) =
+            representative.basis.mismatch(representative.principal.principal(), self.today)
+        {
+            self.add(path, "basis", expected);
+        }
     }
 
     fn authority(
@@ -393,8 +437,10 @@ impl FieldErrors {
         let path = format!("{path}.authority");
         self.line(&path, "number", &authority.number, basis != RepresentationBasis::Parent)?;
         let (issued, today) = (authority.issued_on, self.today);
-        let ended = authority.valid_until.and_then(|until| DateFault::of_validity(issued, until, today));
-        self.date(&path, "valid_until", ended);
+        match basis.expiry(issued, authority.valid_until, today) {
+            Some(fault @ DateFault::YearEnded) => self.expired.push(expired(&path, fault.expected())),
+            fault => self.date(&path, "valid_until", fault),
+        }
         self.date(&path, "issued_on", issued.and_then(|issued| DateFault::of_past(issued, today)));
         self.line(&path, "certified_by", &authority.certified_by, false)
     }

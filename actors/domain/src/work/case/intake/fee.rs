@@ -4,7 +4,7 @@
 
 use crate::{
     case::{Case, Event, Reply, decide::done, officer::is_done},
-    catalogue::{Catalogue, Fee, ReceiverKind, Service},
+    catalogue::{Catalogue, Fee, Service},
     entity::{Context, Decision, Refusal},
     limits,
     refusal::{
@@ -13,6 +13,7 @@ use crate::{
     typed,
     validators::expect_line,
 };
+use okno_application::party::{Principal, fee_due};
 use serde::{Deserialize, Serialize};
 
 /// What an officer recorded about the fee. The default records nothing.
@@ -64,12 +65,9 @@ impl Case {
 
     /// Calculates the sum due from the first applicant, who pays, and compares the record with it.
     fn assess(&self, fee: &Fee, record: &FeeRecord) -> CaseFee {
-        let by_entity = self.applicants().next().is_some_and(|payer| {
-            matches!(payer.receiver_kind(), ReceiverKind::LegalEntity | ReceiverKind::ForeignLegalEntity)
-        });
-        let full = fee.legal_entity_kopecks.filter(|_| by_entity).unwrap_or(fee.kopecks);
+        let payer = self.applicants().next().map_or(Principal::Person(None), |first| first.principal());
         let exemption = fee.exemptions.iter().find(|exemption| exemption.code == record.exemption);
-        let kopecks = exemption.map_or(full, |exemption| exemption.kopecks.min(full));
+        let kopecks = fee_due(payer, fee.kopecks, fee.legal_entity_kopecks, exemption.map(|one| one.kopecks));
         let status = match (kopecks, record.checked) {
             (0, _) => FeeStatus::Exempt,
             _ if record.paid_kopecks < kopecks => FeeStatus::Due,

@@ -199,11 +199,12 @@ impl Case {
             }
             Step::Issue { received_by, paper_copy: _ } => {
                 check::required("received_by", received_by, check::LINE_MAX)?;
-                keep(Lifecycle::Issued {
+                let life = Lifecycle::Issued {
                     at_ms: now_ms,
                     outcome: self.outcome(),
                     received_by: received_by.clone(),
-                })
+                };
+                Change { warnings: check::recipient(&self.applicants, received_by, today), ..keep(life) }
             }
             Step::Withdraw { reason } => {
                 expect_len("reason", reason, check::TEXT_MAX)?;
@@ -304,6 +305,7 @@ impl Case {
         warnings.extend(self.answers_warning(place.service));
         warnings.extend(roles::expect_counts(&self.applicants, place.service)?);
         warnings.extend(roles::minor_warnings(&self.applicants, today, context));
+        warnings.extend(check::expired_documents(&self.applicants, today));
         warnings.extend(self.fee_warning(place.service));
         let due = DueDates {
             accepted_ms: context.now_ms,

@@ -70,20 +70,11 @@ pub fn refused(l: Language, name: &str, detail: &str) -> &'static str {
 /// Maps a path in the cluster's refusal, such as `applicants[0].principal.identity.series`, to the name of a
 /// form field.
 pub fn field_of(path: &str, represented: bool) -> String {
-    let mut steps = path.rsplit('.');
-    let (last, above) = (steps.next().unwrap_or_default(), steps.next().unwrap_or_default());
-    let name = match (above, last) {
-        ("identity", "kind") => "document_kind".to_owned(),
-        ("identity", "series" | "number") => "document".to_owned(),
-        ("authority", last) => format!("poa_{last}"),
-        ("address_parts", last) => format!("address_{last}"),
-        (_, "role") => return "role".to_owned(),
-        (_, "name") => "organisation".to_owned(),
-        (_, "head_position") => "position".to_owned(),
-        (_, "registration_number") => "registration".to_owned(),
-        // An error on the applicant as a whole means that nothing identifies them.
-        (_, last) if last == "principal" || last.ends_with(']') => "document".to_owned(),
-        (_, last) => last.to_owned(),
+    let name = match okno_application::party::by_path(path) {
+        Some(field) if !field.input.is_empty() => field.input.to_owned(),
+        None if path.ends_with(".role") => return "role".to_owned(),
+        // The series is typed with the number. An error on the applicant as a whole means that nothing identifies them.
+        _ => "document".to_owned(),
     };
     let representative = represented && !path.contains("principal");
     if representative { format!("{REPRESENTATIVE}{name}") } else { name }
