@@ -7,8 +7,7 @@ use crate::catalogue::{
 use okno_application::Form;
 use okno_domain::{
     catalogue::{
-        Catalogue, Command, Event, Expected, FeePayee, InSet, Load, Part, Publication, Reply, Service,
-        SourceFile, Storage, Term, export, files,
+        Catalogue, Command, Event, Expected, FeePayee, Load, Part, Publication, Reply, Service, Term, files,
     },
     directory::{self, Directory, Office, Person, Role},
     entity::{Context, Entity, EntityRef, Input, Kind, Origin, Principal, Refusal},
@@ -333,52 +332,4 @@ fn every_problem_names_its_field_in_both_languages() {
         "offices.1",
     ];
     assert_eq!(region.faulty(&publication(service, &broken, None)), expected);
-}
-
-#[test]
-fn an_exported_service_loads_back_unchanged() {
-    let (load, catalogue) = (shipped_load(), shipped());
-    let mut full = Service::clone(catalogue.service("rosreestr.rights.sale").unwrap());
-    full.name = okno_domain::catalogue::Text {
-        ru: "«Кавычки» \"двойные\" 'и' \\ <b>".into(),
-        en: String::new(),
-    };
-    full.documents[0].set = InSet::WithScan;
-    full.suspensions[0].longest = Some(Term::calendar(90));
-    full.storage = Some(Storage { term: Term::calendar(45), source: full.source.clone() });
-    full.source.act.clear();
-    let details = &mut full.details;
-    details.in_force_from = Some(date("2027-04-01"));
-    (details.registry_ids, details.offices) = (vec!["100".into(), "200".into()], vec!["north".into()]);
-    details.department = "Учебный отдел".into();
-    let digits = |count| "0".repeat(count);
-    details.fee.as_mut().unwrap().payee = Some(FeePayee {
-        name: "Учебная казна".into(),
-        inn: "0000000018".into(),
-        kpp: digits(9),
-        account: digits(20),
-        bank: "Учебный банк".into(),
-        bik: digits(9),
-        bank_account: digits(20),
-        kbk: digits(20),
-        oktmo: digits(8),
-    });
-    let mut two_lines = form("Площадь");
-    two_lines.fields[0].hint = "Первая строка\nвторая".into();
-
-    let form_of = |service: &Service| {
-        let json = service.details.form.as_ref().map(|body| load.forms[&body.sha256].0.clone());
-        Form::parse(&String::from_utf8(json.unwrap_or_default()).unwrap()).unwrap()
-    };
-    let shipped = load.services.iter().map(|service| (Service::clone(service), form_of(service)));
-    for (mut service, form) in shipped.chain([(full, two_lines)]) {
-        service.details.edition = 0;
-        let authority = catalogue.authority(&service.authority);
-        let text = export::write(&service, authority, &form).unwrap();
-        let read = files::read(&[SourceFile::new("exported.toml", &text)], &catalogue);
-        let read = read.unwrap_or_else(|problems| panic!("{}{text}", describe(&problems)));
-        let mut expected = publication(service, &form, None).load;
-        expected.authorities.extend(authority.cloned().map(Arc::new));
-        assert_eq!(read, expected, "{text}");
-    }
 }

@@ -5,7 +5,7 @@
 //!
 //! - [`model`]: the records. [`process`]: what modules add to services. [`calendar`]: working-day arithmetic.
 //! - [`editions`]: which edition of a service is in force. [`publish`]: how a load becomes new editions.
-//! - [`check`]: validation of a load. [`files`] and [`export`]: the TOML source files. [`entity`]: commands,
+//! - [`check`]: validation of a load. [`files`]: the TOML source files. [`entity`]: commands,
 //!   events and state.
 
 pub mod calendar;
@@ -14,7 +14,6 @@ mod check_details;
 pub mod details;
 pub mod editions;
 pub mod entity;
-pub mod export;
 pub mod files;
 pub mod model;
 pub mod process;

@@ -1,7 +1,11 @@
 //! Converts services, authorities and production calendars to protobuf.
 
-use crate::wire::{date_text, term, to_wire};
+use crate::{
+    failure::Failure,
+    wire::{date_text, term, to_wire},
+};
 use jiff::civil::Date;
+use okno_application::Form;
 use okno_domain::catalogue::{
     Authority, Calendar, Catalogue, DocumentForm, DocumentNeed, Fee, Ground, ReceiverKind, Route, Service,
     ServiceProblem, Source, Text,
@@ -214,6 +218,14 @@ pub fn calendar(calendar: &Calendar, working_days: u32) -> v1::Calendar {
     }
 }
 
+/// Returns the service as the text of a catalogue file.
+pub fn export(edition: &Service, catalogue: &Catalogue, form: &Form) -> Result<String, Failure> {
+    okno_client::catalogue::export(
+        &service(edition, catalogue),
+        Some(form).filter(|form| !form.fields.is_empty()),
+    )
+    .map_err(|error| Failure::Internal { detail: format!("the form cannot be written as TOML: {error}") })
+}
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
@@ -261,5 +273,52 @@ pub(super) mod tests {
             seen += 1;
         }
         assert!(seen > 20, "{seen} records");
+    }
+
+    #[test]
+    fn an_exported_service_loads_back_unchanged() {
+        use okno_domain::catalogue::{FeePayee, InSet, Storage, Term};
+        let (load, catalogue) = shipped();
+        let mut full = Service::clone(catalogue.service("rosreestr.rights.sale").unwrap());
+        full.name = okno_domain::catalogue::Text {
+            ru: "«Кавычки» \"двойные\" 'и' \\ <b>".into(),
+            en: String::new(),
+        };
+        full.documents[0].set = InSet::WithScan;
+        full.suspensions[0].longest = Some(Term::calendar(90));
+        full.storage = Some(Storage { term: Term::calendar(45), source: full.source.clone() });
+        full.source.act.clear();
+        let details = &mut full.details;
+        details.in_force_from = Some(jiff::civil::date(2027, 4, 1));
+        (details.registry_ids, details.offices) = (vec!["100".into(), "200".into()], vec!["north".into()]);
+        details.department = "Учебный отдел".into();
+        let digits = |count| "0".repeat(count);
+        details.fee.as_mut().unwrap().payee = Some(FeePayee {
+            name: "Учебная казна".into(),
+            inn: "0000000018".into(),
+            kpp: digits(9),
+            account: digits(20),
+            bank: "Учебный банк".into(),
+            bik: digits(9),
+            bank_account: digits(20),
+            kbk: digits(20),
+            oktmo: digits(8),
+        });
+        let mut two_lines = Form::parse(r#"{"fields": [{"name": "area", "label": "Площадь"}]}"#).unwrap();
+        two_lines.fields[0].hint = "Первая строка\nвторая".into();
+
+        let form_of = |service: &Service| Form::parse(&form_json(&load, service)).unwrap();
+        let shipped = load.services.iter().map(|service| (Service::clone(service), form_of(service)));
+        for (mut service, form) in shipped.chain([(full, two_lines)]) {
+            service.details.edition = 0;
+            let authority = catalogue.authority(&service.authority);
+            let text = export(&service, &catalogue, &form).unwrap();
+            let read = files::read(&[SourceFile::new("exported.toml", &text)], &catalogue);
+            let read = read.unwrap_or_else(|problems| panic!("{problems:?}{text}"));
+            let mut expected = Load::default();
+            expected.add_service(service, &form);
+            expected.authorities.extend(authority.cloned().map(std::sync::Arc::new));
+            assert_eq!(read, expected, "{text}");
+        }
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     wire::required,
 };
 use okno_domain::{
-    catalogue::{Catalogue, Command, ENTITY_ID, Reply, SourceFile, check, export, files, region_day},
+    catalogue::{Catalogue, Command, ENTITY_ID, Reply, SourceFile, check, files, region_day},
     entity::{EntityRef, Kind, Refusal},
     level,
     refusal::{CATALOGUE_EMPTY_LOAD, refuse},
@@ -142,9 +142,7 @@ pub(super) async fn export_service(
     let today = backend.catalogue_day();
     service.details.in_force_from = service.details.in_force_from.filter(|from| *from > today);
     let form = backend.service_form(&service)?;
-    let text = export::write(&service, catalogue.authority(&service.authority), &form).map_err(|error| {
-        Failure::Internal { detail: format!("the form cannot be written as TOML: {error}") }
-    })?;
+    let text = super::convert::export(&service, &catalogue, &form)?;
     let file = v1::CatalogueFile { path: format!("services/{}.toml", service.code), text };
     Ok(v1::ExportServiceResponse { meta, file: Some(file) })
 }

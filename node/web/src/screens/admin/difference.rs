@@ -2,69 +2,32 @@
 //! comparison.
 
 use crate::ui::Language;
+use okno_client::catalogue::description::{Property, SERVICE};
 
 pub use okno_client::catalogue::{
     Line, Record, compare, of_authority, of_calendar, of_definition, of_file, records,
 };
 
+fn label(properties: &[Property], key: &str) -> Option<&'static str> {
+    properties.iter().find_map(|one| if one.key == key { Some(one.label) } else { label(one.members(), key) })
+}
+
 /// Returns the label of a catalogue key, e.g. `execution.days` → `срок исполнения › дней`.
 pub fn key_label(l: Language, key: &str) -> String {
     let word = |part: &str| match (l, part) {
         (Language::English, _) => None,
-        (_, "name") => Some("название"),
-        (_, "ru") => Some("по-русски"),
-        (_, "en") => Some("по-английски"),
         (_, "short") => Some("кратко"),
-        (_, "authority") => Some("ведомство"),
-        (_, "group") => Some("буква талонов"),
-        (_, "active") => Some("приём открыт"),
-        (_, "execution") => Some("срок исполнения"),
-        (_, "days") => Some("дней"),
-        (_, "kind") => Some("какие дни"),
-        (_, "delivery") => Some("доставка"),
-        (_, "storage") => Some("хранение результата"),
-        (_, "receivers") => Some("кому"),
-        (_, "representative") => Some("через представителя"),
-        (_, "documents") => Some("документы"),
-        (_, "documents_source") => Some("основание списка документов"),
-        (_, "need") => Some("нужен ли"),
-        (_, "form") if key.starts_with("documents.") => Some("в каком виде"),
-        (_, "form") => Some("заявление"),
+        (_, "form") if key.starts_with("form") => Some("заявление"),
         (_, "fields") => Some("поля"),
         (_, "label") => Some("подпись"),
         (_, "type") => Some("вид"),
         (_, "required") => Some("обязательное"),
         (_, "choices") => Some("варианты"),
-        (_, "short_name") => Some("краткое название"),
-        (_, "parent") => Some("основная услуга"),
-        (_, "synonyms") => Some("синонимы"),
-        (_, "situations") => Some("жизненные ситуации"),
-        (_, "registry_ids") => Some("номера в реестре"),
-        (_, "offices") => Some("офисы"),
-        (_, "department") => Some("подразделение"),
-        (_, "route") => Some("маршрут"),
-        (_, "roles") => Some("роли"),
-        (_, "returned") => Some("возвращается"),
-        (_, "fee") => Some("пошлина"),
-        (_, "kopecks") => Some("копеек"),
-        (_, "exemptions") => Some("льготы"),
-        (_, "payee") => Some("реквизиты"),
-        (_, "acceptance_grounds") => Some("основания отказа в приёме"),
-        (_, "refusal_grounds") => Some("основания отказа"),
-        (_, "transfer") => Some("срок передачи"),
-        (_, "suspensions") => Some("приостановления"),
-        (_, "longest") => Some("не дольше"),
-        (_, "source") => Some("основание"),
-        (_, "act") => Some("акт"),
-        (_, "clause") => Some("пункт"),
-        (_, "checked") => Some("проверено"),
-        (_, "against") => Some("по чему проверено"),
-        (_, "verified") => Some("подтверждено"),
         (_, "holidays") => Some("праздники"),
         (_, "moved") => Some("переносы"),
         (_, "to") => Some("на"),
         (_, "provisional") => Some("предварительно"),
-        _ => None,
+        _ => label(SERVICE, part),
     };
     key.split('.').map(|part| word(part).unwrap_or(part)).collect::<Vec<_>>().join(" › ")
 }

@@ -3,7 +3,7 @@
 
 use super::{
     CASE_ROLES,
-    applicant::{self, Field as Own, Label},
+    applicant::{self, Field as Own},
     case,
     catalogue::Catalogue,
     recipient,
@@ -155,7 +155,7 @@ async fn save(
     let l = signed.l;
     let typed = |name: &str| form.get(name).cloned();
     let case = case(&signed, &id).await?;
-    let today = crate::ui::time::today(signed.offset(&case.office));
+    let today = crate::ui::time::today(signed.office()?.utc_offset_minutes);
     let mut applicants = case.applicants;
     for (number, party) in applicants.iter_mut().enumerate() {
         let path = format!("applicants[{number}]");

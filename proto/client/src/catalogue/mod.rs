@@ -1,6 +1,11 @@
 //! Computes what loading catalogue files would change. Records from the files and from the cluster are
 //! converted to the file format (ops/catalogue/README.md) and compared key by key.
 
+pub mod description;
+mod export;
+
+pub use export::export;
+
 use okno_proto::v1;
 use std::collections::BTreeMap;
 use toml::{Table, Value};
@@ -128,17 +133,6 @@ fn string_value(text: &str) -> Value {
     Value::String(text.to_owned())
 }
 
-fn text(text: Option<&v1::Text>) -> Value {
-    text.map_or(string_value(""), |text| {
-        table([("ru", string_value(&text.ru)), ("en", string_value(&text.en))])
-    })
-}
-
-/// Converts a protobuf enum name to its spelling in files: `DOCUMENT_NEED_WHEN_APPLIES` → `when_applies`.
-fn enum_value(name: &str, prefix: &str) -> Value {
-    string_value(&name.trim_start_matches(prefix).to_lowercase())
-}
-
 fn source(source: Option<&v1::Source>) -> Value {
     source.map_or(string_value(""), |source| {
         table([
@@ -151,56 +145,6 @@ fn source(source: Option<&v1::Source>) -> Value {
     })
 }
 
-fn term(term: Option<&v1::Term>, of: Option<&v1::Source>) -> Value {
-    term.map_or(string_value(""), |term| {
-        let kind = enum_value(term.kind().as_str_name(), "DAY_KIND_");
-        table([("days", Value::Integer(term.days.into())), ("kind", kind), ("source", source(of))])
-    })
-}
-
-fn strings(items: &[String]) -> Value {
-    Value::Array(items.iter().map(|item| string_value(item)).collect())
-}
-
-fn number(number: impl ToString) -> Value {
-    Value::String(number.to_string())
-}
-
-fn grounds(grounds: &[v1::Ground]) -> Value {
-    let ground =
-        |one: &v1::Ground| table([("code", string_value(&one.code)), ("name", text(one.name.as_ref()))]);
-    Value::Array(grounds.iter().map(ground).collect())
-}
-
-fn fee(fee: &v1::Fee) -> Value {
-    let exemptions = fee.exemptions.iter().map(|one| {
-        table([
-            ("code", string_value(&one.code)),
-            ("name", text(one.name.as_ref())),
-            ("kopecks", number(one.kopecks)),
-        ])
-    });
-    let payee = fee.payee.clone().unwrap_or_default();
-    let payee = [
-        ("name", payee.name),
-        ("inn", payee.inn),
-        ("kpp", payee.kpp),
-        ("account", payee.account),
-        ("bank", payee.bank),
-        ("bik", payee.bik),
-        ("bank_account", payee.bank_account),
-        ("kbk", payee.kbk),
-        ("oktmo", payee.oktmo),
-    ];
-    table([
-        ("name", text(fee.name.as_ref())),
-        ("kopecks", number(fee.kopecks)),
-        ("legal_entity_kopecks", fee.legal_entity_kopecks.map_or(string_value(""), number)),
-        ("exemptions", Value::Array(exemptions.collect())),
-        ("payee", table(payee.map(|(key, value)| (key, Value::String(value))))),
-    ])
-}
-
 /// Flattens a service without its application form. [`of_definition`] includes the form.
 pub fn of_service(service: &v1::Service) -> Record {
     of_definition(service, "")
@@ -208,76 +152,21 @@ pub fn of_service(service: &v1::Service) -> Record {
 
 /// Flattens a service with its application form, as `GetService` returns them.
 pub fn of_definition(service: &v1::Service, form_json: &str) -> Record {
-    let roles = service.roles.iter().map(|role| {
-        let (code, name) = (string_value(&role.code), text(role.name.as_ref()));
-        table([("code", code), ("name", name), ("min", number(role.min)), ("max", number(role.max))])
-    });
-    let documents = service.documents.iter().map(|document| {
-        table([
-            ("code", string_value(&document.code)),
-            ("name", text(document.name.as_ref())),
-            ("need", enum_value(document.need().as_str_name(), "DOCUMENT_NEED_")),
-            ("form", enum_value(document.presentation().as_str_name(), "DOCUMENT_PRESENTATION_")),
-            ("set", string_value(&document.set)),
-            ("returned", Value::Boolean(document.returned)),
-        ])
-    });
-    let suspensions = service.suspension_reasons.iter().map(|reason| {
-        table([
-            ("code", string_value(&reason.code)),
-            ("name", text(reason.name.as_ref())),
-            ("longest", term(reason.longest.as_ref(), None)),
-            ("source", source(reason.source.as_ref())),
-        ])
-    });
-    let receivers = service.receivers().map(|kind| enum_value(kind.as_str_name(), "RECEIVER_KIND_"));
-    let storage = service.storage.as_ref();
-    let record = table([
-        ("code", string_value(&service.code)),
-        ("name", text(service.name.as_ref())),
-        ("authority", string_value(service.authority.as_ref().map_or("", |authority| &authority.code))),
-        ("group", string_value(&service.ticket_group)),
-        ("active", Value::Boolean(service.active)),
-        ("execution", term(service.execution.as_ref(), None)),
-        ("source", source(service.source.as_ref())),
-        ("delivery", term(service.delivery.as_ref(), service.delivery_source.as_ref())),
-        ("receivers", Value::Array(receivers.collect())),
-        ("representative", Value::Boolean(service.representative)),
-        ("documents", Value::Array(documents.collect())),
-        ("documents_source", source(service.documents_source.as_ref())),
-        ("suspensions", Value::Array(suspensions.collect())),
-        ("short_name", text(service.short_name.as_ref())),
-        ("parent", string_value(&service.parent)),
-        ("synonyms", strings(&service.synonyms)),
-        ("situations", strings(&service.situations)),
-        ("registry_ids", strings(&service.registry_ids)),
-        ("offices", strings(&service.offices)),
-        ("department", string_value(&service.department)),
-        ("route", enum_value(service.route().as_str_name(), "ROUTE_")),
-        ("roles", Value::Array(roles.collect())),
-        ("fee", service.fee.as_ref().map_or(string_value(""), fee)),
-        ("acceptance_grounds", grounds(&service.acceptance_grounds)),
-        ("refusal_grounds", grounds(&service.refusal_grounds)),
-        ("transfer", term(service.transfer.as_ref(), None)),
-        ("form", serde_json::from_str(form_json).unwrap_or_else(|_| string_value(form_json))),
-        (
-            "storage",
-            term(
-                storage.and_then(|storage| storage.term.as_ref()),
-                storage.and_then(|storage| storage.source.as_ref()),
-            ),
-        ),
-    ]);
-    flat(Table::try_from(record).unwrap_or_default())
+    let mut record = written(service, description::SERVICE);
+    record.insert(
+        "form".to_owned(),
+        serde_json::from_str(form_json).unwrap_or_else(|_| string_value(form_json)),
+    );
+    of_file("service", &record)
 }
 
 pub fn of_authority(authority: &v1::Authority) -> Record {
-    let record = table([
-        ("code", string_value(&authority.code)),
-        ("name", text(authority.name.as_ref())),
-        ("short", text(authority.short_name.as_ref())),
-    ]);
-    flat(Table::try_from(record).unwrap_or_default())
+    flat(written(authority, description::AUTHORITY))
+}
+
+fn written(message: &dyn okno_proto::fields::Fields, properties: &[description::Property]) -> Table {
+    toml::from_str(&export::section(message, properties, "", ""))
+        .expect("every value is written as valid TOML")
 }
 
 pub fn of_calendar(calendar: &v1::Calendar) -> Record {
