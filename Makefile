@@ -99,7 +99,7 @@ install-tool = micromamba create --yes --quiet --prefix $(1) --override-channels
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-setup check-install
 
 help: ## list the targets
-	@awk -v groups='Run: run build env;Test: check e2e test;Before a commit: fmt lint docs test-extended' -f scripts/help.awk Makefile
+	@awk -v groups='Run: run build env;Test: check e2e test test-extended;Before a commit: fmt lint docs' -f scripts/help.awk Makefile
 
 env: ## print shell exports: the PATH for the built programs, and the variables for running cargo directly
 	@echo 'export PATH="$(BIN):$$PATH"'

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Records the default voice of hall boards into node/web/assets/voice.txt. Run it after changing the announcements in
-# actors/domain/src/queue/spoken.rs. It needs Debian's packages espeak-ng and opus-tools.
+# actors/domain/src/work/queue/spoken.rs. It needs Debian's packages espeak-ng and opus-tools.
 #
 # eSpeak NG is licensed under the GPL. Okno neither links nor ships it, and contains only its output for these words.
 set -eu

@@ -94,16 +94,6 @@ impl Work {
             Self::Message(_) | Self::Timer(_) => None,
         }
     }
-
-    /// Returns true for a response message or one of the cluster's own system operations. Such work completes
-    /// something begun earlier, so it is still admitted when new work is not.
-    pub fn is_completion(&self) -> bool {
-        match self {
-            Self::Message(message) => message.answers.is_some(),
-            Self::System(system) => system.request.is_none(),
-            Self::Call(_) | Self::Timer(_) => false,
-        }
-    }
 }
 
 /// Returns the storage key of a domain entity.

@@ -131,6 +131,7 @@ pub fn applicant() -> Applicant {
                 building: "1".into(),
                 flat: "7".into(),
             },
+            later: Default::default(),
         },
         signs: representative.name.clone(),
         representative,

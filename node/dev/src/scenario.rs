@@ -11,13 +11,14 @@ use crate::{
     ledger::Ledger,
     smev::SmevDemo,
     story::Story,
-    terminal::{Terminal, decimal, pluralize},
+    terminal::{Terminal, decimal},
     verify,
     workstation::Workstation,
     writers::Writer,
 };
 use anyhow::{Context, Result, bail};
 use okno_client::v1 as proto;
+use okno_text::counted;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use std::{
     cell::Cell,
@@ -101,7 +102,7 @@ async fn play(
     let nodes = cluster.node_ids();
     terminal.plain(&format!(
         "Okno: {} на этом компьютере, каталог {}",
-        pluralize(nodes.len(), "узел", "узла", "узлов"),
+        counted(nodes.len() as u64, ["узел", "узла", "узлов"]),
         cluster.file.directory.display()
     ));
     terminal.plain(&format!("Случайный выбор этого запуска повторит ключ --seed {seed}"));
@@ -124,7 +125,7 @@ async fn play(
     let writers = start_writers(cluster, &ledger, &service, seed, &stop, &run)?;
     terminal.step(&format!(
         "{} начали работу в соседнем центре",
-        pluralize(fixtures::WRITERS, "клиент", "клиента", "клиентов")
+        counted(fixtures::WRITERS as u64, ["клиент", "клиента", "клиентов"])
     ));
     let kiosk = cluster.client("kiosk", fixtures::STORY_KIOSK)?;
     let officer = cluster.client("operator", fixtures::STORY_OFFICER)?;
@@ -161,8 +162,8 @@ async fn play(
         ledger.first_write_after(killed).context("no write was acknowledged after the leader was killed")?;
     terminal.step(&format!(
         "Работа окончена: подтверждено {}, обслужено {}, дело {case} пройдено до конца",
-        pluralize(ledger.writes(), "шаг", "шага", "шагов"),
-        pluralize(visitors + 1, "посетитель", "посетителя", "посетителей")
+        counted(ledger.writes() as u64, ["шаг", "шага", "шагов"]),
+        counted(visitors as u64 + 1, ["посетитель", "посетителя", "посетителей"])
     ));
 
     let hall = HallDemo { terminal, kiosk: &kiosk, officer: &officer, ledger: &ledger, service: &service };
@@ -178,10 +179,10 @@ async fn play(
     let verified = verify::check(cluster, &ledger).await?;
     terminal.step(&format!(
         "Каждый узел прочитан по отдельности из своего хранилища: {}, {}, {}, {} — всё подтверждённое на месте, ничего дважды",
-        pluralize(verified.cases, "дело", "дела", "дел"),
-        pluralize(verified.documents, "документ", "документа", "документов"),
-        pluralize(verified.steps, "шаг дел", "шага дел", "шагов дел"),
-        pluralize(verified.tickets, "талон", "талона", "талонов")
+        counted(verified.cases as u64, ["дело", "дела", "дел"]),
+        counted(verified.documents as u64, ["документ", "документа", "документов"]),
+        counted(verified.steps as u64, ["шаг дел", "шага дел", "шагов дел"]),
+        counted(verified.tickets as u64, ["талон", "талона", "талонов"])
     ));
     terminal.step(&format!(
         "Цепочки хешей совпадают: запись {}, {}…",
@@ -222,15 +223,15 @@ async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto
     let loaded = admin.load_catalogue().await.context("loading the catalogue")?;
     terminal.step(&format!(
         "Каталог услуг и производственные календари загружены: {}, версия {}",
-        pluralize((loaded.changed + loaded.unchanged) as usize, "запись", "записи", "записей"),
+        counted((loaded.changed + loaded.unchanged).into(), ["запись", "записи", "записей"]),
         loaded.version
     ));
     admin.load_directory().await.context("loading the directory")?;
     terminal.step(&format!(
         "Загружен справочник: {}, {}, {}",
-        pluralize(fixtures::offices().len(), "центр", "центра", "центров"),
-        pluralize(fixtures::windows().len(), "окно", "окна", "окон"),
-        pluralize(fixtures::people().len(), "сотрудник", "сотрудника", "сотрудников")
+        counted(fixtures::offices().len() as u64, ["центр", "центра", "центров"]),
+        counted(fixtures::windows().len() as u64, ["окно", "окна", "окон"]),
+        counted(fixtures::people().len() as u64, ["сотрудник", "сотрудника", "сотрудников"])
     ));
     // The story needs a service that an authority decides for individuals, with an application form and a
     // suspension reason. It has one visitor, so the fewer parties the service wants, the better.
@@ -294,7 +295,7 @@ async fn kill_leader(
     cluster.kill(leader).await?;
     terminal.step(&format!(
         "──► Ведущий узел {leader} убит (SIGKILL); до этого подтверждено {}",
-        pluralize(before, "шаг", "шага", "шагов")
+        counted(before as u64, ["шаг", "шага", "шагов"])
     ));
     if loses_quorum {
         // Without this node there is no majority, so nothing is acknowledged before it is back.

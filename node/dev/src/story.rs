@@ -7,10 +7,11 @@ use crate::{
     fixtures,
     ledger::Ledger,
     prints,
-    terminal::{Terminal, decimal, pluralize},
+    terminal::{Terminal, decimal},
 };
 use anyhow::{Context, Result, bail};
 use okno_client::v1 as proto;
+use okno_text::counted;
 use proto::advance_case_request::Step;
 use std::time::{Duration, Instant};
 
@@ -241,7 +242,7 @@ impl Story<'_> {
         let begun = Instant::now();
         let suspend = proto::SuspendStep { reason: reason.code.clone(), term: None };
         self.officer.advance(self.ledger, case, Step::Suspend(suspend)).await.context("suspending")?;
-        let days = reason.longest.as_ref().map(|term| pluralize(term.days as usize, "день", "дня", "дней"));
+        let days = reason.longest.as_ref().map(|term| counted(term.days.into(), ["день", "дня", "дней"]));
         let days = days.map(|days| format!(", на {days}")).unwrap_or_default();
         self.terminal.step(&format!(
             "Приостановлено: {}{days}{}",

@@ -73,4 +73,11 @@ mod tests {
             assert!(read(text).is_err(), "{text}");
         }
     }
+
+    #[test]
+    fn a_fee_is_read_like_a_typed_sum() {
+        for text in ["1200 руб. 50 коп.", "1200-50"] {
+            assert_eq!(read(text).ok().map(|fee| fee.kopecks), Some(120_050), "{text}");
+        }
+    }
 }

@@ -107,8 +107,7 @@ async fn password(signed: SignedIn, Form(form): Form<Password>) -> PageResult {
 /// Shows the refusal of the request's field `path` at the form's field `name`.
 fn at_field(mut error: PageError, path: &str, name: &str) -> PageError {
     let Some(message) = error.text.strip_prefix(&format!("{path}: ")) else { return error };
-    let mut letters = message.chars();
-    let message: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
+    let message = okno_text::capitalised(message);
     error.text.clone_from(&message);
     error.with_field(name, message)
 }

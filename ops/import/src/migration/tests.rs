@@ -200,3 +200,18 @@ fn a_document_gets_one_remark_and_an_absent_identifier_is_not_called_invalid() {
     assert_eq!(remarks.len(), 2, "{remarks:?}");
     assert!(remarks[0].starts_with("Серия и номер: ") && remarks[1].contains("не хватает"), "{remarks:?}");
 }
+
+#[test]
+fn a_place_of_birth_is_imported_or_reported_as_left_out() {
+    let rows = "Номер дела;Офис;Услуга;Дата приёма;Состояние;Заявитель;Место рождения\n\
+                1;42-01;copy;02.03.2026;принято;Пробный Пётр;Примерск\n\
+                2;42-01;copy;02.03.2026;принято;ИП Пробный Пётр;Примерск\n";
+    let plan = plan(Table::Cases, rows);
+    assert!(format!("{:?}", plan.rows[0]).contains("birth_place: \"Примерск\""));
+    let remarks = plan
+        .report
+        .lines
+        .iter()
+        .map(|line| line.messages.iter().any(|one| one.ru.contains("не переносится")));
+    assert_eq!(Vec::from_iter(remarks), [false, true]);
+}

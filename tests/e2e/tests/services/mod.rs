@@ -5,6 +5,7 @@ mod calendars;
 mod first_office;
 mod main_job;
 mod migration;
+mod parties;
 mod queue;
 mod search;
 mod work;

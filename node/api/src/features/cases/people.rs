@@ -458,4 +458,50 @@ mod tests {
             "applicants[0].person.birth_date",
         );
     }
+
+    #[test]
+    fn every_field_of_the_table_is_stored_listed_and_returned() {
+        use okno_application::party::{self, Format};
+        use okno_proto::fields::Fields;
+        use v1::applicant::Kind;
+        let of = |kind| v1::Applicant { kind: Some(kind), role: String::new() };
+        let principal = Some(Box::new(applicant(&domain::Applicant::Person(Default::default()))));
+        for (kind, empty) in [
+            ("person", Kind::Person(Default::default())),
+            ("foreign_person", Kind::ForeignPerson(Default::default())),
+            ("sole_trader", Kind::SoleTrader(Default::default())),
+            ("legal_entity", Kind::LegalEntity(Default::default())),
+            ("foreign_entity_representative", Kind::ForeignEntityRepresentative(Default::default())),
+            (
+                "rep",
+                Kind::AuthorisedRepresentative(Box::new(v1::AuthorisedRepresentative {
+                    principal,
+                    ..Default::default()
+                })),
+            ),
+        ] {
+            let (mut sent, mut paths) = (of(empty), Vec::new());
+            for field in party::fields().filter(|field| field.is_of(kind)) {
+                let text = match field.format {
+                    Format::Date => "2020-01-02",
+                    _ if field.group() == "name" => "Пример",
+                    _ => "2",
+                };
+                assert!(
+                    sent.set_field(&field.path_in(kind), text),
+                    "the contract lacks {kind}.{}",
+                    field.path
+                );
+                paths.push(field.path_in(kind));
+            }
+            let stored = applicant_from("", sent.clone()).unwrap();
+            assert_eq!(applicant(&stored), sent);
+            let listed = stored.fields().into_iter().map(|(path, _)| path);
+            let mut listed: Vec<_> =
+                listed.filter(|path| path != "role" && !path.starts_with("principal.")).collect();
+            listed.sort();
+            paths.sort();
+            assert_eq!(listed, paths, "{kind}");
+        }
+    }
 }

@@ -17,6 +17,7 @@ use crate::{
     failure::Failure,
     node_backend::NodeBackend,
     platform::Platform,
+    sessions::now_ms,
 };
 use bytes::Bytes;
 use okno_cluster::api::Proposer;
@@ -43,7 +44,7 @@ use std::{
         Arc,
         atomic::{AtomicI64, AtomicU32, Ordering},
     },
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast::error::RecvError, watch};
 use tokio_util::sync::CancellationToken;
@@ -217,11 +218,6 @@ impl Drop for SessionSlot {
             sessions.remove(&self.name);
         }
     }
-}
-
-pub fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
 impl Dispatcher {

@@ -7,6 +7,7 @@ pub(crate) mod journal;
 pub(crate) mod query;
 pub(crate) mod settings;
 
+pub use crate::sessions::now_ms;
 use crate::{
     access::scope::Scope,
     failure::{Failure, Language},
@@ -15,7 +16,7 @@ use crate::{
     rpc::Routes,
 };
 use okno_infra::identity::Kind;
-pub use query::{ResolvedQuery, now_ms, visibility};
+pub use query::{ResolvedQuery, visibility};
 
 use okno_cluster::api::Proposer;
 use okno_domain::{

@@ -1,7 +1,7 @@
 //! Resolves a user's report query into one that can be computed: whose facts the caller may see, which report
 //! is meant, and which keys its filters name.
 
-use crate::{access::scope::Scope, failure::Failure};
+use crate::{access::scope::Scope, failure::Failure, sessions::now_ms};
 use okno_domain::{
     directory::{Directory, Role},
     entity::{Refusal, RefusalClass},
@@ -21,16 +21,7 @@ use okno_reports::{
     visibility::Partner,
 };
 use okno_runtime::world::World;
-use std::{
-    sync::Arc,
-    time::{SystemTime, UNIX_EPOCH},
-};
-
-pub fn now_ms() -> i64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(0))
-}
+use std::sync::Arc;
 
 /// Parses a user-typed period. "Today" is the date in the office whose local time is furthest ahead.
 pub fn period(from: &str, to: &str, directory: &Directory) -> Result<Period, Failure> {

@@ -173,7 +173,7 @@ pub(super) fn times_page(
                     button hidden disabled {}
                     (phone_field(l, choices))
                 }
-                h2 { (day_heading(l, day)) }
+                h2 { (okno_text::capitalised(&time::long_day(day, l))) }
                 section.slots { @for slot in free.slots.iter().step_by(free.slots.len().div_ceil(TIMES_MAX).max(1)) {
                     button.second name="slot" value=(slot.seconds) { (time::clock(Some(slot), office.utc_offset_minutes)) }
                 } }
@@ -215,11 +215,6 @@ fn phone_field(l: Language, choices: &Choices) -> Markup {
 fn skips_days(days: &[String]) -> bool {
     let dates: Vec<Date> = days.iter().filter_map(|day| day.parse().ok()).collect();
     dates.iter().zip(dates.iter().skip(1)).any(|(day, next)| day.tomorrow().ok() != Some(*next))
-}
-
-fn day_heading(l: Language, day: Date) -> String {
-    let text = time::long_day(day, l);
-    text.chars().take(1).flat_map(char::to_uppercase).chain(text.chars().skip(1)).collect()
 }
 
 fn weekday(l: Language, date: Date) -> String {

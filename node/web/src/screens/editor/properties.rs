@@ -1,8 +1,7 @@
 //! The properties of a service, arranged in the editor's pages. This one table drives the inputs, the
 //! difference between editions and the links from errors. A key is the property's path in `okno.v1.Service`.
 
-/// A text in Russian and English.
-pub type Label = (&'static str, &'static str);
+pub use okno_application::party::Label;
 
 /// The values of a list of options, with their labels. A value of an enum is its number in the contract.
 pub type Options = &'static [(&'static str, Label)];

@@ -41,6 +41,7 @@ fn every_applicant_kind_round_trips() {
         ("country", "Китай"),
         ("last_name", "Примеров"),
         ("poa_number", "7"),
+        ("poa_issued_on", "01.12.2026"),
         ("registration", "77"),
     ];
     let represented = [
@@ -66,7 +67,7 @@ fn a_typo_is_reported_at_its_field() {
     let errors = read(Language::Russian, &slips, TODAY).expect_err("four slips");
     assert_eq!(
         errors.keys().collect::<Vec<_>>(),
-        ["birth_date", "document", "last_name", "rep_poa_number", "snils"]
+        ["birth_date", "document", "last_name", "rep_poa_issued_on", "rep_poa_number", "snils"]
     );
     let nobody = read(Language::Russian, &fields(&[("last_name", "Образцова")]), TODAY)
         .expect_err("nothing identifies her");
@@ -170,5 +171,30 @@ fn a_minor_s_representative_is_a_parent_by_default() {
         let mut typed = fields(&[("birth_date", born), ("rep_poa_number", number)]);
         assume_parent(&mut typed, TODAY);
         assert_eq!((typed.get("rep_basis"), is_represented(&typed)), (basis, !number.is_empty()));
+    }
+}
+
+#[test]
+fn the_reception_refuses_a_power_of_attorney_that_the_hand_out_would_refuse() {
+    for (basis, issued, until, fault) in [
+        ("", "01.01.2020", "", Some(DateFault::YearEnded)),
+        ("", "21.12.2025", "", Some(DateFault::YearEnded)),
+        ("", "22.12.2025", "", None),
+        ("", "01.01.2020", "21.12.2026", Some(DateFault::Ended)),
+        ("", "01.01.2020", "22.12.2026", None),
+        ("guardian", "01.01.2020", "", None),
+    ] {
+        let typed = fields(&[
+            ("last_name", "Образцова"),
+            ("snils", "112-233-445 95"),
+            ("rep_last_name", "Примеров"),
+            ("rep_basis", basis),
+            ("rep_poa_number", "1"),
+            ("rep_poa_issued_on", issued),
+            ("rep_poa_valid_until", until),
+        ]);
+        let expected =
+            fault.map(|fault| FieldErrors::from([("rep_poa_valid_until".into(), fault.message().0.into())]));
+        assert_eq!(read(Language::Russian, &typed, TODAY).err(), expected, "{basis} {issued} {until}");
     }
 }
