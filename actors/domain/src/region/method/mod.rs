@@ -215,4 +215,23 @@ mod tests {
             assert_eq!(Method::GetCase.admits(role), role == Role::Director);
         }
     }
+
+    #[test]
+    fn methods_are_recorded_by_what_they_do() {
+        for (method, expected) in [
+            (Method::GetCase, AuditClass::Reads),
+            (Method::AdvanceCase, AuditClass::Changed),
+            (Method::CheckOffCase, AuditClass::Changed),
+            (Method::EndComplaint, AuditClass::Changed),
+            (Method::PutPerson, AuditClass::RightsChanged),
+            (Method::PutAccount, AuditClass::RightsChanged),
+            (Method::RaiseLevel, AuditClass::SettingsChanged),
+            (Method::CreateBackup, AuditClass::Exported),
+            (Method::ListBookings, AuditClass::Reads),
+            (Method::CallNext, AuditClass::Never),
+            (Method::PutDraft, AuditClass::Never),
+        ] {
+            assert_eq!(method.audit, expected, "{}", method.path);
+        }
+    }
 }
