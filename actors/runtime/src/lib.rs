@@ -17,6 +17,7 @@
 //! - `shell`: actix actors and tasks around the cores; the only module that imports actix.
 //! - `gateway`: the entry point for calls. `attempts`: its pure retry logic.
 //! - `query`: reads, with one file for each feature. `erasure`: erased records, and the redaction of the journal.
+//! - `personal`: the search, export and erasure of one person's data.
 //! - `runtime`: assembles all of the above.
 //!
 //! The cores are pure, so the simulator runs the production code in virtual time.
@@ -44,6 +45,7 @@ pub mod gateway;
 pub mod intake;
 pub mod load;
 pub mod office;
+pub mod personal;
 pub mod query;
 pub mod runtime;
 mod settings;

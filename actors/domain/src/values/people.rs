@@ -12,6 +12,7 @@ mod papers;
 mod party;
 mod search;
 
+pub use fields::{field_label, field_value};
 pub use okno_application::{party::RepresentationBasis, typed::BirthDate};
 pub use party::{PostalAddress, Sex};
 pub use search::{NameKey, NameQuery};

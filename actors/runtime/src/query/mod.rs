@@ -11,7 +11,7 @@ pub mod entries;
 pub(crate) mod feeds;
 pub(crate) mod internal_requests;
 pub(crate) mod names;
-pub(crate) mod old_numbers;
+pub mod old_numbers;
 pub(crate) mod outdated;
 pub mod privacy;
 pub(crate) mod ratings;

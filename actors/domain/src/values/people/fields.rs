@@ -1,6 +1,9 @@
 //! Flattens an applicant into named form fields, which are used to validate and describe a correction.
 
 use super::{Applicant, Contact, IdentityDocument, PersonName, PostalAddress, PowerOfAttorney, Sex};
+use okno_application::party;
+use okno_application::typed::DocumentKind;
+use okno_text::Language;
 use std::mem::discriminant;
 
 impl Applicant {
@@ -146,5 +149,29 @@ impl Form {
                 form.text(&format!("address_parts.{name}"), text);
             }
         });
+    }
+}
+
+/// Translates the value of a field that holds one of a few English words.
+pub fn field_value<'a>(path: &str, text: &'a str, russian: bool) -> &'a str {
+    match (path.trim_start_matches("principal."), text) {
+        _ if !russian => text,
+        ("identity.kind", code) => DocumentKind::of(code).map_or(code, |kind| kind.russian),
+        _ => party::by_path(path).map_or(text, |field| field.word(text)),
+    }
+}
+
+/// Returns the human-readable label of a field. Fields of the person whom a representative acts for get a
+/// distinguishing suffix.
+pub fn field_label(path: &str, russian: bool) -> String {
+    if let Some(own) = path.strip_prefix("principal.") {
+        let whose = if russian { "представляемого" } else { "of the principal" };
+        return format!("{} {whose}", field_label(own, russian));
+    }
+    let language = if russian { Language::Russian } else { Language::English };
+    match party::by_path(path) {
+        Some(field) => field.title(language),
+        None if path == "role" => language.t("роль", "role").to_owned(),
+        None => path.to_owned(),
     }
 }

@@ -75,7 +75,7 @@ async fn find_case_status(
         cases.push(v1::CaseStatus {
             case_id: case.id().to_owned(),
             status: Some(disclose_case(&backend, &context, case)?),
-            applicant: case.applicants().next().map(|first| first.display_name()).unwrap_or_default(),
+            applicant: case.caller_name(text),
             office_phone: office.map(|office| office.details.phone.clone()).unwrap_or_default(),
         });
     }

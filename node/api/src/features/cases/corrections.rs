@@ -5,10 +5,9 @@ use crate::{
     event_text::{EventText, event_text},
     failure::Language,
 };
-use okno_application::{party, typed::DocumentKind};
 use okno_domain::{
     case::{Corrected, Correction, Replaced},
-    people::Applicant,
+    people::{Applicant, field_label, field_value},
 };
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -20,8 +19,8 @@ pub fn describe(corrected: &Corrected, language: Language) -> EventText {
             if old != new {
                 let or_dash = |text: &str| if text.is_empty() { "—".to_owned() } else { text.to_owned() };
                 let change = format!("{} → {}", or_dash(&old), or_dash(&new));
-                let [old, new] = [&old, &new].map(|text| or_dash(value(&path, text, russian)));
-                lines.push(format!("{} {old} → {new}", label(&path, russian)));
+                let [old, new] = [&old, &new].map(|text| or_dash(field_value(&path, text, russian)));
+                lines.push(format!("{} {old} → {new}", field_label(&path, russian)));
                 details.insert(format!("applicants[{}].{path}", number - 1), change);
             }
         }
@@ -59,30 +58,6 @@ pub fn describe_replacement(replaced: &Replaced, language: Language) -> EventTex
         format!("the parties were changed: {before} → {after}"),
         [("before", before), ("after", after), ("reason", replaced.reason.clone())],
     )
-}
-
-/// Translates the value of a field that holds one of a few English words.
-pub(crate) fn value<'a>(path: &str, text: &'a str, russian: bool) -> &'a str {
-    match (path.trim_start_matches("principal."), text) {
-        _ if !russian => text,
-        ("identity.kind", code) => DocumentKind::of(code).map_or(code, |kind| kind.russian),
-        _ => party::by_path(path).map_or(text, |field| field.word(text)),
-    }
-}
-
-/// Returns the human-readable label of a field. Fields of the person whom a representative acts for get a
-/// distinguishing suffix.
-pub(crate) fn label(path: &str, russian: bool) -> String {
-    if let Some(own) = path.strip_prefix("principal.") {
-        let whose = if russian { "представляемого" } else { "of the principal" };
-        return format!("{} {whose}", label(own, russian));
-    }
-    let language = if russian { Language::Russian } else { Language::English };
-    match party::by_path(path) {
-        Some(field) => field.title(language),
-        None if path == "role" => language.t("роль", "role").to_owned(),
-        None => path.to_owned(),
-    }
 }
 
 #[cfg(test)]
@@ -149,7 +124,7 @@ mod tests {
             representative(Applicant::Person(Person::default())),
         ] {
             for (path, _) in one.fields() {
-                let label = label(&path, true);
+                let label = field_label(&path, true);
                 assert!(!label.contains(['.', '_']) && label != path, "{path}: {label}");
             }
         }

@@ -112,7 +112,7 @@ impl Backend {
         let (document, scan) = found
             .ok_or_else(|| Failure::Refused(refuse(SCAN_MISSING).with("document", number.to_string())))?;
         scan.expect_attestable().map_err(Failure::Refused)?;
-        let name = sheets::document_name(&self.query.world().catalogue, case, document);
+        let name = case.document_name(document, &self.query.world().catalogue);
         let files = || scan.files.iter().filter(|file| file.pages > 0);
         if files().map(|file| file.pages as usize).sum::<usize>() > PAGES_MAX {
             return Err(Failure::Refused(refuse(CASE_LIMIT).with("pages", format!("at most {PAGES_MAX}"))));

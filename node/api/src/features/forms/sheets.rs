@@ -103,18 +103,6 @@ pub fn needed(service: &catalogue::Service) -> Vec<data::RequiredDocument> {
     service.documents.iter().map(needed).collect()
 }
 
-/// Returns a document's Russian name. If the case's service does not list its kind, the officer's note is
-/// used.
-pub fn document_name(catalogue: &Catalogue, case: &Case, document: &Document) -> String {
-    match case.service(catalogue).and_then(|service| service.document(&document.kind)) {
-        Some(kind) => kind.name.ru.clone(),
-        None if !document.note.is_empty() => document.note.clone(),
-        None if document.kind == RESULT => "Результат услуги".to_owned(),
-        None if document.kind == "other" => "Иной документ".to_owned(),
-        None => document.kind.clone(),
-    }
-}
-
 /// Returns the names of the required documents that the case lacks, or lacked when its acceptance was refused.
 /// For an imported case they are unknown.
 fn missing(case: &Case, service: &catalogue::Service) -> Vec<String> {
@@ -147,7 +135,7 @@ fn refusal(reference: &str, reason: &str, grounds: Vec<String>) -> data::Outcome
 pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::Case {
     let (head, own) = (case.head(), case.service(catalogue));
     let document = |document: &Document| data::Document {
-        name: document_name(catalogue, case, document),
+        name: case.document_name(document, catalogue),
         reference: document.reference.clone(),
         form: String::from(match (document.handling, document.form == DocumentForm::Original) {
             (DocumentHandling::Shown, _) => "предъявлен и возвращён",

@@ -4,25 +4,19 @@ use super::{admit, convert, outcome, preview, row_missing};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::{Failure, Language},
-    features::cases::{
-        convert::number,
-        old_numbers::{by_old_number, by_own_number},
-    },
+    features::cases::convert::number,
     middleware::CallContext,
     node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
 };
 use okno_domain::{
-    case::{
-        Case, Command, Event, Lifecycle, Reply, State,
-        import::{OldCase, number_words},
-    },
+    case::{Case, Command, Event, Lifecycle, Reply, State, import::OldCase},
     directory::Role,
-    entity::{Entity, EntityRef, Kind, RefusalClass},
+    entity::{Entity, EntityRef, RefusalClass},
 };
 use okno_infra::identity;
 use okno_proto::v1::{self, ImportEffect};
-use okno_runtime::CaseFilter;
+use okno_runtime::{CaseFilter, query::old_numbers::ImportTarget};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -48,10 +42,6 @@ fn load(backend: &Backend, id: &str) -> Result<Option<Case>, Failure> {
     Ok(backend.query.case(id).map_err(|error| backend.storage_failure(error))?.map(|read| read.value))
 }
 
-fn has_applicant(case: &Case, old: &OldCase) -> bool {
-    case.applicants().next().is_some_and(|own| own.display_name() == old.applicant.display_name())
-}
-
 /// Returns what importing a case would do, and the entity that needs the command, if any does.
 pub(super) async fn check(
     backend: &Backend,
@@ -60,37 +50,33 @@ pub(super) async fn check(
 ) -> Result<(Option<EntityRef>, v1::ImportOutcome), Failure> {
     let language = context.language;
     backend.ensure_key().await;
-    let id =
-        backend.query.world().directory.key().map(|key| key.imported_case_id(&old.office, &old.old_number));
+    let world = backend.query.world();
     let no_key = || Failure::not_applied("NODE_BEHIND", Duration::from_secs(1), "the cluster has no key yet");
-    let this = EntityRef { kind: Kind::Case, id: id.ok_or_else(no_key)? };
+    let target = backend.query.snapshot().and_then(|snapshot| snapshot.import_target(&world.directory, old));
     let command = Command::Import(Box::new(old.clone()));
-    if let Some(case) = load(backend, &this.id)? {
-        if !case.is_same_application(old) {
-            preview(backend, context, (&this, &case), &command)?;
+    let skipped = |remark: &str| v1::ImportOutcome {
+        remarks: vec![remark.to_owned()],
+        ..outcome(ImportEffect::Unchanged)
+    };
+    let this = match target.map_err(|error| backend.storage_failure(error))?.ok_or_else(no_key)? {
+        ImportTarget::New(this) => this,
+        ImportTarget::Known(this, case) => {
+            if !case.is_same_application(old) {
+                preview(backend, context, (&this, &*case), &command)?;
+            }
+            return Ok((Some(this), unchanged(&case, old, language)));
         }
-        return Ok((Some(this), unchanged(&case, old, language)));
-    }
-    let tombstone = backend.query.snapshot().and_then(|snapshot| snapshot.tombstone(&this));
-    if tombstone.map_err(|error| backend.storage_failure(error))?.is_some() {
-        let remark = language.t(
-            "Дело уже переносилось, и его данные уничтожены",
-            "The case was imported before, and has been erased",
-        );
-        return Ok((
-            None,
-            v1::ImportOutcome { remarks: vec![remark.to_owned()], ..outcome(ImportEffect::Unchanged) },
-        ));
-    }
-    // The row may come from this cluster's own export, or name another office than it did before.
-    let namesakes = by_old_number(backend, &old.old_number)?.into_iter();
-    let twin = namesakes
-        .filter(|case| number_words(case.old_number()) == number_words(&old.old_number))
-        .chain(by_own_number(backend, &old.old_number)?.filter(|case| case.imported().is_none()))
-        .find(|case| case.is_same_application(old) && has_applicant(case, old));
-    if let Some(case) = twin {
-        return Ok((None, unchanged(&case, old, language)));
-    }
+        ImportTarget::Twin(case) => return Ok((None, unchanged(&case, old, language))),
+        ImportTarget::Erased => {
+            return Ok((
+                None,
+                skipped(language.t(
+                    "Дело уже переносилось, и его данные уничтожены",
+                    "The case was imported before, and has been erased",
+                )),
+            ));
+        }
+    };
     let mut created = outcome(ImportEffect::Created);
     for event in preview(backend, context, (&this, &Case::empty(&this.id)), &command)?.events {
         match event {
@@ -122,7 +108,7 @@ fn unchanged(case: &Case, old: &OldCase, language: Language) -> v1::ImportOutcom
         "Дело уже есть, но с другим офисом, заявителем, состоянием или сроком. Оно не изменено",
         "The case exists with another office, applicant, state or deadline. It was not changed",
     );
-    let differs = !agrees || root.office != old.office || !has_applicant(case, old);
+    let differs = !agrees || root.office != old.office || !case.has_applicant_of(old);
     v1::ImportOutcome {
         number: number(case),
         remarks: differs.then(|| remark.to_owned()).into_iter().collect(),

@@ -1,9 +1,6 @@
 //! Lists erased records, and renders their act of destruction and log extract (Roskomnadzor's order 179).
 
-use super::{
-    Also,
-    records::{Content, Record},
-};
+use super::{Also, records::record_proto};
 use crate::{
     backend::Backend, failure::Failure, features::forms::sheets::operator, middleware::CallContext,
     node_backend::NodeBackend, wire::date_opt, written,
@@ -16,7 +13,11 @@ use okno_domain::{
     time::{MINUTE_MS, local_hour_ms, plus_days},
 };
 use okno_proto::v1;
-use okno_runtime::{Snapshot, erasure::ErasedRecord};
+use okno_runtime::{
+    Snapshot,
+    erasure::ErasedRecord,
+    personal::{Content, Record},
+};
 use okno_storage::error::StorageError;
 use okno_templates::privacy::{Destroyed, Destruction};
 use std::{collections::BTreeSet, ops::Range, sync::Arc};
@@ -179,7 +180,7 @@ pub(super) async fn list(
     })?;
     let mut response = v1::ListErasuresResponse {
         meta,
-        records: records.iter().map(|record| record.to_proto(&world.catalogue)).collect(),
+        records: records.iter().map(|record| record_proto(record, &world.catalogue)).collect(),
         next_page_token: next
             .map(|next| backend.next_page(&context, filter.as_bytes(), &next.to_be_bytes()))
             .unwrap_or_default(),

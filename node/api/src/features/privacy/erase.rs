@@ -3,12 +3,7 @@
 //! A case is erased last, after its person's complaints about it, its register entries and the reception's drafts about
 //! its people. Only the case says which those are, so a call that was interrupted finds the rest when it is repeated.
 
-use super::{
-    Also,
-    find::complainant,
-    records::{Content, Record},
-    scan_deadline,
-};
+use super::{Also, records::record_proto};
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
@@ -16,91 +11,21 @@ use crate::{
     node_backend::NodeBackend,
 };
 use okno_domain::{
-    case::Case,
-    complaint::Complaint,
-    entity::{EntityRef, Kind},
-    entry::entry_id,
+    entity::EntityRef,
     erasure::{Ground, Order},
-    privacy::{self, Party, Restrictions},
+    privacy::{self, Restrictions},
     refusal::{ERASURE_UNCONFIRMED, RECORD_HELD, refuse},
     typed,
 };
 use okno_proto::v1;
-use okno_runtime::Snapshot;
-use okno_storage::error::StorageError;
-use std::{sync::Arc, time::Instant};
-
-/// Returns true if the complaint is about the case.
-pub(super) fn is_about(complaint: &Complaint, case: &Case) -> bool {
-    let linked = complaint.head().recorded.as_ref().and_then(|recorded| recorded.lodged.case.as_ref());
-    linked.is_some_and(|linked| {
-        linked.id == case.id() || (linked.number.is_some() && linked.number == case.head().public_number())
-    })
-}
-
-/// Returns the complaints of all offices that pass `filter`, or `None` if the time ran out.
-pub(super) fn complaints(
-    snapshot: &Snapshot,
-    until: Instant,
-    filter: impl Fn(&Complaint) -> bool,
-) -> Result<Option<Vec<Record>>, StorageError> {
-    let (mut found, mut after) = (Vec::new(), None);
-    while Instant::now() < until {
-        let page = snapshot.complaints_where(after.as_ref(), &filter)?;
-        found.extend(page.items.into_iter().map(|(id, complaint)| Record {
-            entity: EntityRef { kind: Kind::Complaint, id },
-            content: Content::Complaint(complaint),
-        }));
-        after = page.next;
-        if after.is_none() {
-            return Ok(Some(found));
-        }
-    }
-    Ok(None)
-}
-
-/// What the erasure of one record affects.
-#[derive(Default)]
-struct Reach {
-    /// The named record, followed by those that are erased with it.
-    records: Vec<Record>,
-    /// True if the named record is a case of several people.
-    shared: bool,
-    /// The complaints about that case which may be another person's.
-    kept: Vec<Record>,
-}
+use okno_runtime::personal::{Content, Reach, Record};
+use std::sync::Arc;
 
 impl Backend {
-    /// Returns the register entries that a case's result has created and that are not erased.
-    pub(super) fn entries_of(&self, snapshot: &Snapshot, case: &Case) -> Result<Vec<Record>, StorageError> {
-        let world = self.query.world();
-        let ids = world.catalogue.registers().map(|register| entry_id(&register.code, case.id()));
-        let mut entries = Record::load_all(snapshot, ids.map(|id| EntityRef { kind: Kind::Entry, id }))?;
-        entries.retain(|entry| entry.tombstone().is_none());
-        Ok(entries)
-    }
-
     fn erasure_of(&self, context: &CallContext, name: &str) -> Result<Reach, Failure> {
         let record = self.record_named(name)?;
-        let Content::Case(case) = &record.content else {
-            return Ok(Reach { records: vec![record], ..Reach::default() });
-        };
-        let (complaints, entries) = self.blocking_read(|| {
-            let snapshot = self.query.snapshot()?;
-            let complaints = complaints(&snapshot, scan_deadline(context), |one| is_about(one, case))?;
-            Ok((complaints, self.entries_of(&snapshot, case)?))
-        })?;
-        let complaints = complaints.ok_or_else(|| {
-            Failure::exhausted("OVERLOADED", "the case's complaints were not found in time")
-        })?;
-        let people = Party::all(case.applicants());
-        // The call does not say which of several people asks, so none of their complaints goes with the case.
-        let shared = people.len() > 1 || case.applicants().len() > 1;
-        let (own, kept): (Vec<_>, Vec<_>) = complaints.into_iter().partition(|one| {
-            let Content::Complaint(complaint) = &one.content else { return false };
-            !shared && people.iter().any(|person| person.is_named_in(complainant(complaint)))
-        });
-        Ok(Reach { records: [record].into_iter().chain(own).chain(entries).collect(), shared, kept })
+        self.personal(context, |data| data.erasure_of(record))?
+            .ok_or_else(|| Failure::exhausted("OVERLOADED", "the case's complaints were not found in time"))
     }
 }
 
@@ -113,7 +38,7 @@ pub(super) async fn preview(
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let Reach { records, shared, kept } = backend.erasure_of(&context, &message.record)?;
     let convert =
-        |all: &[Record]| -> Vec<_> { all.iter().map(|one| one.to_proto(&world.catalogue)).collect() };
+        |all: &[Record]| -> Vec<_> { all.iter().map(|one| record_proto(one, &world.catalogue)).collect() };
     Ok(v1::PreviewErasureResponse { meta, records: convert(&records), shared, kept: convert(&kept) })
 }
 
@@ -171,6 +96,6 @@ pub(super) async fn erase(
     let world = backend.query.world();
     Ok(v1::EraseRecordResponse {
         meta,
-        records: erased.iter().map(|one| one.to_proto(&world.catalogue)).collect(),
+        records: erased.iter().map(|one| record_proto(one, &world.catalogue)).collect(),
     })
 }

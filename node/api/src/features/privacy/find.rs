@@ -1,246 +1,16 @@
-//! Finds the records of one person.
-//!
-//! A number identifies the person, and their cases then give their other numbers and their name. Whatever matches
-//! only by name is marked as doubtful, because it may be a namesake's.
+//! The search for the records of one person.
 
-use super::{
-    Also,
-    erase::{complaints, is_about},
-    records::{Content, Record},
-    scan_deadline,
-};
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use super::{Also, records::record_proto};
+use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use okno_domain::{
-    case::Case,
     catalogue::Catalogue,
-    complaint::Complaint,
-    entity::{EntityRef, Kind},
-    entry::Entry,
-    people::{NameQuery, applicant_key},
-    privacy::{LINE_MAX, Party, request::RECORDS_MAX},
-    register::words::Asked,
+    privacy::LINE_MAX,
     typed::{self, name_key},
     validators::expect_len,
 };
 use okno_proto::v1;
-use okno_runtime::{CaseFilter, Snapshot};
-use okno_storage::error::StorageError;
-use std::{collections::BTreeSet, sync::Arc, time::Instant};
-
-/// The maximum number of one person's numbers, and of their names, that a search follows.
-const FORMS_MAX: usize = 12;
-
-/// A record with the person in it.
-#[derive(Debug)]
-pub(super) struct Match {
-    pub record: Record,
-    pub party: Party,
-    pub doubtful: bool,
-}
-
-impl Match {
-    pub fn to_proto(&self, catalogue: &Catalogue) -> v1::PersonRecord {
-        let party = &self.party;
-        v1::PersonRecord {
-            record: Some(self.record.to_proto(catalogue)),
-            party: party.position.into(),
-            representative: party.representative,
-            name: party.name(),
-            birth_date: party.field("birth_date").to_owned(),
-            doubtful: self.doubtful,
-            shared: matches!(&self.record.content, Content::Case(case) if party.representative || case.applicants().len() > 1),
-        }
-    }
-}
-
-pub(super) fn complainant(complaint: &Complaint) -> &str {
-    complaint.head().recorded.as_ref().map_or("", |recorded| &recorded.lodged.complainant)
-}
-
-struct Search<'a> {
-    backend: &'a Backend,
-    snapshot: Snapshot,
-    until: Instant,
-    found: Vec<Match>,
-    partial: bool,
-}
-
-impl Search<'_> {
-    fn has_room(&mut self) -> bool {
-        self.partial |= self.found.len() >= RECORDS_MAX || Instant::now() >= self.until;
-        !self.partial
-    }
-
-    fn add(&mut self, record: Record, party: Party, doubtful: bool) {
-        if self.found.iter().all(|known| known.record.entity != record.entity) && self.has_room() {
-            self.found.push(Match { record, party, doubtful });
-        }
-    }
-
-    /// Adds the cases of `filter` in which a party is `wanted`.
-    fn cases(
-        &mut self,
-        filter: &CaseFilter,
-        doubtful: bool,
-        wanted: impl Fn(&Party) -> bool,
-    ) -> Result<(), StorageError> {
-        let mut after = None;
-        while self.has_room() {
-            let page = self.snapshot.list_cases(filter, after.as_ref(), RECORDS_MAX)?;
-            for case in page.cases.into_iter().map(|read| read.value) {
-                let mut parties = Party::all(case.applicants());
-                // Someone who applies for themselves and for a child is first of all an applicant.
-                parties.sort_by_key(|party| party.representative);
-                if let Some(party) = parties.into_iter().find(&wanted) {
-                    let entity = EntityRef { kind: Kind::Case, id: case.id().to_owned() };
-                    self.add(Record { entity, content: Content::Case(Box::new(case)) }, party, doubtful);
-                }
-            }
-            after = page.next;
-            if after.is_none() {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Adds the cases that have one of `numbers`, and returns these together with the person's other numbers.
-    fn by_numbers(&mut self, mut numbers: Vec<String>) -> Result<Vec<String>, StorageError> {
-        let mut at = 0;
-        while let Some(number) = numbers.get(at).filter(|_| at < FORMS_MAX).cloned() {
-            // A mistyped document number in one case must not lead to the person who really has it.
-            let first = self.found.first().map(|first| first.party.clone()).unwrap_or_default();
-            if let Some(key) = applicant_key(&number) {
-                let wanted = |party: &Party| party.has_identifier(&number) && !party.differs_from(&first);
-                self.cases(&CaseFilter::Applicant(key), false, wanted)?;
-            }
-            for more in self.found.iter().flat_map(|one| one.party.identifiers()) {
-                if numbers.iter().all(|known| name_key(known) != name_key(&more)) {
-                    numbers.push(more);
-                }
-            }
-            at += 1;
-        }
-        // A СНИЛС and a passport's number can be mistyped into someone else's, so another name raises a doubt.
-        let first = self.found.first().map(|first| first.party.clone()).unwrap_or_default();
-        let given = |party: &Party| name_key(party.field("name.first_name"));
-        self.found.iter_mut().for_each(|one| one.doubtful = given(&one.party) != given(&first));
-        numbers.truncate(FORMS_MAX);
-        Ok(numbers)
-    }
-
-    fn by_name(&mut self, person: &Party) -> Result<(), StorageError> {
-        let Some(name) = NameQuery::parse(&person.name()) else { return Ok(()) };
-        for office in self.backend.query.world().directory.offices() {
-            let filter = CaseFilter::Name { office: office.code.clone(), name: name.clone() };
-            self.cases(&filter, true, |party| {
-                person.is_named_in(&party.name()) && !party.differs_from(person)
-            })?;
-        }
-        Ok(())
-    }
-
-    /// Adds the complaints that one of `names` has lodged. One about the person's own case is theirs for sure.
-    fn complaints(&mut self, names: &[Party]) -> Result<(), StorageError> {
-        let is_named = |one: &Complaint| names.iter().any(|person| person.is_named_in(complainant(one)));
-        let found = complaints(&self.snapshot, self.until, is_named)?;
-        self.partial |= found.is_none();
-        for record in found.into_iter().flatten() {
-            let Content::Complaint(complaint) = &record.content else { continue };
-            let sure = self.own_cases().any(|(case, known)| !known.doubtful && is_about(complaint, case));
-            let party = Party::named(complainant(complaint));
-            self.add(record, party, !sure);
-        }
-        Ok(())
-    }
-
-    fn own_cases(&self) -> impl Iterator<Item = (&Case, &Match)> {
-        self.found.iter().filter_map(|one| match &one.record.content {
-            Content::Case(case) => Some((&**case, one)),
-            _ => None,
-        })
-    }
-
-    /// Adds the entries that the person's cases have created, and those that have one of their numbers or names.
-    fn entries(&mut self, numbers: &[String], names: &[Party]) -> Result<(), StorageError> {
-        let mut fed = Vec::new();
-        // An entry is about the first applicant.
-        for (case, known) in
-            self.own_cases().filter(|(_, one)| one.party.position == 1 && !one.party.representative)
-        {
-            let entries = self.backend.entries_of(&self.snapshot, case)?;
-            fed.extend(
-                entries.into_iter().map(|entry| (entry, Party::named(&known.party.name()), known.doubtful)),
-            );
-        }
-        fed.into_iter().for_each(|(entry, party, doubtful)| self.add(entry, party, doubtful));
-        let texts = |entry: &Entry| {
-            entry.head().content.values.iter().map(|value| value.text.clone()).collect::<Vec<_>>()
-        };
-        for register in self.backend.query.world().catalogue.registers() {
-            for key in numbers.iter().map(|number| name_key(number)) {
-                let has = |entry: &Entry| texts(entry).iter().any(|text| name_key(text) == key);
-                self.search_register(&register.code, &key, (Party::default(), false), has)?;
-            }
-            for person in names {
-                let has = |entry: &Entry| person.is_named_in(&texts(entry).join(" "));
-                self.search_register(
-                    &register.code,
-                    person.name_parts().next().unwrap_or_default(),
-                    (Party::named(&person.name()), true),
-                    has,
-                )?;
-            }
-        }
-        Ok(())
-    }
-
-    fn search_register(
-        &mut self,
-        register: &str,
-        word: &str,
-        (party, doubtful): (Party, bool),
-        wanted: impl Fn(&Entry) -> bool,
-    ) -> Result<(), StorageError> {
-        let (asked, mut after) = (Asked::parse(word), None);
-        while asked.longest().is_some() && self.has_room() {
-            let Some(page) =
-                self.snapshot.register_entries(register, &asked, after.as_ref(), RECORDS_MAX, &wanted)?
-            else {
-                break;
-            };
-            for (id, entry) in page.items {
-                let record = Record {
-                    entity: EntityRef { kind: Kind::Entry, id },
-                    content: Content::Entry(Box::new(entry)),
-                };
-                self.add(record, party.clone(), doubtful);
-            }
-            after = page.next;
-            if after.is_none() {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    fn run(&mut self, text: &str) -> Result<(), StorageError> {
-        let (numbers, names) = if text.contains(char::is_numeric) {
-            let typed = [typed::applicant_number(text)].into_iter().chain(typed::applicant_numbers(text));
-            let numbers = self.by_numbers(typed.collect::<BTreeSet<_>>().into_iter().collect())?;
-            let mut seen = BTreeSet::new();
-            let sure =
-                self.found.iter().filter(|one| !one.doubtful && seen.insert(name_key(&one.party.name())));
-            (numbers, sure.map(|one| one.party.clone()).take(FORMS_MAX).collect())
-        } else {
-            (Vec::new(), vec![Party::named(text)])
-        };
-        // The sure matches come first, so that namesakes cannot use up the room.
-        self.complaints(&names)?;
-        self.entries(&numbers, &names)?;
-        names.iter().try_for_each(|person| self.by_name(person))
-    }
-}
+use okno_runtime::personal::{Content, Match};
+use std::sync::Arc;
 
 pub(super) async fn find(
     backend: Arc<NodeBackend>,
@@ -256,12 +26,21 @@ pub(super) async fn find(
     }
     context.audit.note_search(backend.search_hashes(&text));
     backend.record_read(&context, "find person=*")?;
-    let (meta, world, until) = (backend.read_meta(), backend.query.world(), scan_deadline(&context));
-    backend.blocking_read(|| {
-        let snapshot = backend.query.snapshot()?;
-        let mut search = Search { backend: &backend, snapshot, until, found: Vec::new(), partial: false };
-        search.run(&text)?;
-        let records = search.found.iter().map(|one| one.to_proto(&world.catalogue)).collect();
-        Ok(v1::FindPersonRecordsResponse { meta, records, partial: search.partial })
-    })
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let found = backend.personal(&context, |data| data.find(&text))?;
+    let records = found.records.iter().map(|one| match_proto(one, &world.catalogue)).collect();
+    Ok(v1::FindPersonRecordsResponse { meta, records, partial: found.partial })
+}
+
+pub(super) fn match_proto(one: &Match, catalogue: &Catalogue) -> v1::PersonRecord {
+    let party = &one.party;
+    v1::PersonRecord {
+        record: Some(record_proto(&one.record, catalogue)),
+        party: party.position.into(),
+        representative: party.representative,
+        name: party.name(),
+        birth_date: party.field("birth_date").to_owned(),
+        doubtful: one.doubtful,
+        shared: matches!(&one.record.content, Content::Case(case) if party.representative || case.applicants().len() > 1),
+    }
 }

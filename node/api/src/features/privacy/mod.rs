@@ -15,6 +15,8 @@ use crate::{backend::Backend, failure::Failure, middleware::CallContext, rpc::Ro
 use okno_domain::{directory::Role, entity::RefusalClass, level, privacy, refusal::ACCESS_DENIED};
 use okno_infra::identity::Kind;
 use okno_proto::v1;
+use okno_runtime::personal::Personal;
+use okno_storage::error::StorageError;
 use std::time::Instant;
 
 /// The default and maximum page size of the lists of holds and requests.
@@ -81,4 +83,22 @@ impl Backend {
 fn scan_deadline(context: &CallContext) -> Instant {
     let now = Instant::now();
     now + context.deadline.saturating_duration_since(now) / 2
+}
+
+impl Backend {
+    /// Runs a query about personal data, whose scans end in time for the call's deadline.
+    fn personal<T>(
+        &self,
+        context: &CallContext,
+        query: impl FnOnce(Personal<'_>) -> Result<T, StorageError>,
+    ) -> Result<T, Failure> {
+        let until = scan_deadline(context);
+        self.blocking_read(|| {
+            query(Personal {
+                snapshot: &self.query.snapshot()?,
+                world: &self.query.world(),
+                in_time: &|| Instant::now() < until,
+            })
+        })
+    }
 }

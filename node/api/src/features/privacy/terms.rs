@@ -1,10 +1,6 @@
 //! Retention terms with their preview, and the settings.
 
-use super::{
-    Also,
-    records::{Record, scope_name},
-    scan_deadline,
-};
+use super::{Also, records::record_proto, scan_deadline};
 use crate::{
     backend::WriteRequest,
     failure::{Failure, Language},
@@ -21,7 +17,10 @@ use okno_domain::{
     typed,
 };
 use okno_proto::v1;
-use okno_runtime::query::privacy::RetentionScan;
+use okno_runtime::{
+    personal::{Record, scope_name},
+    query::privacy::RetentionScan,
+};
 use std::{sync::Arc, time::Instant};
 
 /// How far ahead a preview looks.
@@ -122,7 +121,7 @@ impl NodeBackend {
                 }
             }
             let examples = Record::load_all(&self.query.snapshot()?, examples)?;
-            found.examples = examples.iter().map(|record| record.to_proto(&world.catalogue)).collect();
+            found.examples = examples.iter().map(|record| record_proto(record, &world.catalogue)).collect();
             Ok(())
         })?;
         found.needs_confirmation = found.short || found.partial || found.due_now > 0;

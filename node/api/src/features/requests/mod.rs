@@ -11,7 +11,6 @@ pub(crate) mod payment;
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::{Failure, Language},
-    features::forms::sheets,
     lookup::{body_expired, case_ref},
     middleware::CallContext,
     rpc::Routes,
@@ -166,7 +165,7 @@ async fn propose(
     let documents: Vec<_> = scanned
         .map(|one| v1::DataChoice {
             value: one.number.to_string(),
-            label: sheets::document_name(&world.catalogue, case, one),
+            label: case.document_name(one, &world.catalogue),
         })
         .collect();
     let is_open_or_answered = |one: &&Exchange| match &one.state {

@@ -171,7 +171,7 @@ impl NamedCase<'_> {
     pub fn title(&self, subject: Subject, language: Language) -> String {
         let document = |number| {
             let found = self.case.documents().find(|document| document.number == number);
-            found.map(|document| sheets::document_name(self.catalogue, self.case, document))
+            found.map(|document| self.case.document_name(document, self.catalogue))
         };
         let ((russian, english), about) = match subject {
             Subject::Decision(number) => {
@@ -275,7 +275,7 @@ impl NamedCase<'_> {
         text.line("Кто решил", &format!("{} ({})", act.officer, record.stamp.by.id));
         text.line("Когда", &act.at);
         for document in self.case.documents().filter(|document| document.added_ms <= record.stamp.at_ms) {
-            let name = sheets::document_name(self.catalogue, self.case, document);
+            let name = self.case.document_name(document, self.catalogue);
             text.line(&format!("Документ № {}", document.number), &format!("{name} {}", document.reference));
             // Files that were attached before the step can no longer change.
             let scan = self.case.scan(document.number).filter(|scan| scan.after_step < record.number);

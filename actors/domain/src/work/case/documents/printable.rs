@@ -4,7 +4,7 @@
 //! refused print leaves no file behind.
 
 use crate::{
-    case::{Case, FeeStatus, State, Step, StepKind},
+    case::{Case, Document, FeeStatus, State, Step, StepKind},
     catalogue::Catalogue,
     directory::{Directory, Role},
     entity::Refusal,
@@ -99,5 +99,19 @@ impl Case {
             Step::ReceiveResult { .. } => "",
             _ => latest,
         })
+    }
+}
+
+impl Case {
+    /// Returns a document's Russian name. If the case's service does not list its kind, the officer's note is
+    /// used.
+    pub fn document_name(&self, document: &Document, catalogue: &Catalogue) -> String {
+        match self.service(catalogue).and_then(|service| service.document(&document.kind)) {
+            Some(kind) => kind.name.ru.clone(),
+            None if !document.note.is_empty() => document.note.clone(),
+            None if document.kind == "result" => "Результат услуги".to_owned(),
+            None if document.kind == "other" => "Иной документ".to_owned(),
+            None => document.kind.clone(),
+        }
     }
 }

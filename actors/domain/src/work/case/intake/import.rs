@@ -304,6 +304,11 @@ impl Case {
             && self.root.due.as_ref().is_some_and(|due| due.accepted_on == old.accepted_on)
     }
 
+    /// Returns true if `old` names this case's first applicant.
+    pub fn has_applicant_of(&self, old: &OldCase) -> bool {
+        self.applicants().next().is_some_and(|own| own.display_name() == old.applicant.display_name())
+    }
+
     /// Decides an import. The reply is [`Reply::Opened`] for a new case, and [`Reply::None`] for a known one.
     pub(crate) fn import(&self, old: &OldCase, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         if self.is_same_application(old) {

@@ -1,0 +1,71 @@
+//! What the erasure of a record reaches.
+
+use super::{
+    Personal,
+    record::{Content, Record, complainant, is_about},
+};
+use okno_domain::{
+    case::Case,
+    complaint::Complaint,
+    entity::{EntityRef, Kind},
+    entry::entry_id,
+    privacy::Party,
+};
+use okno_storage::error::StorageError;
+
+/// What the erasure of one record affects.
+#[derive(Default)]
+pub struct Reach {
+    /// The named record, followed by those that are erased with it.
+    pub records: Vec<Record>,
+    /// True if the named record is a case of several people.
+    pub shared: bool,
+    /// The complaints about that case which may be another person's.
+    pub kept: Vec<Record>,
+}
+
+impl Personal<'_> {
+    /// Returns the complaints of all offices that pass `filter`, or `None` if the time ran out.
+    pub(super) fn complaints(
+        self,
+        filter: impl Fn(&Complaint) -> bool,
+    ) -> Result<Option<Vec<Record>>, StorageError> {
+        let (mut found, mut after) = (Vec::new(), None);
+        while (self.in_time)() {
+            let page = self.snapshot.complaints_where(after.as_ref(), &filter)?;
+            found.extend(page.items.into_iter().map(|(id, complaint)| Record {
+                entity: EntityRef { kind: Kind::Complaint, id },
+                content: Content::Complaint(complaint),
+            }));
+            after = page.next;
+            if after.is_none() {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the register entries that a case's result has created and that are not erased.
+    pub(super) fn entries_of(self, case: &Case) -> Result<Vec<Record>, StorageError> {
+        let ids = self.world.catalogue.registers().map(|register| entry_id(&register.code, case.id()));
+        let mut entries = Record::load_all(self.snapshot, ids.map(|id| EntityRef { kind: Kind::Entry, id }))?;
+        entries.retain(|entry| entry.tombstone().is_none());
+        Ok(entries)
+    }
+
+    /// Returns what erasing `record` affects, or `None` if the time ran out.
+    pub fn erasure_of(self, record: Record) -> Result<Option<Reach>, StorageError> {
+        let Content::Case(case) = &record.content else {
+            return Ok(Some(Reach { records: vec![record], ..Reach::default() }));
+        };
+        let Some(complaints) = self.complaints(|one| is_about(one, case))? else { return Ok(None) };
+        let (people, entries) = (Party::all(case.applicants()), self.entries_of(case)?);
+        // The call does not say which of several people asks, so none of their complaints goes with the case.
+        let shared = people.len() > 1 || case.applicants().len() > 1;
+        let (own, kept): (Vec<_>, Vec<_>) = complaints.into_iter().partition(|one| {
+            let Content::Complaint(complaint) = &one.content else { return false };
+            !shared && people.iter().any(|person| person.is_named_in(complainant(complaint)))
+        });
+        Ok(Some(Reach { records: [record].into_iter().chain(own).chain(entries).collect(), shared, kept }))
+    }
+}
