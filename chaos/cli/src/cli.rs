@@ -18,6 +18,8 @@ pub struct Cli {
 pub enum Command {
     /// Simulate whole clusters of production code in virtual time, one run per seed
     Sim(SimArgs),
+    /// Run generated histories of cases, paper, privacy and offline work, and check that features are right together
+    Histories(HistoryArgs),
     /// Inject faults into real processes: run one drill, several, or all
     Drill(DrillArgs),
     /// Run guarded drills against a running cluster: lose a node, or rehearse a restore or a promotion
@@ -213,4 +215,26 @@ fn duration(text: &str) -> Result<Duration, String> {
 fn minutes(text: &str) -> Result<Duration, String> {
     let time = duration(text)?;
     if time > Duration::from_secs(300) { Err("expected at most 5m".to_owned()) } else { Ok(time) }
+}
+
+#[derive(Debug, Args)]
+pub struct HistoryArgs {
+    /// Run exactly this seed, and print its script
+    #[arg(long, conflicts_with_all = ["seeds", "from"])]
+    pub seed: Option<u64>,
+    /// Run a script, as a failure or --seed prints it
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "seeds", "from"])]
+    pub script: Option<PathBuf>,
+    /// Number of seeds to run; from 1000 on, a gap in the coverage is a failure
+    #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
+    pub seeds: u64,
+    /// The first seed (default: derived from the current time)
+    #[arg(long, value_parser = clap::value_parser!(u64).range(..u64::MAX / 2))]
+    pub from: Option<u64>,
+    /// Number of threads (default: one per core)
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub threads: Option<u16>,
+    /// Number of seeds to shrink and print for each violated clause
+    #[arg(long, default_value_t = 1)]
+    pub examples: usize,
 }

@@ -2,6 +2,7 @@
 
 mod cli;
 mod drill;
+mod histories;
 mod live;
 mod mutants;
 mod output;
@@ -25,6 +26,7 @@ pub fn run() -> ExitCode {
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).init();
     let ended = match &Cli::parse().command {
         Command::Sim(args) => sim::run(args),
+        Command::Histories(args) => histories::run(args),
         Command::Drill(args) => drill::run(args),
         Command::Live(args) => live::run(args),
         Command::Mutants(args) => mutants::run(args),

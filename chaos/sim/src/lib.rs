@@ -19,6 +19,7 @@ pub mod core;
 pub mod faults;
 pub mod files;
 pub mod finish;
+pub mod histories;
 pub mod history_check;
 pub mod image;
 pub mod members;

@@ -1,0 +1,56 @@
+//! Runs many seeds, and reports what they failed to cover.
+
+use super::{Violation, commands, generate, verbs::Feature};
+use parking_lot::Mutex;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+/// The features that cannot meet on one case.
+const APART: [(Feature, Feature); 1] = [
+    // Only a draft is in the inbox, and a case is imported after its acceptance.
+    (Feature::Inbox, Feature::Import),
+];
+
+#[derive(Debug, Default)]
+pub struct Campaign {
+    pub actions: usize,
+    /// The violations of each clause, by seed.
+    pub failures: BTreeMap<&'static str, BTreeMap<u64, Violation>>,
+    commands: BTreeSet<&'static str>,
+    pairs: BTreeSet<(Feature, Feature)>,
+}
+
+impl Campaign {
+    pub fn run(seeds: Range<u64>, threads: usize) -> Self {
+        let (seeds, all) = (Mutex::new(seeds), Mutex::new(Self::default()));
+        let work = || {
+            for seed in std::iter::from_fn(|| seeds.lock().next()) {
+                let (outcome, mut all) = (generate(seed), all.lock());
+                all.actions += outcome.script.actions.len();
+                all.commands.extend(outcome.commands);
+                all.pairs.extend(outcome.pairs);
+                for violation in outcome.violations {
+                    all.failures.entry(violation.clause).or_default().insert(seed, violation);
+                }
+            }
+        };
+        std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+        all.into_inner()
+    }
+
+    /// Returns the numbers of the kinds of command that succeeded, and of the pairs of features that met.
+    pub fn coverage(&self) -> (usize, usize) {
+        (self.commands.len(), self.pairs.len())
+    }
+
+    /// Describes the commands that never succeeded, and the features that can meet but never did.
+    pub fn gaps(&self) -> Vec<String> {
+        let commands = commands::generated().filter(|name| !self.commands.contains(name));
+        let pairs =
+            Feature::pairs(Feature::ALL).filter(|pair| !self.pairs.contains(pair) && !APART.contains(pair));
+        let pairs = pairs.map(|(one, other)| format!("{one:?} never met {other:?}"));
+        commands.map(|name| format!("{name} never succeeded")).chain(pairs).collect()
+    }
+}

@@ -1,0 +1,69 @@
+//! The invariants of the histories. They compare what people did with what they and others then get, and never ask the
+//! product's own rules what is right.
+
+mod cases;
+mod privacy;
+mod reports;
+
+pub use cases::{View, decision_of};
+pub use reports::Reports;
+
+use super::world::World;
+use std::fmt;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Invariant {
+    /// Nothing that is produced for one person holds another's data, or depends on another's choices.
+    Identity,
+    /// The search finds every record that names a person.
+    Found,
+    /// An export shows or counts every text of the person's cases.
+    Exported,
+    /// Erased data is gone for good, while other people's data and held data stay.
+    Erased,
+    /// Nothing of a blocked case leaves, and the case makes no progress by itself.
+    Blocked,
+    /// Notices, public entries, transfer registers and reports agree with the case.
+    Effects,
+    /// A step and its revocation leave every view as it was.
+    Revoked,
+    /// An imported copy of a case behaves like the original.
+    Twin,
+    /// An offline act is applied or has a task, and so has one that contradicts the cluster.
+    Offline,
+    /// Staff can end every case, and none is due before its predecessor.
+    NoDeadEnd,
+    /// A slot has no more visitors than the office has windows.
+    Slots,
+    /// No entity panics, and messages, timers and syncs come to an end.
+    Sound,
+}
+
+#[derive(Debug, Clone)]
+pub struct Violation {
+    pub invariant: Invariant,
+    /// What is wrong. Shrinking preserves it.
+    pub clause: &'static str,
+    pub detail: String,
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}: {}: {}", self.invariant, self.clause, self.detail)
+    }
+}
+
+impl World {
+    /// Records a violation unless the invariant `holds`.
+    pub fn expect(
+        &mut self,
+        holds: bool,
+        invariant: Invariant,
+        clause: &'static str,
+        detail: &dyn fmt::Debug,
+    ) {
+        if !holds && self.outcome.violations.iter().all(|known| known.clause != clause) {
+            self.outcome.violations.push(Violation { invariant, clause, detail: format!("{detail:?}") });
+        }
+    }
+}

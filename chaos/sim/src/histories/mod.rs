@@ -1,0 +1,69 @@
+//! Generated histories of the whole domain, which test that features are right together.
+//!
+//! A seed enables a few features and applies random actions to three cases. The actions run through production's cells,
+//! encodings, queries, report extraction and office server, without threads or Raft. After each one, the invariants are
+//! judged by what receivers get. A failure shrinks to a [`Script`].
+
+mod campaign;
+mod checks;
+mod cluster;
+mod commands;
+mod region;
+mod script;
+mod verbs;
+mod world;
+
+pub use campaign::Campaign;
+pub use checks::{Invariant, Violation};
+pub use script::Script;
+
+use crate::clients::random::Random;
+use okno_storage::level::FEATURE_LEVEL;
+use script::Action;
+use std::collections::BTreeSet;
+use verbs::Feature;
+use world::World;
+
+const ACTIONS: usize = 50;
+/// The number of actions that a history tries. Most of them do not apply to the state, and leave no trace.
+const TRIES: usize = 8 * ACTIONS;
+const CASES: usize = 3;
+
+/// What one history did and found.
+#[derive(Debug, Default)]
+pub struct Outcome {
+    /// The actions that had an effect.
+    pub script: Script,
+    /// The first violation of each clause.
+    pub violations: Vec<Violation>,
+    /// The kinds of command that succeeded.
+    commands: BTreeSet<&'static str>,
+    /// The pairs of features that both succeeded on one case.
+    pairs: BTreeSet<(Feature, Feature)>,
+}
+
+/// Generates and runs the history of a seed.
+pub fn generate(seed: u64) -> Outcome {
+    let mut random = Random::new(seed, 0);
+    let level = if random.percent(75) {
+        FEATURE_LEVEL
+    } else {
+        region::RELEASED[random.index(region::RELEASED.len())]
+    };
+    let mut enabled = BTreeSet::from([Feature::Progress, Feature::Upgrade]);
+    enabled.extend((0..random.within(3, 8)).map(|_| Feature::ALL[random.index(Feature::ALL.len())]));
+    let verbs: Vec<_> = verbs::all().filter(|verb| enabled.contains(&verb.feature)).collect();
+    let weights: Vec<_> = verbs.iter().map(|verb| verb.weight).collect();
+    let (mut world, mut case) = (World::new(level), 0);
+    for _ in 0..TRIES {
+        if world.outcome.script.actions.len() == ACTIONS {
+            break;
+        }
+        if random.percent(15) {
+            case = random.index(CASES);
+        }
+        let (verb, offline) = (verbs[random.weighted(&weights)], world.cluster.is_cut && random.percent(50));
+        world.act(Action { verb, case, choice: random.index(10_000), offline, note: String::new() });
+    }
+    world.finish()
+}

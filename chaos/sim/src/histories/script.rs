@@ -1,0 +1,96 @@
+//! A history as text, and its shrinking.
+//!
+//! The first line is `level N`. Each further line is `[offline] VERB CASE CHOICE`. An action finds its targets in the
+//! state that it meets, and `CHOICE` selects among them, so any line can be deleted. `#` begins a comment.
+
+use super::{
+    CASES, Outcome,
+    region::RELEASED,
+    verbs::{self, Verb},
+    world::World,
+};
+use okno_storage::level::FEATURE_LEVEL;
+use std::{fmt, str::FromStr};
+
+#[derive(Debug, Clone)]
+pub(super) struct Action {
+    pub verb: &'static Verb,
+    pub case: usize,
+    pub choice: usize,
+    /// True if the action is taken at the office server, while its link is cut.
+    pub offline: bool,
+    /// The commands that the action gave.
+    pub note: String,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Script {
+    pub(super) level: u32,
+    pub(super) actions: Vec<Action>,
+}
+
+impl Script {
+    pub fn run(&self) -> Outcome {
+        let mut world = World::new(self.level);
+        self.actions.iter().for_each(|action| world.act(action.clone()));
+        world.finish()
+    }
+
+    /// Deletes actions for as long as the clause is still violated.
+    #[must_use]
+    pub fn shrink(&self, clause: &str) -> Self {
+        let failing = |script: Self| {
+            let outcome = script.run();
+            outcome.violations.iter().any(|one| one.clause == clause).then_some(outcome.script)
+        };
+        let mut best = self.clone();
+        for length in [16, 4, 1, 2, 1] {
+            for start in (0..best.actions.len()).step_by(length).rev() {
+                let (mut shorter, end) = (best.clone(), best.actions.len());
+                shorter.actions.drain(start.min(end)..(start + length).min(end));
+                best = failing(shorter).unwrap_or(best);
+            }
+        }
+        best
+    }
+}
+
+impl fmt::Display for Script {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "level {}", self.level)?;
+        self.actions.iter().try_for_each(|Action { verb, case, choice, offline, note }| {
+            let line = format!("{}{} {case} {choice}", if *offline { "offline " } else { "" }, verb.name);
+            if note.is_empty() { writeln!(f, "{line}") } else { writeln!(f, "{line:<30} #{note}") }
+        })
+    }
+}
+
+impl FromStr for Script {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let lines = text.trim_start_matches('\u{feff}').lines().filter_map(|line| line.split('#').next());
+        let mut lines = lines.map(str::trim).filter(|line| !line.is_empty());
+        let level = lines.next().and_then(|line| line.strip_prefix("level")?.trim().parse().ok());
+        let level = level.filter(|level| *level == FEATURE_LEVEL || RELEASED.contains(level));
+        let level = level.ok_or(format!(
+            "the first line must be `level N`, with {FEATURE_LEVEL} or one of {RELEASED:?}"
+        ))?;
+        let action = |line: &str| {
+            let mut words = line.split_whitespace().peekable();
+            let (offline, name) = (words.next_if_eq(&"offline").is_some(), words.next()?);
+            let verb = verbs::all().find(|verb| verb.name == name)?;
+            let (case, choice) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+            (case < CASES && words.next().is_none()).then_some(Action {
+                verb,
+                case,
+                choice,
+                offline,
+                note: String::new(),
+            })
+        };
+        let actions = lines
+            .map(|line| action(line).ok_or_else(|| format!("`{line}` is not `[offline] VERB CASE CHOICE`")));
+        Ok(Self { level, actions: actions.collect::<Result<_, _>>()? })
+    }
+}

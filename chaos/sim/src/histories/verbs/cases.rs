@@ -1,0 +1,388 @@
+//! The work on one case.
+
+use crate::{
+    clients::fixtures::SUSPENSION,
+    histories::{
+        checks::{Invariant, decision_of},
+        cluster::IN_MEMORY,
+        region::{self, EXEMPTION, HOME, OFFICES, REGISTRY, ROUTES, Resident, principal, working},
+        world::World,
+    },
+};
+use okno_domain::{
+    case::{
+        Addressee, Case, Command, DocumentForm, FeeRecord, FormAnswers, Opening, RequestBody, State, Step,
+        StepKind,
+        amend::{Action, DocumentEdit, Length},
+        complex,
+        correspondence::{Correspondence, Means},
+        inbox::ReviewResult,
+        notices::Addresses,
+        prints::Sheet,
+        scans,
+        signatures::{Signing, Subject},
+        work,
+    },
+    catalogue::Route,
+    directory::Role,
+    entity::Principal,
+    exchange::Content,
+    file::Media,
+    ids,
+    people::Applicant,
+    time::plus_days,
+};
+use std::sync::Arc;
+
+super::verbs! {
+    offline {
+        open Progress 8, advance Progress 14, hand_out Progress 3, archive Time 2, review Inbox 4,
+        correct_party Parties 2, reorder Parties 3, replace_party Parties 3,
+        add_document Documents 2, change_document Documents 3, print Documents 2, sign Documents 1, put_answers Documents 2,
+        record_fee Fee 4, suspend Term 5, request Requests 4, ask Requests 4, give_up Requests 1,
+        choose_notices Notices 4, withdraw Cancellation 2, take_over Staff 1,
+    }
+    online {
+        apply Inbox 8, reply Progress 6, extend Term 5, revoke Revocation 10, correct_result Revocation 2,
+        join Complex 16, stop_waiting Complex 1, assign Staff 3, comment Staff 2,
+    }
+}
+
+fn open_as(w: &mut World, by: Option<Principal>) -> Option<()> {
+    w.tracked().id.is_empty().then_some(())?;
+    let (route, first, count) = (w.one_of(ROUTES)?, w.pick(3), w.one_of([1, 1, 2, 2, 3])?);
+    let people: Vec<_> = Resident::APPLICANTS.into_iter().cycle().skip(first).take(count).collect();
+    let mut applicants: Vec<_> = people.iter().map(|one| one.applicant()).collect();
+    let attorney = (w.pick(3) == 2).then_some(Resident::ATTORNEY);
+    if attorney.is_some() {
+        applicants[0] = people[0].represented();
+    }
+    let office = if w.pick(5) == 4 { OFFICES[1] } else { HOME };
+    let mut opening = Opening::new(office, route.name(), applicants);
+    opening.details.note = w.text();
+    let by = by.unwrap_or_else(|| w.head_of(office));
+    let (id, is_old) = (ids::case_id(&by, w.cluster.request_id()), !w.is_latest());
+    w.send::<Case>(&by, &id, opening.into())?;
+    let tracked = w.tracked();
+    (tracked.id, tracked.is_old, tracked.people) = (id, is_old, people.into_iter().chain(attorney).collect());
+    Some(())
+}
+
+fn open(w: &mut World) -> Option<()> {
+    open_as(w, None)
+}
+
+fn apply(w: &mut World) -> Option<()> {
+    open_as(w, Some(principal("portal", "site")))
+}
+
+fn review(w: &mut World) -> Option<()> {
+    w.case().filter(|case| case.is_in_inbox())?;
+    let (what, until) = (w.text(), plus_days(w.today(), 5));
+    let verdict = if w.pick(4) == 0 {
+        ReviewResult::Refused { reason: what }
+    } else {
+        ReviewResult::PapersAsked { what, until }
+    };
+    w.give(Command::Review(verdict))
+}
+
+/// Takes a step towards a ready result.
+fn advance(w: &mut World) -> Option<()> {
+    let (case, none) = (w.case()?, String::new);
+    let step = match (case.state(), case.route(), w.pick(8)) {
+        (State::Draft, Route::ResultOnly, _) => Step::RegisterResult { reference: w.text(), note: none() },
+        (State::Draft, Route::OnTheSpot, 0..4) => {
+            Step::CompleteOnTheSpot { reference: w.text(), received_by: none() }
+        }
+        (State::Draft, ..) => Step::Accept,
+        (State::Accepted, Route::Automatic, 1..) => return ask(w),
+        (State::Accepted, ..) if case.next_steps().contains(&StepKind::SendToAuthority) => {
+            Step::SendToAuthority { register_number: none() }
+        }
+        (State::AtAuthority, _, 5) => Step::ReturnForCorrection { reason: w.text() },
+        (State::Accepted | State::AtAuthority, _, 6) => {
+            Step::ReceiveRefusal { reason: w.text(), reference: w.text() }
+        }
+        (State::Accepted | State::AtAuthority | State::Suspended, _, 7) => {
+            Step::RefuseOnGrounds { grounds: Vec::new(), reason: w.text(), reference: none() }
+        }
+        (State::Accepted | State::AtAuthority, ..) => {
+            Step::ReceiveResult { reference: w.text(), note: w.text() }
+        }
+        (State::Suspended, ..) => Step::Resume { note: w.text() },
+        (State::ResultReceived | State::Refused, ..) => Step::MakeReady { note: w.text() },
+        (State::Interagency, ..) => {
+            let request = w.one_of(case.requests().filter(|request| request.answered_ms.is_none()))?.number;
+            let step = Step::InteragencyAnswered { request, answer: w.text() };
+            return w.give(Command::Advance { step });
+        }
+        _ => return None,
+    };
+    w.step(step)
+}
+
+/// Hands one party its copy.
+fn hand_out(w: &mut World) -> Option<()> {
+    let (case, party) = (w.case().filter(|case| case.has_result())?, w.party()?);
+    let received_by = w.text();
+    w.give(Command::Advance { step: Step::Issue { received_by, paper_copy: false } })?;
+    w.tracked().collectors.insert(party);
+    if w.offline {
+        w.tracked().offline_decision = decision_of(&case).cloned();
+    } else if w.is_latest() && case.route() != Route::IssuedByAuthority {
+        let is_owed = case.applicants().any(|one| !w.tracked().collectors.contains(&Resident::of(one)));
+        let is_open = w.cluster.read::<Case>(case.id())?.has_result();
+        w.expect(is_open || !is_owed, Invariant::NoDeadEnd, "a party cannot collect its copy", &party);
+    }
+    Some(())
+}
+
+fn archive(w: &mut World) -> Option<()> {
+    let step = if w.case()?.state() == State::ReadyForIssue { Step::MarkUnclaimed } else { Step::Archive };
+    w.give(Command::Advance { step })
+}
+
+fn withdraw(w: &mut World) -> Option<()> {
+    let reason = w.text();
+    match (w.case()?.state(), w.pick(3)) {
+        (State::Draft, 1) => w.step(Step::RefuseAcceptance { grounds: Vec::new(), reason }),
+        (State::Draft, 2) => w.step(Step::RefuseApplication { reason }),
+        _ => w.step(Step::Withdraw { reason }),
+    }
+}
+
+fn change_parties(
+    w: &mut World,
+    change: impl FnOnce(&mut World, &mut Vec<Applicant>) -> Option<()>,
+) -> Option<()> {
+    let mut applicants: Vec<_> = w.case()?.applicants().cloned().collect();
+    change(w, &mut applicants)?;
+    let people: Vec<_> = applicants.iter().map(Resident::of).collect();
+    let applicants = applicants.into_iter().map(Arc::new).collect();
+    w.give(Command::CorrectApplicants { applicants, reason: String::new(), refilled: None })?;
+    w.tracked().listeners.retain(|one| people.contains(one));
+    w.tracked().people.extend(people);
+    Some(())
+}
+
+fn correct_party(w: &mut World) -> Option<()> {
+    change_parties(w, |w, all| {
+        let Applicant::Person(person) = w.one_of(all)? else { return None };
+        person.name.last_name.push('а');
+        Some(())
+    })
+}
+
+fn reorder(w: &mut World) -> Option<()> {
+    change_parties(w, |_, all| (all.len() > 1).then(|| all.rotate_left(1)))
+}
+
+/// Replaces, removes or adds a party.
+fn replace_party(w: &mut World) -> Option<()> {
+    change_parties(w, |w, all| {
+        let absent =
+            Resident::APPLICANTS.into_iter().filter(|one| all.iter().all(|own| Resident::of(own) != *one));
+        let (new, at) = (w.one_of(absent)?.applicant(), w.pick(all.len()));
+        match w.pick(3) {
+            0 => all[at] = new,
+            1 => drop(all.remove(at)),
+            _ => all.insert(at, new),
+        }
+        Some(())
+    })
+}
+
+fn add_document(w: &mut World) -> Option<()> {
+    let (reference, note) = (w.text(), w.text());
+    w.give(Command::AddDocument {
+        kind: "passport".into(),
+        form: DocumentForm::Original,
+        sheets: 1,
+        reference,
+        note,
+        handling: Default::default(),
+    })
+}
+
+fn change_document(w: &mut World) -> Option<()> {
+    let document = w.one_of(w.case()?.documents())?.number;
+    let command = match w.pick(4) {
+        0 => Command::RemoveDocument { document },
+        1 => Action::StrikeDocument { document }.because(w.text()),
+        2 => Action::CorrectDocument {
+            document,
+            edit: DocumentEdit { note: Some(w.text()), ..Default::default() },
+        }
+        .because(w.text()),
+        _ => Command::Scan(Box::new(scans::Change {
+            document,
+            revision: None,
+            case_bytes_max: u64::MAX,
+            act: scans::Action::Add(vec![w.file(Media::Pdf)]),
+            check: Default::default(),
+        })),
+    };
+    w.give(command)
+}
+
+fn print(w: &mut World) -> Option<()> {
+    if let Some(print) = w.case()?.prints().find(|print| print.signed.is_empty()) {
+        return w.give(Command::AttachSigned { print: print.number, scan: Box::new(w.file(Media::Pdf)) });
+    }
+    let sheet = Sheet {
+        form: "receipt".into(),
+        version: 0,
+        of_service: false,
+        applicants: [0; 32],
+        file: w.file(Media::Html),
+        shows: Vec::new(),
+    };
+    w.give(Command::RecordPrint { sheet: Box::new(sheet), once: false })
+}
+
+fn sign(w: &mut World) -> Option<()> {
+    let subject = Subject::Decision(w.case()?.steps().filter(|record| record.is_decision()).last()?.number);
+    w.give(Command::SignStatement(Box::new(Signing {
+        subject,
+        content: w.file(Media::Html),
+        signature: w.file(Media::Signature),
+        check: Default::default(),
+    })))
+}
+
+fn put_answers(w: &mut World) -> Option<()> {
+    let form = w.cluster.world().catalogue.service(&w.case()?.head().service)?.details.form.as_ref()?.sha256;
+    let text = w.text();
+    w.give(Command::PutAnswers(Box::new(FormAnswers {
+        form,
+        json: Content(format!(r#"{{"purpose":"{text}"}}"#).into_bytes()),
+    })))?;
+    // The journal does not hold answers, and later ones replace them.
+    w.tracked().offline_texts.retain(|own| *own != text);
+    Some(())
+}
+
+fn record_fee(w: &mut World) -> Option<()> {
+    let payer = Resident::of(w.case()?.applicants().next()?);
+    let record = match w.pick(2) {
+        0 => FeeRecord { exemption: EXEMPTION.into(), ..FeeRecord::default() },
+        _ => {
+            FeeRecord { reference: w.text(), paid_kopecks: 100, checked: !w.offline, ..FeeRecord::default() }
+        }
+    };
+    w.give_both(Command::RecordFee(Box::new(record.clone())))?;
+    w.tracked().exempt.extend(record.reference.is_empty().then_some(payer));
+    if w.cluster.is_cut && !w.offline {
+        w.tracked().online_payment = record.checked.then_some(record.reference);
+    }
+    Some(())
+}
+
+fn suspend(w: &mut World) -> Option<()> {
+    let term = w.one_of([3, 20]).map(working);
+    w.step(Step::Suspend { reason: SUSPENSION.into(), term })
+}
+
+fn extend(w: &mut World) -> Option<()> {
+    let command = Action::Extend(Length::By(working(w.one_of([1, 15, 40])?))).because(w.text());
+    w.give_both(command)
+}
+
+fn revoke(w: &mut World) -> Option<()> {
+    let command = Action::Revoke { step: w.case()?.revocable().ok()?.number }.because(w.text());
+    w.give(command)
+}
+
+fn correct_result(w: &mut World) -> Option<()> {
+    let command = Action::CorrectResult { reference: Some(w.text()), text: None }.because(w.text());
+    w.give(command)
+}
+
+fn request(w: &mut World) -> Option<()> {
+    let (authority, subject) = (region::AUTHORITY.to_owned(), w.text());
+    let way = Box::new(Correspondence {
+        means: Means::Letter,
+        number: "1".into(),
+        person: String::new(),
+        phone: String::new(),
+        on: None,
+    });
+    match w.pick(3) {
+        0 => w.step(Step::RequestInteragency { authority, subject }),
+        1 => w.step(Step::RequestInternal { addressee: Addressee::Head, subject, term: working(2) }),
+        _ => w.give(Command::Correspond { step: Step::RequestInteragency { authority, subject }, way }),
+    }
+}
+
+/// Returns a request about one of the parties.
+pub fn body(w: &mut World) -> Option<RequestBody> {
+    Some(RequestBody {
+        subject: w.text(),
+        key: String::new(),
+        body: Content(w.party()?.snils().into_bytes()),
+    })
+}
+
+fn ask(w: &mut World) -> Option<()> {
+    let (code, count) = w.one_of([("extract", 1), ("extract", 1), ("pair", 2)])?;
+    let bodies = vec![body(w)?; count];
+    w.give(Command::Ask { code: code.into(), bodies })
+}
+
+fn give_up(w: &mut World) -> Option<()> {
+    w.give(Command::GiveUpAsk { asking: w.case()?.request_groups().last()?.number })
+}
+
+/// Answers a request as the registry.
+fn reply(w: &mut World) -> Option<()> {
+    let at = w.taken.iter().position(|request| request.case == w.cases[w.slot].id)?;
+    let (request, answer) = (w.taken.remove(at), w.text());
+    w.complete(REGISTRY, &request, answer);
+    w.tracked().twin = None;
+    Some(())
+}
+
+fn choose_notices(w: &mut World) -> Option<()> {
+    let party = w.party()?;
+    w.give(Command::ChooseNotices(Box::new(Addresses { email: party.email(), ..Addresses::default() })))?;
+    let is_sure = !w.cluster.is_cut && w.lag == 0;
+    let tracked = w.tracked();
+    tracked.listeners.clear();
+    tracked.listeners.extend(is_sure.then_some(party));
+    tracked.objectors.remove(&party);
+    Some(())
+}
+
+fn join(w: &mut World) -> Option<()> {
+    let (case, other) = (w.case()?, w.pick(w.cases.len()));
+    let (with, snapshot) = (w.cases[other].seen.clone()?, w.cluster.snapshot());
+    let cases = snapshot.complex_request(with.first_case()).expect(IN_MEMORY);
+    let is_first = snapshot.complex_request(case.id()).expect(IN_MEMORY).len() > 1;
+    let after = Vec::from_iter((case.state() == State::Draft).then(|| with.id().to_owned()));
+    let membership = case.membership_in(&cases, &after, is_first, w.today()).ok()?;
+    w.give(Command::Complex(complex::Command::Join(Box::new(membership))))
+}
+
+fn stop_waiting(w: &mut World) -> Option<()> {
+    let reason = w.text();
+    w.give(Command::Complex(complex::Command::StopWaiting { reason }))
+}
+
+fn take_over(w: &mut World) -> Option<()> {
+    w.give(Command::TakeOver)
+}
+
+fn assign(w: &mut World) -> Option<()> {
+    let officer = region::staff(Role::Officer, w.case()?.holding_office()).id;
+    w.give(Command::Work(Box::new(work::Command::Assign { officer, expected: None, even_if_absent: false })))
+}
+
+fn comment(w: &mut World) -> Option<()> {
+    let case = w.case()?;
+    let command = match case.comments().last().filter(|comment| comment.read_ms.is_none()) {
+        Some(unread) => work::Command::MarkRead { comment: unread.number },
+        None => work::Command::Comment { text: w.text(), addressee: w.head_of(case.holding_office()).id },
+    };
+    w.give(Command::Work(Box::new(command)))
+}

@@ -1,0 +1,134 @@
+//! The moves of a case's paper, and the work of the authority.
+
+use crate::histories::{
+    checks::Invariant,
+    region::{AUTHORITY, OFFICES, principal, staff},
+    world::World,
+};
+use okno_domain::{
+    case::{
+        self, Case,
+        authority::AuthorityAction,
+        handover::{Dispatch, SET_KIND},
+        set::Medium,
+    },
+    directory::Role,
+    file::Media,
+    transfer::{self, AuthorityResponse, Command, LineStatus, Purpose, Transfer},
+};
+
+super::verbs! {
+    offline { send_set Authority 2, }
+    online {
+        carry Progress 24, list_for_authority Transfer 30, change_register Transfer 2, list_for_office Offices 6,
+        choose_issuer Offices 3, decide Authority 10,
+    }
+}
+
+fn send(w: &mut World, register: &Transfer, command: Command) -> Option<()> {
+    w.send::<Transfer>(&w.head_of(register.acting_office(&command)), register.id(), command)
+}
+
+/// Puts the case on an open register, or on a new one.
+fn list(w: &mut World, to: &str, purpose: Purpose) -> Option<()> {
+    let case = w.case().filter(|case| case.expect_free_for(purpose).is_ok())?;
+    let office = case.holding_office();
+    let suits = |one: &Transfer| {
+        (one.office(), &*one.head().authority, one.head().purpose, one.state())
+            == (office, to, purpose, transfer::State::Open)
+    };
+    let register = match w.registers().into_iter().find(suits) {
+        Some(open) => open,
+        None => {
+            let id = transfer::transfer_id(office, u32::try_from(w.transfers.len()).ok()? + 1);
+            w.send::<Transfer>(&w.head_of(office), &id, Command::Open { authority: to.into(), purpose })?;
+            w.transfers.push(id.clone());
+            w.cluster.read(&id)?
+        }
+    };
+    let reason = w.text();
+    send(w, &register, Command::Add { case: case.id().into(), reason })?;
+    // A courier takes several cases at once.
+    let others: Vec<_> =
+        w.cases.iter().filter(|one| one.twin.is_none()).filter_map(|one| one.seen.clone()).collect();
+    for other in
+        others.iter().filter(|other| other.id() != case.id() && other.expect_free_for(purpose).is_ok())
+    {
+        if w.pick(2) == 1 {
+            send(w, &register, Command::Add { case: other.id().into(), reason: "заодно".into() });
+        }
+    }
+    Some(())
+}
+
+fn list_for_authority(w: &mut World) -> Option<()> {
+    list(w, AUTHORITY, if w.case()?.has_result() { Purpose::Unclaimed } else { Purpose::Sets })
+}
+
+fn list_for_office(w: &mut World) -> Option<()> {
+    let case = w.case()?;
+    let offices = OFFICES.into_iter().chain([case.issuing_office(); 4]);
+    let to = w.one_of(offices.filter(|office| *office != case.holding_office()))?;
+    list(w, to, Purpose::Office)
+}
+
+/// Takes the next step with the register that holds the case.
+fn carry(w: &mut World) -> Option<()> {
+    let case = w.case()?;
+    let register: Transfer = w.cluster.read(&case.placement().filter(|own| own.stands.holds())?.transfer)?;
+    if register.state() != transfer::State::Open {
+        let refusal = (register.destination().is_none() && w.pick(4) == 3).then(|| w.text());
+        let back = AuthorityResponse { refusal, reference: w.text(), ready: w.pick(2) == 0 };
+        return send(w, &register, Command::CheckOff { case: case.id().into(), back });
+    }
+    send(w, &register, Command::KeepPrint { revision: register.head().revision, file: w.file(Media::Html) })?;
+    send(w, &register, Command::HandOver { given_by: "Служащий".into(), taken_by: "Курьер".into() })?;
+    // A line may go astray only if its case changes at the same moment.
+    if w.lag == 0 {
+        w.cluster.pass(0);
+        let after: Transfer = w.cluster.read(register.id())?;
+        let astray = after.lines().into_iter().find(|line| line.stands == LineStatus::Astray);
+        w.expect(
+            astray.is_none(),
+            Invariant::Effects,
+            "paper goes astray",
+            &astray.map(|line| &line.declined),
+        );
+    }
+    Some(())
+}
+
+fn change_register(w: &mut World) -> Option<()> {
+    let case = w.case()?;
+    let register = w.cluster.read(&case.placement()?.transfer)?;
+    let command = w.one_of([
+        Command::Remove { case: case.id().into() },
+        Command::Cancel,
+        Command::AttachScan { file: w.file(Media::Pdf) },
+    ])?;
+    send(w, &register, command)
+}
+
+fn choose_issuer(w: &mut World) -> Option<()> {
+    let office = w.one_of(OFFICES)?.to_owned();
+    w.give(case::Command::ChooseIssuer { office })
+}
+
+fn send_set(w: &mut World) -> Option<()> {
+    let case = w.case()?;
+    let documents = case.set(case.service(&w.cluster.world().catalogue)?, Medium::Channel).documents;
+    let (bodies, reason) = (vec![super::cases::body(w)?], w.text());
+    w.give(case::Command::SendSet(Box::new(Dispatch { code: SET_KIND.into(), reason, documents, bodies })))
+}
+
+/// Acts as the authority's own staff.
+fn decide(w: &mut World) -> Option<()> {
+    let action = match w.pick(4) {
+        0 => AuthorityAction::Receive,
+        1 => AuthorityAction::Return { reason: w.text() },
+        2 => AuthorityAction::Refusal { reason: w.text(), reference: w.text() },
+        _ => AuthorityAction::Result { reference: w.text() },
+    };
+    let official = principal("operator", &staff(Role::Authority, AUTHORITY).id);
+    w.send::<Case>(&official, w.case()?.id(), case::Command::Authority(Box::new(action)))
+}

@@ -1,0 +1,119 @@
+//! Changes of the region and of the cluster: editions, the directory, time, the link and the feature level.
+
+use crate::histories::{
+    region::{self, HOME, OFFICES, RELEASED, WINDOWS, admin, node, staff, working},
+    world::World,
+};
+use okno_domain::{
+    case::{self, Case},
+    catalogue::{self, Catalogue, Load, Service},
+    directory::{self, Absence, Command, Directory, Office, Role, SpecialDay},
+    time::{DAY_MS, plus_days},
+};
+use okno_storage::level::FEATURE_LEVEL;
+
+super::verbs! {
+    offline {}
+    online {
+        publish Catalogue 2, recount Catalogue 2, change_directory Directory 3, close_office Directory 1, count_windows Bookings 2,
+        cut Offline 6, sync Offline 2, wait Time 4, delay Time 3, raise Upgrade 1, backfill Upgrade 2,
+    }
+}
+
+fn change(w: &mut World, command: Command) -> Option<()> {
+    w.send::<Directory>(&admin(), directory::ENTITY_ID, command)
+}
+
+/// Publishes an edition with another term, which may close the service.
+fn publish(w: &mut World) -> Option<()> {
+    let (mut load, world) = (Load::default(), w.cluster.world());
+    let current = world.catalogue.service(&w.case()?.head().service)?;
+    let mut service =
+        Service { execution: working(w.one_of([3, 7, 12])?), active: w.pick(4) < 3, ..current.clone() };
+    service.details.edition = 0;
+    load.add_service(service, &current.details.form.as_ref().map(|_| region::form()).unwrap_or_default());
+    w.send::<Catalogue>(&admin(), catalogue::ENTITY_ID, catalogue::Command::Load(load))
+}
+
+fn recount(w: &mut World) -> Option<()> {
+    w.send::<Case>(&node(), w.case()?.id(), case::Command::Recount)
+}
+
+fn change_directory(w: &mut World) -> Option<()> {
+    let (world, today) = (w.cluster.world(), w.today());
+    let office = world.directory.office(w.case()?.holding_office())?;
+    let (officer, settings) =
+        (staff(Role::Officer, &office.code), world.directory.queue_settings(&office.code));
+    let command = match w.pick(6) {
+        0 => Command::PutOffice(Office { address: w.cluster.commands.to_string(), ..office.clone() }),
+        1 => Command::PutWindow(region::window(&office.code, WINDOWS[1])),
+        2 => Command::PutPerson(officer),
+        3 => Command::PutAbsence {
+            person: officer.id,
+            absence: Absence { first_day: today, last_day: today, substitute: String::new() },
+        },
+        4 => Command::RemoveAbsence { person: officer.id, first_day: today },
+        _ => Command::PutTimetable {
+            settings: Box::new(settings.clone()),
+            days: vec![SpecialDay { day: plus_days(today, 1), opens_minute: 0, closes_minute: 0 }],
+        },
+    };
+    change(w, command)
+}
+
+/// Makes the slots follow the windows.
+fn count_windows(w: &mut World) -> Option<()> {
+    let mut settings = w.cluster.world().directory.queue_settings(HOME).clone();
+    (!std::mem::replace(&mut settings.booking.capacity.by_windows, true)).then_some(())?;
+    change(w, Command::PutQueueSettings(Box::new(settings)))
+}
+
+fn close_office(w: &mut World) -> Option<()> {
+    let code = *w.one_of(&OFFICES[1..]).filter(|_| w.is_latest())?;
+    for role in [Role::Head, Role::Officer] {
+        change(w, Command::RemovePerson { id: staff(role, code).id })?;
+    }
+    for number in WINDOWS {
+        change(w, Command::RemoveWindow { office: code.into(), number: number.into() })?;
+    }
+    change(w, Command::RemoveOffice { code: code.into() })
+}
+
+fn cut(w: &mut World) -> Option<()> {
+    w.case().filter(|_| !w.cluster.is_cut)?;
+    w.cluster.cut()
+}
+
+fn sync(w: &mut World) -> Option<()> {
+    w.sync()
+}
+
+fn wait(w: &mut World) -> Option<()> {
+    w.case().filter(|_| w.lag == 0)?;
+    for _ in 0..w.one_of([1, 2, 7])? {
+        w.cluster.pass(2 * DAY_MS);
+        w.settle();
+    }
+    Some(())
+}
+
+/// Holds back the messages of the next action until another one has been taken.
+fn delay(w: &mut World) -> Option<()> {
+    w.case().filter(|_| w.lag == 0)?;
+    w.lag = 3;
+    Some(())
+}
+
+fn raise(w: &mut World) -> Option<()> {
+    let current = w.cluster.level();
+    let level = w.one_of(RELEASED.into_iter().chain([FEATURE_LEVEL]).filter(|level| *level > current))?;
+    region::raise(&mut w.cluster, level);
+    Some(())
+}
+
+/// Brings one case up to date, as the leader's task does.
+fn backfill(w: &mut World) -> Option<()> {
+    let case =
+        w.case().filter(|case| !case.is_listed() || case.missing_work_rows(w.cluster.level()).is_some())?;
+    w.send::<Case>(&node(), case.id(), case::Command::BringUpToDate)
+}
