@@ -89,6 +89,11 @@ pub struct Manifest {
 }
 
 impl Manifest {
+    /// Returns the key that orders ids by age. Within one second, the index 11 must follow 6.
+    pub(crate) fn order(id: &str) -> (Option<&str>, usize, &str) {
+        (id.split('-').next(), id.len(), id)
+    }
+
     pub fn encrypted(&self) -> bool {
         !self.recipients.is_empty()
     }
@@ -109,7 +114,7 @@ impl Manifest {
         self.files().map(|file| file.size).sum()
     }
 
-    /// Builds a backup's id from its creation time and log index. Ids sort chronologically.
+    /// Builds a backup's id from its creation time and log index.
     pub fn id_of(created_ms: i64, index: u64) -> String {
         let digits: String =
             format_time(created_ms).chars().take(19).filter(|c| c.is_ascii_digit()).collect();

@@ -274,6 +274,7 @@ impl Folder {
             names(&self.backups())?
         };
         ids.retain(|name| Manifest::is_id(name));
+        ids.sort_by(|one, other| Manifest::order(one).cmp(&Manifest::order(other)));
         Ok(ids)
     }
 

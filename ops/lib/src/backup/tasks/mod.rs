@@ -386,7 +386,12 @@ impl<N: Node> BackupTasks<N> {
         let mut lock = folder.lock_exclusive(Work::Backup, &holder)?;
         if let Some(known) = unless_newer {
             self.refresh(folder)?;
-            if self.state().newest.as_ref().is_some_and(|newest| newest.id.as_str() > known) {
+            if self
+                .state()
+                .newest
+                .as_ref()
+                .is_some_and(|newest| Manifest::order(&newest.id) > Manifest::order(known))
+            {
                 return Ok(None);
             }
         }

@@ -313,3 +313,12 @@ fn foreign_names_and_unreadable_backups_stop_no_work_on_a_share() {
     Targets::new(lone, &settings).expect("valid settings").each()[0].check();
     assert_eq!(manifest::readable(&folder).expect("listed").last().map(|newest| newest.index), Some(index));
 }
+
+#[test]
+fn backups_of_one_second_are_ordered_by_index() {
+    let fixture = Fixture::new(false);
+    let (folder, ids) =
+        (fixture.folder(), ["20260101T000000Z-6", "20260101T000000Z-11", "20260101T000001Z-2"]);
+    ids.iter().for_each(|id| fs::create_dir_all(folder.backups().join(id)).expect("created"));
+    assert_eq!(folder.backup_ids().expect("listed"), ids);
+}
