@@ -23,7 +23,7 @@ use okno_client::Call as _;
 use okno_domain::{
     entity::RefusalClass,
     method,
-    refusal::{LINE_NEEDED, OFFICE_MACHINE_FENCED},
+    refusal::{LINE_NEEDED, OFFICE_ALONE, OFFICE_MACHINE_FENCED},
 };
 use okno_infra::{identity::Kind, tls::ConnectionInfo};
 use okno_proto::{metadata, v1};
@@ -225,6 +225,15 @@ impl SwitchInner {
                 return Outcome::Failed;
             }
         };
+        // The lease lapsed while the last responses were on their way. The next exchange hands the hall back.
+        if !call.is_retry()
+            && problem_of(&answer.head.headers).is_some_and(|problem| {
+                problem.reason == OFFICE_ALONE.code
+                    && problem.details.get("office") == Some(&self.report.borrow().office)
+            })
+        {
+            return Outcome::Failed;
+        }
         if call.path == v1::FinishUploadRequest::PATH {
             self.services.record_upload(&answer.message).await;
         }
