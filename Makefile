@@ -218,6 +218,7 @@ setup-drills: setup-test ## install the tools for the drills that need root
 prove: setup-drills build ## all fault tests: every mutant, 20,000 seeds, every drill (as root: some need it)
 	$(BIN)/okno-chaos mutants --drills
 	$(BIN)/okno-chaos sim --seeds 20000
+	$(BIN)/okno-chaos histories --from 1 --seeds 20000
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
 
 bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 8 minutes

@@ -1,4 +1,5 @@
 //! Integration tests of `okno-sim`. They form one binary, because each binary is linked separately.
 
 mod clients;
+mod histories;
 mod simulator;

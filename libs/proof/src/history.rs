@@ -28,7 +28,7 @@ pub struct History {
 pub struct Entry {
     pub row: Leaf,
     pub events: Vec<EventText>,
-    /// The stored bytes of the events, or `None` if they were erased.
+    /// The stored bytes of the events, or `None` if they were erased or are internal.
     pub stored: Option<Base64>,
     /// The row's inclusion proof in the checkpoint that covers it.
     pub path: Vec<Hash>,

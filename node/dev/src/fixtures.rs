@@ -71,6 +71,7 @@ pub fn offices() -> Vec<proto::Office> {
         priority_categories: Vec::new(),
         boards: None,
         details: None,
+        successor: String::new(),
     };
     vec![
         office(STORY_OFFICE, "МФЦ «Тихая улица»", "Вымышленск, ул. Тихая, 1", STORY_KIOSK),

@@ -112,7 +112,9 @@ impl Story<'_> {
         )
         .await?;
         let issue = proto::IssueStep {
-            received_by: "Образцова Анна Вымысловна".into(), paper_copy: false
+            received_by: "Образцова Анна Вымысловна".into(),
+            paper_copy: false,
+            party_id: 0,
         };
         self.step(&case, Step::Issue(issue), "Результат выдан заявительнице").await?;
         self.step(&case, Step::Archive(proto::ArchiveStep {}), "Дело в архиве").await?;

@@ -60,6 +60,8 @@ struct CaseHistory {
     officer: String,
     route: Route,
     deadline: Option<Date>,
+    /// The day of the import. An earlier deadline was missed in the previous system.
+    imported_on: Option<Date>,
     /// When the result became ready for issue. It can be `None` at issue, if an offline office handed out a
     /// case that the cluster had not made ready.
     ready_ms: Option<i64>,
@@ -159,8 +161,9 @@ impl Extractor {
             entry.events.iter().any(|event| matches!(event, AnyEvent::Case(event) if wanted(event)))
         };
         let id = &entry.entity.id;
-        let revokes =
-            any(|event| matches!(event, E::Stepped(one) if matches!(one.record.step, Step::Revoke { .. })));
+        let revokes = any(
+            |event| matches!(event, E::Stepped(one) if matches!(one.record.step, Step::Revoke { .. } | Step::Annul { .. })),
+        );
         if self.cases.peek(id).is_none_or(|cached| revokes && cached.counted.is_none()) {
             let counts = |event: &E| match event {
                 E::Stepped(stepped) => stepped.record.step != Step::Archive,
@@ -217,6 +220,11 @@ impl Extractor {
                         ..at.fact_on(FactKind::Visit, counted.day, office)
                     });
                 }
+                AnyEvent::Queue(queue::Event::Uncounted { ticket, counted }) => facts.push(Fact {
+                    subject: ticket.number.clone(),
+                    retracts: true,
+                    ..at.fact_on(FactKind::Visit, counted.day, office)
+                }),
                 AnyEvent::Queue(queue::Event::Consulted { consultation, .. }) => facts.push(Fact {
                     service: consultation.service.clone(),
                     officer: consultation.officer.clone(),
@@ -298,6 +306,8 @@ impl CaseHistory {
                 E::Imported(imported) => {
                     self.deadline = Some(imported.due.deadlines.ready.date);
                     self.ready_ms = imported.ready_ms();
+                    self.imported_on =
+                        Some(local_date(entry.time_ms, offsets.get(&self.office).copied().unwrap_or(0)));
                 }
                 E::OfficerSet(assignment) | E::Listed { officer: Some(assignment), .. } => {
                     self.officer.clone_from(&assignment.officer);
@@ -407,27 +417,32 @@ impl CaseHistory {
         if let Some(request) = &stepped.request {
             self.request(request, "", "answered", at, facts);
         }
+        let annuls = matches!(record.step, Step::Annul { .. });
+        let revoked = if let Step::Revoke { step, .. } = record.step { Some(step) } else { None };
         if let Some(counted) = &mut self.counted {
-            if let Step::Revoke { step, .. } = record.step {
+            if annuls || revoked.is_some() {
                 // A request that the revocation reopens or withdraws is not counted anew.
                 facts.truncate(first);
-                facts.extend(counted.iter().filter(|(number, _)| *number == step).map(|(_, fact)| {
-                    let Fact { index, at_ms, late, .. } = at.fact_on(fact.kind, fact.day, &fact.office);
-                    Fact { index, at_ms, late, retracts: true, ..fact.clone() }
-                }));
+                facts.extend(counted.extract_if(.., |(number, _)| annuls || Some(*number) == revoked).map(
+                    |(_, fact)| {
+                        let Fact { index, at_ms, late, .. } = at.fact_on(fact.kind, fact.day, &fact.office);
+                        Fact { index, at_ms, late, retracts: true, ..fact }
+                    },
+                ));
             } else {
                 counted.extend(facts[first..].iter().map(|fact| (record.number, fact.clone())));
             }
         }
         // Retract the expiry if an offline office handed the result out in time, or if it was never really ready.
-        if (record.to == State::Issued || matches!(record.step, Step::Revoke { .. }))
-            && stepped.cleared.contains(&Marker::StorageOver)
+        if (annuls
+            || (record.to == State::Issued || revoked.is_some())
+                && stepped.cleared.contains(&Marker::StorageOver))
             && let Some((day, office)) = self.storage_over.take()
         {
             facts
                 .push(Fact { retracts: true, ..self.about(at.fact_on(FactKind::StorageOver, day, &office)) });
         }
-        let cleared = stepped.cleared.contains(&Marker::DeadlinePassed);
+        let cleared = annuls || stepped.cleared.contains(&Marker::DeadlinePassed);
         if (cleared || before != self.deadline)
             && let Some((day, officer)) = self.overdue.take()
         {
@@ -440,7 +455,11 @@ impl CaseHistory {
     }
 
     fn record_overdue(&mut self, at: &LocalEntry<'_>, facts: &mut Vec<Fact>) {
-        let Some(day) = self.deadline.map(|last| plus_days(last, 1)) else { return };
+        let Some(day) =
+            self.deadline.filter(|_| self.deadline >= self.imported_on).map(|last| plus_days(last, 1))
+        else {
+            return;
+        };
         facts.push(Fact { hour: 0, ..self.about(at.fact_on(FactKind::Overdue, day, &self.office)) });
         self.overdue = Some((day, self.officer.clone()));
     }

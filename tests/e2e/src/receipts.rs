@@ -32,7 +32,7 @@ pub async fn make_ready(officer: &Desk, case: &proto::Case) {
 pub async fn issued(officer: &Desk, visitor: u32) -> proto::Case {
     let case = accepted(officer, visitor, "").await;
     make_ready(officer, &case).await;
-    let issue = proto::IssueStep { received_by: "заявитель".into(), paper_copy: false };
+    let issue = proto::IssueStep { received_by: "заявитель".into(), paper_copy: false, party_id: 0 };
     officer.step(&case.case_id, Step::Issue(issue)).await.expect("issued");
     case
 }

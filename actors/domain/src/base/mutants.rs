@@ -24,6 +24,30 @@ pub enum Fault {
     HeedGivenUp,
     /// An erased case replays an offline action as if it had never existed (`case::erase`).
     ReviveErased,
+    /// A correction matches the parties by position alone (`privacy::identity`).
+    MatchByPosition,
+    /// Former parties are not indexed (`case::identity`).
+    ForgetFormerParties,
+    /// The texts of steps are neither exported nor counted (`case::copies`).
+    OmitStepTexts,
+    /// A transfer register ignores the holds of its cases (`transfer::decide`).
+    IgnoreHolds,
+    /// The gate lets a blocked case's disclosures through (`case::gate`).
+    DiscloseBlocked,
+    /// Register entries do not follow corrections (`case::feed`).
+    KeepStaleEntries,
+    /// A revocation leaves its step's request as it is (`case::revoke`).
+    KeepRevokedRequest,
+    /// An imported deadline gets the days for delivery again (`case::deadlines`).
+    DeliverTwice,
+    /// Replay does not compare what an offline act relied on (`case::precondition`).
+    TrustStaleActs,
+    /// A predecessor's suspension does not move the waiting case (`case::complex`).
+    IgnoreSuspension,
+    /// A slot that follows the windows always has room (`queue::bookings`).
+    Overbook,
+    /// A case panics when its block ends (`case::gate`).
+    PanicOnUnblock,
 }
 
 #[cfg(feature = "mutants")]
@@ -33,6 +57,11 @@ mod chosen {
 
     static CHOSEN: AtomicU8 = AtomicU8::new(0);
 
+    thread_local! {
+    /// A mutant for this thread alone, which the generated histories plant.
+    pub static PLANTED: std::cell::Cell<Option<Fault>> = const { std::cell::Cell::new(None) };
+    }
+
     /// Selects the active mutant for this process, or none.
     pub fn choose(fault: Option<Fault>) {
         CHOSEN.store(fault.map_or(0, |fault| fault as u8), Ordering::Relaxed);
@@ -41,12 +70,12 @@ mod chosen {
     /// Returns true if `fault` is the active mutant.
     #[inline]
     pub fn is_active(fault: Fault) -> bool {
-        CHOSEN.load(Ordering::Relaxed) == fault as u8
+        CHOSEN.load(Ordering::Relaxed) == fault as u8 || PLANTED.get() == Some(fault)
     }
 }
 
 #[cfg(feature = "mutants")]
-pub use chosen::{choose, is_active};
+pub use chosen::{PLANTED, choose, is_active};
 
 /// Always returns false, because this build has no mutants.
 #[cfg(not(feature = "mutants"))]

@@ -7,7 +7,7 @@
 //! Invariants: a redacted event gives the same facts as the original, and redacting it again changes nothing.
 
 use crate::{
-    case::{self, redact::case_event},
+    case::redact::case_event,
     channel::{
         self,
         redact::{channel_event, inbound, outgoing},
@@ -61,13 +61,7 @@ pub fn event(event: &AnyEvent) -> Option<AnyEvent> {
 pub fn reply(reply: &AnyReply) -> AnyReply {
     let mut reply = reply.clone();
     match &mut reply {
-        AnyReply::Case(case::Reply::Printed(print)) => {
-            let print = Arc::make_mut(print);
-            (print.sheet.applicants, print.signed) = Default::default();
-            print.sheet.file.name.clear();
-        }
-        AnyReply::Case(case::Reply::FeeRecorded(fee)) => (fee.exemption, fee.reference) = Default::default(),
-        AnyReply::Case(case::Reply::DocumentDoubted { warnings, .. }) => warnings.clear(),
+        AnyReply::Case(reply) => reply.redact(),
         AnyReply::Queue(reply) => queue_reply(reply),
         AnyReply::Channel(channel::Reply::Exchanged(exchanged)) => {
             for message in &mut exchanged.handed {

@@ -202,6 +202,7 @@ pub(crate) fn stamp(office: &str, context: &Context<'_>) -> Stamp {
 
 /// Looks up an office. The refusal suggests the nearest code.
 pub(crate) fn known_office<'a>(code: &str, context: &Context<'a>) -> Result<&'a Office, Refusal> {
+    context.directory.expect_open(code)?;
     context.directory.office(code).ok_or_else(|| {
         let offices = context.directory.offices().map(|office| office.code.as_str());
         with_known(refuse(OFFICE_UNKNOWN), "office", code, offices)

@@ -76,7 +76,7 @@ impl CommandSpec {
 
 /// Declares the specification of every command of an entity kind.
 macro_rules! rows {
-    ($Command:ident { $($command:pat => $row:expr,)+ }) => {
+    ($Command:ident { $($command:pat $(if $guard:expr)? => $row:expr,)+ }) => {
         impl $Command {
             /// The specifications of all commands of this entity kind.
             pub const ROWS: &[$crate::command::CommandSpec] = &[$($row),+];
@@ -84,7 +84,7 @@ macro_rules! rows {
             /// Returns this command's specification.
             pub const fn row(&self) -> $crate::command::CommandSpec {
                 match self {
-                    $($command => $row,)+
+                    $($command $(if $guard)? => $row,)+
                 }
             }
         }

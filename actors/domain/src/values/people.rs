@@ -313,3 +313,9 @@ impl ReceiverKind {
         }
     }
 }
+
+/// Returns a key in the applicants' index that no search for an applicant produces. It serves the numbers and last names of
+/// former parties, and payments.
+pub fn hidden_key(text: &str) -> Option<ApplicantKey> {
+    applicant_key(&crate::typed::name_key(text)).map(|key| key.map(|byte| !byte))
+}

@@ -148,7 +148,12 @@ fn a_correction_of_the_applicant_refills_the_answers_that_it_was_derived_from() 
     for (number, json) in [(1, r#"{"phone":"2"}"#), (2, r#"{"phone":"3"}"#)] {
         let refilled = Some(Box::new(Refilled { replaces, answers: answers(&world, json) }));
         let applicants = vec![numbered(number).into()];
-        world.case(&id, &Command::CorrectApplicants { applicants, reason: String::new(), refilled }).unwrap();
+        world
+            .case(
+                &id,
+                &Command::CorrectApplicants { applicants, reason: String::new(), refilled, ids: Vec::new() },
+            )
+            .unwrap();
         assert_eq!((stored(&world, &id), world.bodies.len()), (r#"{"phone":"2"}"#, 1));
     }
 }

@@ -147,7 +147,8 @@ fn only_the_predecessors_suspension_moves_a_waiting_case() {
     }
     assert_eq!(complex::overall_deadline(&cases(&world, &[&first, &second])), None);
     go_to(&mut world, 4);
-    for (id, due) in [(&second, 17), (&first, 19)] {
+    // While the first case is suspended, the second counts from the planned end of that suspension, a month later.
+    for (id, due) in [(&second, 15), (&first, 19)] {
         step(&mut world, id, Step::Resume { note: String::new() });
         assert_eq!(standing(&mut world, &second), (true, due));
     }

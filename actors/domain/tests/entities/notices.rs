@@ -153,6 +153,7 @@ fn choice(email: &str, phone: &str) -> Command {
         email: email.into(),
         phone: phone.into(),
         call: String::new(),
+        party: 0,
     }))
 }
 
@@ -585,4 +586,25 @@ fn a_report_that_never_comes_is_given_up_and_lower_levels_ask_for_none() {
         assert_eq!(scene.notices()[0].report, expected);
         assert!(scene.work("sms", sent()).is_none(), "unanswered queries have expired");
     }
+}
+
+#[test]
+fn a_revoked_hand_out_brings_back_an_invitation_that_was_never_sent() {
+    use okno_domain::directory::{self, Role};
+    let mut scene = Scene::new();
+    scene.world.level = level::PARTIES;
+    let head =
+        directory::Person { role: Role::Head, ..scene.world.directory.state.person("anna").unwrap().clone() };
+    scene.world.by(("admin", "root"), |world| world.directory(&directory::Command::PutPerson(head))).unwrap();
+    scene.step(Step::Accept);
+    scene.make_ready();
+    scene.choose(EMAIL, "");
+    scene.step(Step::Issue { received_by: "заявитель".into(), paper_copy: false });
+    scene.at("2026-03-02T11:00");
+    scene.give(&crate::entities::corrections::revoke(0)).unwrap();
+    scene.at("2026-03-02T12:00");
+    while scene.work("mail", sent()).is_some() {}
+    let statuses = scene.statuses();
+    assert_eq!(statuses[0], "ready mail dropped outdated");
+    assert!(statuses.contains(&"ready mail sent".to_owned()), "{statuses:?}");
 }

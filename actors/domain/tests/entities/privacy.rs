@@ -85,7 +85,7 @@ fn hold(release: bool) -> HoldChange {
 
 /// Registers a request about one record under the id `id`.
 pub fn register(world: &mut World, id: &str, kind: RequestKind, record: EntityRef) {
-    let subjects = vec![Subject { record, party: 1, representative: false }];
+    let subjects = vec![Subject { record, party: 1, representative: false, member: 0 }];
     let command = request::Command::Register { kind, reference: "вх-1".into(), subjects, on: None };
     by(world, "admin", "root").give::<PrivacyRequest>(id, &command).unwrap();
 }
@@ -209,6 +209,7 @@ fn a_block_lasts_until_every_request_that_began_it_is_closed() {
         applicants: vec![corrected.into()],
         reason: "спор".into(),
         refilled: None,
+        ids: Vec::new(),
     };
     world.case(&case, &correct).unwrap();
     put(security(&mut world), RecordClass::Draft, "", Some(Period::Days(0)), true);

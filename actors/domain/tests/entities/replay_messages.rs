@@ -174,6 +174,7 @@ fn an_application_is_corrected_and_refused_and_two_corrections_make_a_task() {
             applicants: vec![Arc::new(Applicant::Person(one))],
             reason: "опечатка".into(),
             refilled: None,
+            ids: Vec::new(),
         }
     };
     for (moved, corrected) in [(false, false), (true, false), (true, true)] {

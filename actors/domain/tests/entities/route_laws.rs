@@ -55,7 +55,12 @@ fn step_of(kind: StepKind) -> Step {
         StepKind::Issue => Step::Issue { received_by: text(), paper_copy: false },
         StepKind::Withdraw => Step::Withdraw { reason: text() },
         StepKind::MarkUnclaimed => Step::MarkUnclaimed,
-        StepKind::Archive | StepKind::Recount | StepKind::Revoke | StepKind::Extend => Step::Archive,
+        StepKind::Archive
+        | StepKind::Recount
+        | StepKind::Revoke
+        | StepKind::Extend
+        | StepKind::HandOut
+        | StepKind::Annul => Step::Archive,
         StepKind::ReturnForCorrection => returned(),
         StepKind::CompleteOnTheSpot => on_the_spot(),
         StepKind::RegisterResult => register_result(),

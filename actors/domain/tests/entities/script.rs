@@ -205,6 +205,7 @@ impl Runner {
                 refilled: None,
                 reason: args.take("reason").into(),
                 applicants: applicants(args)?.into_iter().map(Arc::new).collect(),
+                ids: Vec::new(),
             },
             "remove" => case::Command::RemoveDocument { document: args.next()?.parse()? },
             _ => case::Command::Advance { step: step(args)? },

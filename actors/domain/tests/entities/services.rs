@@ -106,6 +106,7 @@ pub fn correct(applicants: impl IntoIterator<Item = Applicant>) -> Command {
         applicants: applicants.into_iter().map(Into::into).collect(),
         reason: String::new(),
         refilled: None,
+        ids: Vec::new(),
     }
 }
 

@@ -22,7 +22,6 @@ use okno_domain::{
     message::Message,
     registry::{AnyEvent, Registered},
     rows::{self, Table},
-    typed::name_key,
 };
 use okno_storage::{commit::EntityKey, error::StorageError, keys};
 
@@ -94,24 +93,8 @@ impl Snapshot {
         Ok(found.first().and_then(|(_, key)| entity_ref(key)))
     }
 
-    /// Returns the drafts of a case's office that hold its id or the full name of one of its applicants. Erase them
-    /// before the case, which alone says whom they are about.
-    pub fn drafts_about(&self, case: &Case) -> Result<Vec<EntityRef>, StorageError> {
-        let names: Vec<_> = case.applicants().flat_map(|applicant| applicant.name_keys()).collect();
-        self.drafts_where(&case.head().office, |text| {
-            // Only the pages know a draft's format, so each of its quoted strings is compared.
-            let strings: Vec<_> = text.split('"').map(name_key).collect();
-            let holds = |part: &String| part.is_empty() || strings.contains(part);
-            text.contains(case.id()) || names.iter().any(|name| name.iter().all(holds))
-        })
-    }
-
-    /// Returns the drafts of an office whose text is `wanted`.
-    pub fn drafts_where(
-        &self,
-        office: &str,
-        wanted: impl Fn(&str) -> bool,
-    ) -> Result<Vec<EntityRef>, StorageError> {
+    /// Returns the drafts of an office with their texts.
+    pub fn drafts_of(&self, office: &str) -> Result<Vec<(EntityRef, String)>, StorageError> {
         let prefix = format!("{}/{office}:", Kind::Draft.name());
         let (mut after, mut found) = (EntityKey::parse(&prefix).ok(), Vec::new());
         while let Some(key) = self.view.entities(Kind::Draft.name(), after.as_ref(), 1)?.pop() {
@@ -120,9 +103,7 @@ impl Snapshot {
             }
             let text = self.entity::<Draft>(key.id())?.and_then(|draft| draft.value.head().text.clone());
             let text = text.map(|text| self.body(&text)).transpose()?.flatten();
-            if text.is_some_and(|text| wanted(&String::from_utf8_lossy(&text))) {
-                found.extend(entity_ref(&key));
-            }
+            found.extend(entity_ref(&key).zip(text.map(|text| String::from_utf8_lossy(&text).into_owned())));
             after = Some(key);
         }
         Ok(found)

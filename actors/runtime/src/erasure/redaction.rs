@@ -207,8 +207,13 @@ pub(crate) fn redacted_reply<E: Registered>(record: &Record) -> Option<Record> {
     encode(RecordKind::Reply(E::KIND), &E::reply_from(redacted).ok()?).ok()
 }
 
-/// Encodes a record at the level that an erasure needs, which the cluster therefore has.
+/// Encodes a record at the level that an erasure needs, or at the higher one that its original had.
 fn encode(kind: RecordKind, value: &impl Serialize) -> Result<Record, StorageError> {
+    let needed = |why| match why {
+        codec::Unwritable::Level { needed } => codec::encode_at(kind, needed, value),
+        other => Err(other),
+    };
     codec::encode_at(kind, level::LIFE_CYCLE, value)
+        .or_else(needed)
         .map_err(|why| StorageError::TooLarge(format!("a redacted record cannot be encoded: {why:?}")))
 }

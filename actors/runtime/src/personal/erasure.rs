@@ -4,12 +4,13 @@ use super::{
     Personal,
     record::{Content, Record, complainant, is_about},
 };
+use crate::Snapshot;
 use okno_domain::{
     case::Case,
+    catalogue::Catalogue,
     complaint::Complaint,
     entity::{EntityRef, Kind},
     entry::entry_id,
-    privacy::Party,
 };
 use okno_storage::error::StorageError;
 
@@ -22,6 +23,9 @@ pub struct Reach {
     pub shared: bool,
     /// The complaints about that case which may be another person's.
     pub kept: Vec<Record>,
+    pub copies: Vec<super::PersonalCopy>,
+    /// The records whose hold or block the erasure overrides.
+    pub held: Vec<String>,
 }
 
 impl Personal<'_> {
@@ -45,27 +49,45 @@ impl Personal<'_> {
         Ok(None)
     }
 
-    /// Returns the register entries that a case's result has created and that are not erased.
-    pub(super) fn entries_of(self, case: &Case) -> Result<Vec<Record>, StorageError> {
-        let ids = self.world.catalogue.registers().map(|register| entry_id(&register.code, case.id()));
-        let mut entries = Record::load_all(self.snapshot, ids.map(|id| EntityRef { kind: Kind::Entry, id }))?;
-        entries.retain(|entry| entry.tombstone().is_none());
-        Ok(entries)
-    }
-
     /// Returns what erasing `record` affects, or `None` if the time ran out.
     pub fn erasure_of(self, record: Record) -> Result<Option<Reach>, StorageError> {
         let Content::Case(case) = &record.content else {
-            return Ok(Some(Reach { records: vec![record], ..Reach::default() }));
+            let held = Vec::from_iter(record.is_held(self.snapshot)?.then(|| record.name()));
+            return Ok(Some(Reach { records: vec![record], held, ..Reach::default() }));
         };
         let Some(complaints) = self.complaints(|one| is_about(one, case))? else { return Ok(None) };
-        let (people, entries) = (Party::all(case.applicants()), self.entries_of(case)?);
+        let (people, entries) = (case.people(), entries_of(self.snapshot, &self.world.catalogue, case)?);
         // The call does not say which of several people asks, so none of their complaints goes with the case.
         let shared = people.len() > 1 || case.applicants().len() > 1;
         let (own, kept): (Vec<_>, Vec<_>) = complaints.into_iter().partition(|one| {
             let Content::Complaint(complaint) = &one.content else { return false };
             !shared && people.iter().any(|person| person.is_named_in(complainant(complaint)))
         });
-        Ok(Some(Reach { records: [record].into_iter().chain(own).chain(entries).collect(), shared, kept }))
+        let (mut copies, mut held) = (self.copies_of(case)?, Vec::new());
+        for (sheet, held_case) in self.sheets_of(case)? {
+            held.extend(held_case.filter(|_| sheet.kept.is_none()));
+            copies.push(sheet);
+        }
+        let records: Vec<_> = [record].into_iter().chain(own).chain(entries).collect();
+        held.splice(
+            ..0,
+            records
+                .iter()
+                .filter(|one| one.restrictions().is_some_and(|own| own.suspends_term()))
+                .map(Record::name),
+        );
+        Ok(Some(Reach { records, shared, kept, copies, held }))
     }
+}
+
+/// Returns the register entries that a case's result has created and that are not erased.
+pub(super) fn entries_of(
+    snapshot: &Snapshot,
+    catalogue: &Catalogue,
+    case: &Case,
+) -> Result<Vec<Record>, StorageError> {
+    let ids = catalogue.registers().map(|register| entry_id(&register.code, case.id()));
+    let mut entries = Record::load_all(snapshot, ids.map(|id| EntityRef { kind: Kind::Entry, id }))?;
+    entries.retain(|entry| entry.tombstone().is_none());
+    Ok(entries)
 }

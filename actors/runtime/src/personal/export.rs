@@ -6,18 +6,17 @@
 use super::{
     Match, Personal,
     record::{Content, scope_name},
-    subjects::{consent_withdrawn_ms, visit_events},
+    subjects::{Trace, requests_about},
 };
 use crate::world::World;
 use jiff::civil::Date;
 use okno_application::{Answers, Form};
 use okno_domain::{
-    case::{Case, Event},
+    case::{Case, copies::Audience},
     complaint::Complaint,
-    entity::EntityRef,
     entry::Entry,
     people::{field_label, field_value},
-    privacy::{self, Party, Period, RecordClass, Screen},
+    privacy::{self, Party, Period, RecordClass, Screen, request::RequestKind},
 };
 use okno_storage::error::StorageError;
 
@@ -99,15 +98,22 @@ impl Writer<'_> {
         for (path, text) in fields.into_iter().filter(|(path, _)| !path.starts_with("contact.address_parts"))
         {
             let date = text.parse().ok().filter(|_| path.ends_with("_date") || path.ends_with("_on"));
-            let text = date.map_or_else(|| field_value(path, text, true).to_owned(), |date| written(date));
+            let text = date.map_or_else(|| field_value(path, text, true).to_owned(), written);
             self.fact(path, &field_label(path, true), &text);
         }
     }
 
     /// Describes a case. `withdrawn_ms` is when the person withdrew their consent.
-    fn case(&mut self, case: &Case, party: &Party, former: &[(String, String)], withdrawn_ms: Option<i64>) {
+    fn case(
+        &mut self,
+        case: &Case,
+        party: &Party,
+        former: &std::collections::BTreeSet<(String, String)>,
+        withdrawn_ms: Option<i64>,
+    ) {
         // The texts of a case without another applicant are about the person.
-        let alone = !party.representative && case.applicants().len() == 1;
+        let alone =
+            party.is_applicant() && case.members().iter().filter(|one| !one.representative).count() == 1;
         let (head, world) = (case.head(), self.world);
         let authority =
             case.service(&world.catalogue).and_then(|own| world.catalogue.authority(&own.authority));
@@ -174,32 +180,33 @@ impl Writer<'_> {
         for step in case.steps().filter(|step| step.from != step.to) {
             self.fact(&format!("steps.{}", step.number), &self.day(step.stamp.at_ms), step.to.text_ru());
         }
-        if let Some(reason) = &case.links().waived {
-            self.text("waiver", "Почему дело не ждало результата другой услуги", reason, alone);
+        if let Some(own) = case.hand_out_to(party.id).filter(|own| own.from == own.to) {
+            self.fact(&format!("steps.{}", own.number), &self.day(own.stamp.at_ms), "Выдан ваш экземпляр");
         }
-        // Comments often name staff, so they are withheld and counted.
-        for comment in case.comments() {
-            self.text(&format!("comments.{}", comment.number), "Комментарий", &comment.text, false);
-        }
-        for record in case.all_steps() {
-            let (label, text) = match &record.step {
-                okno_domain::case::Step::Revoke { reason, .. } => ("Причина отмены ошибочного шага", reason),
-                okno_domain::case::Step::Extend(extension) => {
-                    ("Основание продления срока", &extension.ground)
-                }
-                _ => continue,
-            };
-            self.text(&format!("steps.{}.reason", record.number), label, text, alone);
+        self.section("texts", "Записи в деле");
+        let fee = case.service(&world.catalogue).and_then(|service| service.details.fee.as_ref());
+        for text in case.copies().texts {
+            if text.audience == Audience::Payer && party.is_applicant() && party.position == 1 {
+                let exemption = fee.and_then(|fee| fee.exemptions.iter().find(|one| one.code == text.value));
+                self.fact(&text.key, text.label, exemption.map_or(text.value, |one| &one.name.ru));
+            } else {
+                self.text(
+                    &text.key,
+                    text.label,
+                    text.value,
+                    alone && text.audience == Audience::SoleApplicant,
+                );
+            }
         }
         self.section("notices", "Адреса для уведомлений");
-        let only_person = Party::all(case.applicants()).len() == 1;
-        for to in
-            case.choice().iter().flat_map(|choice| [&choice.to.email, &choice.to.phone, &choice.to.call])
-        {
-            if only_person {
-                self.fact("address", "Адрес", to);
-            } else {
-                self.text("address", "Адрес", to, false);
+        for choice in case.stored_choices() {
+            let is_own = case.owners_of(choice).iter().all(|owner| owner.id == party.id);
+            for to in choice.to.all() {
+                if is_own {
+                    self.fact("address", "Адрес", to)
+                } else {
+                    self.text("address", "Адрес", to, false)
+                }
             }
         }
     }
@@ -262,6 +269,24 @@ impl Personal<'_> {
             .collect();
         let mut records =
             found.iter().map(|one| self.exported(one, &person, &known)).collect::<Result<Vec<_>, _>>()?;
+        let fact = |copy: super::PersonalCopy| Fact {
+            key: copy.kind().to_owned(),
+            label: copy.title(true),
+            value: if copy.note.is_empty() { "есть".to_owned() } else { copy.note },
+        };
+        let facts: Vec<_> =
+            self.copies_about(&[person])?.into_iter().filter(|copy| copy.kept.is_none()).map(fact).collect();
+        let sections = Vec::from_iter((!facts.is_empty()).then_some(Section {
+            key: "copies",
+            title: "Ваши данные",
+            facts,
+        }));
+        records.push(ExportedRecord {
+            kind: "copies",
+            title: "Предварительная запись и черновики".to_owned(),
+            sections,
+            withheld: 0,
+        });
         records.retain(|record| !record.sections.is_empty());
         Ok(records)
     }
@@ -277,37 +302,17 @@ impl Personal<'_> {
             .ok_or_else(|| StorageError::Corrupt { what: "application", detail: case.id().to_owned() })
     }
 
-    /// Returns the values that corrections have replaced in the person's fields.
-    fn former_fields(&self, case: &EntityRef, party: &Party) -> Result<Vec<(String, String)>, StorageError> {
-        let mut former = Vec::new();
-        visit_events(self.snapshot, case, |_, event| match event {
-            // The positions before a replacement are other people's.
-            Event::ApplicantsReplaced(_) => former.clear(),
-            Event::ApplicantsCorrected(corrected) => {
-                let own = corrected.applicants.iter().filter(|one| one.number == u32::from(party.position));
-                let before = own.flat_map(|one| Party::of(party.position, &one.before));
-                // A correction may have replaced a person who was entered by mistake.
-                let same = before.filter(|old| {
-                    old.representative == party.representative
-                        && (old.name() == party.name()
-                            || old.identifiers().iter().any(|one| party.has_identifier(one)))
-                });
-                former.extend(same.flat_map(|old| old.fields).filter(|field| !party.fields.contains(field)));
-            }
-            _ => {}
-        })?;
-        former.sort();
-        former.dedup();
-        Ok(former)
-    }
-
     /// Describes one record. `person` is what the request's cases know about the person, and `known` are the other
     /// people in them.
     fn exported(&self, one: &Match, person: &Party, known: &[Party]) -> Result<ExportedRecord, StorageError> {
         let Match { record, party, .. } = one;
-        let own = if party.position == 0 && !person.fields.is_empty() { person } else { party };
+        let own = if !matches!(record.content, Content::Case(_)) && !person.fields.is_empty() {
+            person
+        } else {
+            party
+        };
         let mut others = match &record.content {
-            Content::Case(case) => Party::all(case.applicants()),
+            Content::Case(case) => case.people(),
             Content::Complaint(complaint) => complaint
                 .head()
                 .recorded
@@ -323,13 +328,27 @@ impl Personal<'_> {
             ExportedRecord { kind: record.entity.kind.name(), title: record.title(), ..Default::default() };
         let mut writer = Writer { world: self.world, screen: Screen::new(own, &others), record: exported };
         match &record.content {
-            // The person was removed from a draft after the request was registered.
-            Content::Case(_) if party.fields.is_empty() => {}
+            // The rest of the case is other people's.
+            Content::Case(_) if party.is_former() => {
+                writer.section("person", "Ваши данные в деле, участником которого вы больше не являетесь");
+                writer.fields(&party.fields);
+            }
             Content::Case(case) => {
                 let (form, answers) = self.application_of(case)?;
                 let (lines, withheld) = writer.screen.answers(&form, &answers);
-                let withdrawn_ms = consent_withdrawn_ms(self.snapshot, one)?;
-                writer.case(case, party, &self.former_fields(&record.entity, party)?, withdrawn_ms);
+                // A case knows of an older withdrawal only that somebody made it.
+                let withdrawn_ms = match case.restrictions().consent_withdrawn_ms {
+                    None => case.consent_withdrawn_ms(party),
+                    Some(_) => requests_about(self.snapshot, case, RequestKind::ConsentWithdrawal, false)?
+                        .into_iter()
+                        .find_map(|(at_ms, by)| (by == *party).then_some(at_ms)),
+                };
+                writer.case(
+                    case,
+                    party,
+                    &Trace::of(self.snapshot, case)?.former_fields(case, party),
+                    withdrawn_ms,
+                );
                 writer.section("answers", "Заявление");
                 let mut headings = Vec::new();
                 for line in lines {

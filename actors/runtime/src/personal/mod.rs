@@ -1,12 +1,14 @@
 //! Finds, exports and plans the erasure of one person's data (152-ФЗ). The code only reads, so the API and the generated
 //! histories run the same functions.
 
+mod copies;
 mod erasure;
 mod export;
 mod record;
 mod search;
 mod subjects;
 
+pub use copies::{Kept, PersonalCopy};
 pub use erasure::Reach;
 pub use export::{ExportedRecord, Fact, Section};
 pub use record::{Content, Record, scope_name};
@@ -20,6 +22,14 @@ use crate::{Snapshot, world::World};
 pub struct Personal<'a> {
     pub snapshot: &'a Snapshot,
     pub world: &'a World,
+    pub level: u32,
     /// Returns false once a scan must stop.
     pub in_time: &'a dyn Fn() -> bool,
+}
+
+impl Personal<'_> {
+    /// Returns true if every case knows its former parties and its copies.
+    fn is_backfilled(self) -> bool {
+        self.world.directory.cases_level() >= okno_domain::level::PARTIES
+    }
 }

@@ -71,7 +71,7 @@ impl Record {
             person
         };
         match &self.content {
-            Content::Case(case) => Party::all(case.applicants()),
+            Content::Case(case) => case.people(),
             Content::Complaint(complaint) => {
                 let lodged = complaint.head().recorded.iter().map(|recorded| &recorded.lodged);
                 lodged.map(|one| person(&one.complainant, "contact.address", &one.contact)).collect()
@@ -98,7 +98,7 @@ impl Record {
             Some(("", None)) | None => None,
             Some((id, _)) => snapshot.entity::<Case>(id)?,
         };
-        Ok(case.map(|case| Party::all(case.value.applicants())).unwrap_or_default())
+        Ok(case.map(|case| case.value.people()).unwrap_or_default())
     }
 
     /// Returns the record's number, its office, and the code of its service or register. Each may be empty.
@@ -151,6 +151,20 @@ impl Record {
             Kind::Complaint => format!("Жалоба {number} (офис {office})"),
             _ => format!("Запись {number} (реестр {register})"),
         }
+    }
+
+    /// Returns true if a hold or a block keeps the record. An entry is also kept by those of its case.
+    pub fn is_held(&self, snapshot: &Snapshot) -> Result<bool, StorageError> {
+        let case = if let Content::Entry(entry) = &self.content {
+            snapshot.entity::<Case>(&entry.head().content.case)?
+        } else {
+            None
+        };
+        Ok(self
+            .restrictions()
+            .into_iter()
+            .chain(case.as_ref().map(|case| case.value.restrictions()))
+            .any(Restrictions::suspends_term))
     }
 }
 

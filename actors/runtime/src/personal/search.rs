@@ -5,6 +5,7 @@
 
 use super::{
     Personal,
+    erasure::entries_of,
     record::{Content, Record, complainant, is_about},
 };
 use crate::CaseFilter;
@@ -13,7 +14,7 @@ use okno_domain::{
     complaint::Complaint,
     entity::{EntityRef, Kind},
     entry::Entry,
-    people::{NameQuery, applicant_key},
+    people::{NameQuery, applicant_key, hidden_key},
     privacy::{Party, request::RECORDS_MAX},
     register::words::Asked,
     typed::{self, name_key},
@@ -61,9 +62,9 @@ impl Search<'_> {
         while self.has_room() {
             let page = self.data.snapshot.list_cases(filter, after.as_ref(), RECORDS_MAX)?;
             for case in page.cases.into_iter().map(|read| read.value) {
-                let mut parties = Party::all(case.applicants());
+                let mut parties = case.people();
                 // Someone who applies for themselves and for a child is first of all an applicant.
-                parties.sort_by_key(|party| party.representative);
+                parties.sort_by_key(|party| (party.is_former(), party.representative));
                 if let Some(party) = parties.into_iter().find(&wanted) {
                     let entity = EntityRef { kind: Kind::Case, id: case.id().to_owned() };
                     self.add(Record { entity, content: Content::Case(Box::new(case)) }, party, doubtful);
@@ -83,7 +84,7 @@ impl Search<'_> {
         while let Some(number) = numbers.get(at).filter(|_| at < FORMS_MAX).cloned() {
             // A mistyped document number in one case must not lead to the person who really has it.
             let first = self.found.first().map(|first| first.party.clone()).unwrap_or_default();
-            if let Some(key) = applicant_key(&number) {
+            for key in [applicant_key(&number), hidden_key(&number)].into_iter().flatten() {
                 let wanted = |party: &Party| party.has_identifier(&number) && !party.differs_from(&first);
                 self.cases(&CaseFilter::Applicant(key), false, wanted)?;
             }
@@ -104,8 +105,15 @@ impl Search<'_> {
 
     fn by_name(&mut self, person: &Party) -> Result<(), StorageError> {
         let Some(name) = NameQuery::parse(&person.name()) else { return Ok(()) };
-        for office in self.data.world.directory.offices() {
-            let filter = CaseFilter::Name { office: office.code.clone(), name: name.clone() };
+        let current = self
+            .data
+            .world
+            .directory
+            .offices()
+            .map(|office| CaseFilter::Name { office: office.code.clone(), name: name.clone() });
+        for filter in
+            current.chain(person.name_parts().next().and_then(hidden_key).map(CaseFilter::Applicant))
+        {
             self.cases(&filter, true, |party| {
                 person.is_named_in(&party.name()) && !party.differs_from(person)
             })?;
@@ -141,7 +149,7 @@ impl Search<'_> {
         for (case, known) in
             self.own_cases().filter(|(_, one)| one.party.position == 1 && !one.party.representative)
         {
-            let entries = self.data.entries_of(case)?;
+            let entries = entries_of(self.data.snapshot, &self.data.world.catalogue, case)?;
             fed.extend(
                 entries.into_iter().map(|entry| (entry, Party::named(&known.party.name()), known.doubtful)),
             );
@@ -224,6 +232,7 @@ impl Search<'_> {
 #[derive(Debug)]
 pub struct Found {
     pub records: Vec<Match>,
+    pub copies: Vec<super::PersonalCopy>,
     /// True if the person may have further records.
     pub partial: bool,
 }
@@ -233,6 +242,12 @@ impl Personal<'_> {
     pub fn find(self, text: &str) -> Result<Found, StorageError> {
         let mut search = Search { data: self, found: Vec::new(), partial: false };
         search.run(text)?;
-        Ok(Found { records: search.found, partial: search.partial })
+        let sure =
+            search.found.iter().filter(|one| !one.doubtful && matches!(one.record.content, Content::Case(_)));
+        let mut forms: Vec<_> = sure.map(|one| one.party.clone()).take(FORMS_MAX).collect();
+        forms.extend((!text.contains(char::is_numeric)).then(|| Party::named(text)));
+        // Until the backfill ends, older cases are not found by their former parties.
+        let partial = search.partial || self.level >= okno_domain::level::PARTIES && !self.is_backfilled();
+        Ok(Found { records: search.found, copies: self.copies_about(&forms)?, partial })
     }
 }

@@ -19,4 +19,12 @@ impl Snapshot {
         cases.sort_by_key(|case| case.head().due.as_ref().map(|due| due.accepted_ms));
         Ok(cases)
     }
+
+    /// Returns the cases of the complex request that may be shown together with `case`. A correction may have made one of them
+    /// a stranger's.
+    pub fn cases_beside(&self, case: &Case) -> Result<Vec<Case>, StorageError> {
+        let mut cases = self.complex_request(case.first_case())?;
+        cases.retain(|other| other.shares_party_with(case));
+        Ok(cases)
+    }
 }

@@ -274,7 +274,7 @@ impl Query {
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<(Vec<String>, Option<ListCursor>), StorageError> {
-        self.snapshot()?.outdated_cases(self.worlds.level(), after, limit)
+        self.snapshot()?.outdated_cases((self.worlds.level(), &self.world()), after, limit)
     }
 
     /// Scans the next `limit` cases with calendar-dependent deadlines for those computed with a superseded

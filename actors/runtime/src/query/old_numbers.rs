@@ -6,11 +6,13 @@ use crate::{
 };
 use okno_domain::{
     case::{
-        Case,
+        Case, Event,
         import::{OldCase, number_words},
     },
     directory::Directory,
     entity::{EntityRef, Kind},
+    number::CaseNumber,
+    registry::AnyEvent,
     rows,
 };
 use okno_storage::error::StorageError;
@@ -27,6 +29,8 @@ pub enum ImportTarget {
     /// The row comes from this cluster's own export, or names another office than it did before.
     Twin(Box<Case>),
     Erased,
+    /// The same row was imported before, and a head has annulled its case.
+    Annulled,
 }
 
 impl Snapshot {
@@ -37,12 +41,42 @@ impl Snapshot {
         old: &OldCase,
     ) -> Result<Option<ImportTarget>, StorageError> {
         let Some(key) = directory.key() else { return Ok(None) };
-        let this = EntityRef { kind: Kind::Case, id: key.imported_case_id(&old.office, &old.old_number) };
-        if let Some(case) = self.entity::<Case>(&this.id)? {
-            return Ok(Some(ImportTarget::Known(this, Box::new(case.value))));
+        let id_of = |office: &str, attempt: u32| {
+            let office = if attempt == 0 { office.to_owned() } else { format!("{office}\0{attempt}") };
+            EntityRef { kind: Kind::Case, id: key.imported_case_id(&office, &old.old_number) }
+        };
+        // A corrected row takes the next id, but only after an annulment.
+        let (mut attempt, mut earlier) = (0, None);
+        let this = loop {
+            let this = id_of(&old.office, attempt);
+            match self.entity::<Case>(&this.id)?.map(|read| read.value) {
+                Some(case) if !case.is_annulled() => {
+                    return Ok(Some(ImportTarget::Known(this, Box::new(case))));
+                }
+                Some(case) => {
+                    earlier = earlier.or(case.is_imported_from(old).then_some(ImportTarget::Annulled))
+                }
+                None if self.tombstone(&this)?.is_some() => earlier = Some(ImportTarget::Erased),
+                None => break this,
+            }
+            attempt += 1;
+        };
+        if earlier.is_some() {
+            return Ok(earlier);
         }
-        if self.tombstone(&this)?.is_some() {
-            return Ok(Some(ImportTarget::Erased));
+        if self.last_erasure()?.is_some() {
+            let number = old
+                .old_number
+                .parse::<CaseNumber>()
+                .ok()
+                .map(|number| self.erased_by_number("", &number.to_string()));
+            for other in
+                directory.offices().map(|office| id_of(&office.code, 0)).chain(number.transpose()?.flatten())
+            {
+                if self.is_erased_twin(&other, old)? {
+                    return Ok(Some(ImportTarget::Erased));
+                }
+            }
         }
         let mut alike = self.cases_by_old_number(&old.old_number)?;
         alike.retain(|case| number_words(case.old_number()) == number_words(&old.old_number));
@@ -50,7 +84,9 @@ impl Snapshot {
             let own = self.list_cases(&CaseFilter::Number(number), None, 1)?.cases.pop();
             alike.extend(own.map(|read| read.value).filter(|case| case.imported().is_none()));
         }
-        let twin = alike.into_iter().find(|case| case.is_same_application(old) && case.has_applicant_of(old));
+        let twin = alike
+            .into_iter()
+            .find(|case| !case.is_annulled() && case.is_same_application(old) && case.has_applicant_of(old));
         Ok(Some(twin.map_or(ImportTarget::New(this), |case| ImportTarget::Twin(Box::new(case)))))
     }
 
@@ -64,5 +100,20 @@ impl Snapshot {
             cases.extend(self.entity::<Case>(entity.id())?.map(|read| read.value));
         }
         Ok(cases)
+    }
+
+    /// Returns true if a case is erased, and had the row's service and day of acceptance. Its redacted journal keeps that day.
+    fn is_erased_twin(&self, case: &EntityRef, old: &OldCase) -> Result<bool, StorageError> {
+        if self.tombstone(case)?.is_none_or(|tombstone| tombstone.record.service != old.service) {
+            return Ok(false);
+        }
+        let due = self.history(case, 0, FOUND_MAX)?.into_iter().flat_map(|commit| commit.events).find_map(
+            |event| match event {
+                AnyEvent::Case(Event::Stepped(stepped)) => stepped.due,
+                AnyEvent::Case(Event::Imported(imported)) => Some(imported.due.clone()),
+                _ => None,
+            },
+        );
+        Ok(due.is_none_or(|due| due.accepted_on == old.accepted_on))
     }
 }

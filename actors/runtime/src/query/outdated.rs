@@ -7,7 +7,7 @@ use crate::{
     world::World,
 };
 use okno_domain::{
-    case::{Case, State},
+    case::{Case, Command, State},
     entity::{EntityRef, Kind},
     rows::{self, Table},
 };
@@ -20,14 +20,12 @@ impl Snapshot {
     /// See [`Query::outdated_cases`](crate::query::Query::outdated_cases).
     pub(crate) fn outdated_cases(
         &self,
-        level: u32,
+        (level, world): (u32, &World),
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<Page, StorageError> {
         self.scan_after(Table::CaseByOffice, (&[], &after_prefix(&[])), after, limit, |this| {
-            Ok(self.case_for_lists(this)?.is_some_and(|case| {
-                case.head().number.is_none() || !case.is_listed() || case.missing_work_rows(level).is_some()
-            }))
+            Ok(self.upgrade_of(this, level, world)?.is_some())
         })
     }
 
@@ -71,5 +69,25 @@ impl Snapshot {
             }
         }
         Ok((found, next))
+    }
+
+    /// Returns the next command that a case needs at a feature level. It depends on the state alone, so an interrupted migration
+    /// resumes wherever it stopped.
+    pub fn upgrade_of(
+        &self,
+        this: &EntityRef,
+        level: u32,
+        world: &World,
+    ) -> Result<Option<Command>, StorageError> {
+        let is_outdated = |case: Case| {
+            case.head().number.is_none() || !case.is_listed() || case.missing_work_rows(level).is_some()
+        };
+        if self.case_for_lists(this)?.is_some_and(is_outdated) {
+            return Ok(Some(Command::BringUpToDate));
+        }
+        if level < okno_domain::level::PARTIES {
+            return Ok(None);
+        }
+        Ok(self.backfill_of(&this.id, &world.catalogue)?.map(|found| Command::Backfill(Box::new(found))))
     }
 }

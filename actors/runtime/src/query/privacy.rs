@@ -2,15 +2,15 @@
 
 use super::registers::ListPage;
 use crate::{
+    personal::{Content, Record},
     query::{ListCursor, Snapshot, after_prefix},
     work::entity_ref,
 };
 use okno_domain::{
-    case::{Case, State},
+    case::State,
     complaint::Complaint,
-    entity::{EntityRef, Kind},
-    entry::Entry,
-    privacy::{Age, Policy, RecordClass, Restrictions, request::PrivacyRequest},
+    entity::EntityRef,
+    privacy::{Age, Policy, RecordClass, request::PrivacyRequest},
     rows::{self, Table},
 };
 use okno_storage::{commit::EntityKey, error::StorageError};
@@ -106,23 +106,21 @@ impl RetentionScan {
 
 impl Snapshot {
     fn aged(&self, entity: EntityRef) -> Result<Option<AgedRecord>, StorageError> {
-        let of = |age: Option<Age<'_>>, restrictions: &Restrictions| {
-            let Age { class, scope, since_ms } = age?;
-            let suspended = restrictions.suspends_term();
-            Some(AgedRecord { entity: entity.clone(), class, scope: scope.to_owned(), since_ms, suspended })
+        let Some(record) = Record::load(self, entity.clone())? else { return Ok(None) };
+        let age = match &record.content {
+            Content::Case(case) => case.age(),
+            Content::Complaint(complaint) => complaint.age(),
+            Content::Entry(entry) => entry.age(),
+            Content::Erased(_) => None,
         };
-        let id = &entity.id;
-        Ok(match entity.kind {
-            Kind::Case => {
-                self.entity::<Case>(id)?.and_then(|one| of(one.value.age(), one.value.restrictions()))
-            }
-            Kind::Complaint => self
-                .entity::<Complaint>(id)?
-                .and_then(|one| of(one.value.age(), &one.value.head().restrictions)),
-            _ => {
-                self.entity::<Entry>(id)?.and_then(|one| of(one.value.age(), &one.value.head().restrictions))
-            }
-        })
+        let Some(Age { class, scope, since_ms }) = age else { return Ok(None) };
+        Ok(Some(AgedRecord {
+            entity,
+            class,
+            scope: scope.to_owned(),
+            since_ms,
+            suspended: record.is_held(self)?,
+        }))
     }
 
     /// Lists the records that are on hold or blocked, after the one with the entity key `after`.

@@ -547,6 +547,9 @@ fn every_record_encoding_is_unchanged() {
                 let note = (Progress { records: 9, row: 4, shared: 7 }, [6_u8; 32]);
                 written.add(codec::encode(RecordKind::Redaction, &note).expect("small"));
             }
+            if level >= okno_domain::level::PARTIES {
+                crate::party_samples::records().into_iter().for_each(|record| written.add(record));
+            }
             // Some samples are encoded at the level that introduced them, so re-encode them.
             for (what, records) in written.0.values_mut() {
                 records.iter_mut().for_each(|record| *record = reencode(*what, level, record));

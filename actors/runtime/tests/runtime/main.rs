@@ -31,6 +31,7 @@ mod node;
 mod notice_samples;
 mod office;
 mod office_samples;
+mod party_samples;
 mod priorities;
 mod privacy_samples;
 mod probe;

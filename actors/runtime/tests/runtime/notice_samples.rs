@@ -33,9 +33,11 @@ pub fn add(to: &mut impl Samples) {
             email: "anna@example.test".into(),
             phone: "+79000000001".into(),
             call: String::new(),
+            party: 0,
         },
         at_ms: START_MS,
         by: Principal { kind: "portal".into(), id: "region".into() },
+        owners: Vec::new(),
     });
     to.add(Sample::CasePart, &Part::Choice(choice.clone()));
     to.add(Sample::CaseEvent, &Event::NoticesChosen(choice));

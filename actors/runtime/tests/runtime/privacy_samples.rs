@@ -57,6 +57,7 @@ fn restrictions() -> Vec<Record> {
         hold: Some(hold.clone()),
         blocks: ["r".into()].into(),
         consent_withdrawn_ms: Some(AT_MS),
+        withdrawals: Default::default(),
     };
     let changes = [
         Restriction::Held(hold.clone()),
@@ -95,7 +96,7 @@ fn restrictions() -> Vec<Record> {
 fn requests() -> Vec<Record> {
     let (kind, on) = (RequestKind::Block, date(2026, 3, 2));
     let record = EntityRef { kind: Kind::Case, id: "golden".into() };
-    let subjects = vec![Subject { record, party: 1, representative: true }];
+    let subjects = vec![Subject { record, party: 1, representative: true, member: 0 }];
     let registered = Registered {
         kind,
         reference: "вх-1".into(),

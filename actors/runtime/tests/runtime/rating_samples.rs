@@ -76,7 +76,8 @@ pub fn all(level: u32) -> Vec<Record> {
     ];
     records.extend(parts.iter().map(|part| record(RecordKind::Part(Kind::Catalogue), level, part)));
     let to = Addresses { call: "+73842000000".into(), ..Addresses::default() };
-    let choice = case::Part::Choice(Arc::new(Choice { number: 1, to, at_ms: START_MS, by }));
+    let choice =
+        case::Part::Choice(Arc::new(Choice { number: 1, to, at_ms: START_MS, by, owners: Vec::new() }));
     records.push(record(RecordKind::Part(Kind::Case), level, &choice));
     records
 }

@@ -39,6 +39,7 @@ pub fn records() -> Vec<Record> {
         phone: "4".into(),
         email: "mfc@example.org".into(),
         coordinates: "5, 6".into(),
+        successor: String::new(),
     });
     let absence =
         Absence { first_day: date(2026, 3, 2), last_day: date(2026, 3, 6), substitute: "boris".into() };

@@ -60,6 +60,7 @@ fn of_registers() -> Vec<Record> {
         handed: Some(handed.clone()),
         cancelled: Some(stamp()),
         scans: vec![file(2, Media::Pdf)],
+        keeping: Default::default(),
     };
     let declined = Some(refuse(SET_INCOMPLETE).with("passport", "scan"));
     let lines = [Off, Listed, Out, ResultBack, RefusalBack, PapersBack, Returned, Astray].map(|stands| {

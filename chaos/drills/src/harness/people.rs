@@ -33,6 +33,7 @@ pub fn offices() -> Vec<proto::Office> {
         priority_categories: Vec::new(),
         boards: None,
         details: None,
+        successor: String::new(),
     };
     vec![
         office(QUIET_OFFICE, "МФЦ «Тихая улица»", "hall-tikhaya"),

@@ -7,12 +7,6 @@ use std::{
     ops::Range,
 };
 
-/// The features that cannot meet on one case.
-const APART: [(Feature, Feature); 1] = [
-    // Only a draft is in the inbox, and a case is imported after its acceptance.
-    (Feature::Inbox, Feature::Import),
-];
-
 #[derive(Debug, Default)]
 pub struct Campaign {
     pub actions: usize,
@@ -45,11 +39,10 @@ impl Campaign {
         (self.commands.len(), self.pairs.len())
     }
 
-    /// Describes the commands that never succeeded, and the features that can meet but never did.
+    /// Describes the commands that never succeeded, and the pairs of features that never met.
     pub fn gaps(&self) -> Vec<String> {
         let commands = commands::generated().filter(|name| !self.commands.contains(name));
-        let pairs =
-            Feature::pairs(Feature::ALL).filter(|pair| !self.pairs.contains(pair) && !APART.contains(pair));
+        let pairs = Feature::pairs(Feature::ALL).filter(|pair| !self.pairs.contains(pair));
         let pairs = pairs.map(|(one, other)| format!("{one:?} never met {other:?}"));
         commands.map(|name| format!("{name} never succeeded")).chain(pairs).collect()
     }

@@ -1,4 +1,4 @@
-//! A leader without Raft, and one office server. Each decision loads its entity from the store, and its commit is applied at once.
+//! A leader without Raft, and one office server. Each commit is applied at once.
 
 use super::region::{HOME, admin, node, principal};
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use okno_domain::{
 };
 use okno_runtime::{
     Call, CallResult, Snapshot,
-    cell::{CellEnv, CellInput, CellOutput, principal_text},
+    cell::{AnyCell, CellEnv, CellInput, CellOutput, principal_text},
     codec::{self, RecordKind},
     load::{CellFactory, Loaded, StorageCells},
     office::{Asked, Now, Office, Owners, Route, SILENT_MS, Source, SyncRequest, SyncResponse},
@@ -19,12 +19,12 @@ use okno_runtime::{
     world::{World, Worlds, is_world},
 };
 use okno_storage::{
-    commit::{Outcome, Record, RequestKey, RequestRef, SystemOp},
+    commit::{EntityKey, Outcome, Record, RequestKey, RequestRef, SystemOp},
     log::{EntryKind, LogEntry},
     memory::MemoryEngine,
     state::{Genesis, StateStore},
 };
-use std::sync::Arc;
+use std::{any::Any, cell::RefCell, collections::BTreeMap, sync::Arc};
 use uuid::Uuid;
 
 /// The reason why the in-memory store cannot fail.
@@ -32,6 +32,9 @@ pub const IN_MEMORY: &str = "the store holds only what the cells wrote";
 /// The number of rounds after which messages, timers or a sync count as endless.
 const ROUNDS_MAX: usize = 2_000;
 const PASS: Pass = Pass { generation: 1, machine: [2; 32], starts: 1, start: Uuid::from_u128(1) };
+
+/// Entities by kind and id.
+type Reads = BTreeMap<(&'static str, String), Box<dyn Any>>;
 
 pub struct Cluster {
     pub engine: MemoryEngine,
@@ -46,6 +49,9 @@ pub struct Cluster {
     pub commands: u64,
     office: Option<Office>,
     owners: Owners,
+    cells: BTreeMap<EntityKey, Box<dyn AnyCell>>,
+    /// The entities that were read from the store since their last commits.
+    reads: RefCell<Reads>,
 }
 
 impl Cluster {
@@ -72,6 +78,8 @@ impl Cluster {
             commands: 0,
             office: None,
             owners: Owners::default(),
+            cells: BTreeMap::new(),
+            reads: RefCell::default(),
         }
     }
 
@@ -88,7 +96,15 @@ impl Cluster {
     }
 
     pub fn read<E: Registered>(&self, id: &str) -> Option<E> {
-        Some(self.snapshot().entity(id).expect(IN_MEMORY)?.value)
+        let load = || {
+            Box::new(self.snapshot().entity::<E>(id).expect(IN_MEMORY).map(|read| read.value)) as Box<dyn Any>
+        };
+        self.reads
+            .borrow_mut()
+            .entry((E::KIND.name(), id.to_owned()))
+            .or_insert_with(load)
+            .downcast_ref::<Option<E>>()?
+            .clone()
     }
 
     pub fn read_offline<E: Registered>(&self, id: &str) -> Option<E> {
@@ -114,8 +130,20 @@ impl Cluster {
     fn run(&mut self, work: Work) -> Result<Option<Record>, String> {
         let key = work.entity().clone();
         let input = CellInput { work: Arc::new(work), stamp_ms: self.now_ms, commit_refusal: false };
-        let output = match StorageCells::new(self.store.reader()).load(&key, self.term).expect(IN_MEMORY) {
-            Loaded::Cell(mut cell) => cell.handle(&input, &self.env),
+        // Actors are passivated now and then, so that decisions also run on what the store gives back.
+        let active = self.cells.remove(&key).filter(|_| !key.is_system() && !self.commands.is_multiple_of(5));
+        let load = || StorageCells::new(self.store.reader()).load(&key, self.term).expect(IN_MEMORY);
+        let output = match active.map_or_else(load, Loaded::Cell) {
+            Loaded::Cell(mut cell) => {
+                let output = cell.handle(&input, &self.env);
+                if matches!(
+                    output,
+                    CellOutput::Proposed { .. } | CellOutput::Refused { needs_rebuild: false, .. }
+                ) {
+                    self.cells.insert(key.clone(), cell);
+                }
+                output
+            }
             Loaded::Quarantined(reason) | Loaded::Unusable(reason) => CellOutput::Failed { reason },
         };
         match output {
@@ -126,6 +154,7 @@ impl Cluster {
                     self.store.apply(&[entry], index).expect(IN_MEMORY).entries[0].outcome,
                     Outcome::Applied
                 );
+                self.reads.get_mut().retain(|(kind, id), _| (*kind, id.as_str()) != (key.kind(), key.id()));
                 if is_world(key.kind()) {
                     self.env.worlds.require(index);
                 }
@@ -141,6 +170,7 @@ impl Cluster {
         }
     }
 
+    #[allow(clippy::unit_arg, reason = "some entities reply with nothing")]
     pub fn call(&mut self, by: &Principal, id: &str, command: AnyCommand) -> Result<AnyReply, String> {
         let (kind, origin) = (command.kind(), Origin { principal: by.clone(), workstation: String::new() });
         let request = RequestRef {

@@ -27,19 +27,19 @@ kinds! {
     case: case::Command {
         Open AddDocument RemoveDocument Advance TakeOver Ask GiveUpAsk BringUpToDate CorrectApplicants Recount Scan Correspond
         SendSet Review RecordPrint AttachSigned ChooseNotices SignStatement PutAnswers RecordFee Erase Hold Amend Import Work
-        ChooseIssuer Authority Complex
+        ChooseIssuer Authority Complex Backfill
     }
     except { AskKinds AskSigned } "They need a data module, and then create the same request group as Ask."
     except { NoteCheck } "It only replaces the signer's verdict on a signature.";
     step: case::Step {
         Accept RequestInteragency InteragencyAnswered SendToAuthority Suspend Resume ReceiveResult ReceiveRefusal MakeReady
         Issue Withdraw MarkUnclaimed Archive RefuseApplication ReturnForCorrection RegisterResult CompleteOnTheSpot
-        RefuseAcceptance RefuseOnGrounds RequestInternal
+        RefuseAcceptance RefuseOnGrounds RequestInternal HandOut
     }
-    except { AcceptFor Recount Revoke Extend } "They are the records of other commands.";
-    amend: case::amend::Action { Revoke Extend CorrectDocument StrikeDocument CorrectResult };
+    except { AcceptFor Recount Revoke Extend Annul } "They are the records of other commands.";
+    amend: case::amend::Action { Revoke Extend CorrectDocument StrikeDocument CorrectResult Annul };
     work: case::work::Command { Assign Comment MarkRead };
-    authority: case::authority::AuthorityAction { Receive Return Result Refusal };
+    authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };
     scan: case::scans::Action { Add }
@@ -48,7 +48,7 @@ kinds! {
     request: request::Command { Register Extend Close };
     entry: entry::Command { Add Correct Strike Erase Hold };
     complaint: complaint::Command { Record End Erase Hold Correct Revoke Attach RemoveFile RecordSent };
-    queue: queue::Command { Book CancelBooking CheckIn ImportBooking Guest ReviewBookings }
+    queue: queue::Command { Book CancelBooking CheckIn ImportBooking Guest ReviewBookings EraseVisitor }
     except {
         TakeTicket CallNext Begin Finish CallNumber CallAgain PutOff Redirect Bind ReturnToQueue Leave OpenWindow CloseWindow
         StartBreak Unattended Attended CloseDay Outside SetNote Consult
@@ -56,9 +56,9 @@ kinds! {
     guest: queue::GuestCommand { Book Move Cancel } except { SendCode } "The region of the histories sends no text messages.";
     directory: directory::Command {
         PutOffice PutWindow PutPerson RemoveOffice RemoveWindow RemovePerson PutQueueSettings PutTimetable PutRetention
-        PutAbsence RemoveAbsence
+        PutAbsence RemoveAbsence CloseOffice CasesUpToDate
     }
-    except { CreateKey SetMode CasesUpToDate } "The set-up of a feature level gives them."
+    except { CreateKey SetMode } "The set-up of a feature level gives them."
     except { PutGrant RevokeGrant } "They only decide who may call, which the reviewed access table tests."
     except { Resting PutPrivacySettings } "They add a check or a text that no record depends on.";
 }

@@ -24,9 +24,9 @@ use std::collections::BTreeSet;
 use verbs::Feature;
 use world::World;
 
-const ACTIONS: usize = 50;
+const ACTIONS: usize = 40;
 /// The number of actions that a history tries. Most of them do not apply to the state, and leave no trace.
-const TRIES: usize = 8 * ACTIONS;
+const TRIES: usize = 12 * ACTIONS;
 const CASES: usize = 3;
 
 /// What one history did and found.
@@ -53,7 +53,8 @@ pub fn generate(seed: u64) -> Outcome {
     let mut enabled = BTreeSet::from([Feature::Progress, Feature::Upgrade]);
     enabled.extend((0..random.within(3, 8)).map(|_| Feature::ALL[random.index(Feature::ALL.len())]));
     let verbs: Vec<_> = verbs::all().filter(|verb| enabled.contains(&verb.feature)).collect();
-    let weights: Vec<_> = verbs.iter().map(|verb| verb.weight).collect();
+    // Each history favours other verbs, so that some dwell on the early states and others reach the late ones.
+    let weights: Vec<_> = verbs.iter().map(|verb| verb.weight << random.below(4)).collect();
     let (mut world, mut case) = (World::new(level), 0);
     for _ in 0..TRIES {
         if world.outcome.script.actions.len() == ACTIONS {

@@ -81,6 +81,8 @@ pub struct World {
     pub spoiled_sheets: BTreeSet<String>,
     /// The people who have imported twins, which no erasure covers.
     pub twinned: BTreeSet<Resident>,
+    /// The people who may have a booking or a draft.
+    pub visitors: BTreeSet<Resident>,
     /// The requests that the registry's connector has taken and not answered.
     pub taken: Vec<Arc<Outgoing>>,
     pub reports: Reports,
@@ -109,6 +111,7 @@ impl World {
             transfers: Vec::new(),
             spoiled_sheets: BTreeSet::new(),
             twinned: BTreeSet::new(),
+            visitors: BTreeSet::new(),
             taken: Vec::new(),
             undoable: None,
             lag: 0,

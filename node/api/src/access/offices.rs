@@ -67,7 +67,7 @@ fn office_of(
         (AnyCommand::Case(case::Command::ChooseIssuer { office }), _) if office == own => {
             Some(office.clone())
         }
-        (AnyCommand::Case(case::Command::Advance { step: case::Step::Issue { .. } }), _) => {
+        (AnyCommand::Case(case::Command::Advance { step }), _) if step.kind().hands_out() => {
             view.entity::<Case>(id)?.map(|case| case.value.holding_office().to_owned())
         }
         (_, Kind::Case) => view.entity::<Case>(id)?.map(|case| {

@@ -3,8 +3,8 @@
 //!
 //! | Migration | Trigger | Completion is recorded in |
 //! |---|---|---|
-//! | add the data of a feature level (`okno_domain::case::Command::BringUpToDate`) | the level was raised | the directory |
-//! | recount days by the current production calendars (`okno_domain::case::Command::Recount`) | a calendar was loaded, or an office moved | the catalogue |
+//! | add the data of a feature level (`okno_domain::case::Command::BringUpToDate`, `Backfill`) | the level was raised | the directory |
+//! | recount days by the current production calendars (`okno_domain::case::Command::Recount`) | a calendar was loaded, or an office moved or closed | the catalogue |
 //!
 //! A new leader restarts from the first case. Cases that were already migrated are only read.
 
@@ -50,7 +50,8 @@ struct Migration {
     completion: fn(&World, u32) -> Option<(EntityRef, AnyCommand)>,
     /// Returns the next page of cases that need the migration.
     find: fn(&Query, Option<&ListCursor>) -> CasePage,
-    command: case::Command,
+    /// Returns the command that a case needs next.
+    command: fn(&NodeBackend, &EntityRef) -> Result<Option<case::Command>, StorageError>,
     /// The feature level that introduced the migration.
     level: u32,
     name: &'static str,
@@ -58,14 +59,17 @@ struct Migration {
 
 const LEVEL: Migration = Migration {
     completion: |world, current| {
-        let level = if current >= level::SERVICES { level::SERVICES } else { level::NUMBERS };
+        let level =
+            [level::PARTIES, level::SERVICES, level::NUMBERS].into_iter().find(|level| current >= *level)?;
         let wanted = world.directory.version() > 0 && world.directory.cases_level() < level;
         let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
         let done = directory::Command::CasesUpToDate { level };
         wanted.then_some((target, AnyCommand::Directory(done)))
     },
     find: |query, after| query.outdated_cases(after, PAGE),
-    command: case::Command::BringUpToDate,
+    command: |backend, case| {
+        backend.query.snapshot()?.upgrade_of(case, backend.platform.level(), &backend.query.world())
+    },
     level: level::NUMBERS,
     name: "what came with the feature level",
 };
@@ -78,7 +82,7 @@ const DAYS: Migration = Migration {
         wanted.then_some((target, AnyCommand::Catalogue(catalogue::Command::DaysCounted(basis))))
     },
     find: |query, after| query.miscounted_cases(after, PAGE),
-    command: case::Command::Recount,
+    command: |_, _| Ok(Some(case::Command::Recount)),
     level: level::CALENDARS,
     name: "days by the present production calendars",
 };
@@ -147,13 +151,11 @@ async fn migrate_cases(backend: &NodeBackend, migration: &Migration) -> Result<u
         let (cases, next) = tokio::task::block_in_place(|| priority::run_low(find))?;
         let pause = began.elapsed() * PAUSE_FACTOR;
         found += cases.len();
-        let commands = cases.into_iter().map(|id| {
-            send_command(
-                backend,
-                EntityRef { kind: Kind::Case, id },
-                AnyCommand::Case(migration.command.clone()),
-            )
-        });
+        let mut commands = Vec::new();
+        for case in cases.into_iter().map(|id| EntityRef { kind: Kind::Case, id }) {
+            let command = tokio::task::block_in_place(|| (migration.command)(backend, &case))?;
+            commands.extend(command.map(|command| send_command(backend, case, AnyCommand::Case(command))));
+        }
         // A case that is unreachable or refuses the command is found again by the next scan.
         stream::iter(commands).buffer_unordered(CONCURRENCY).for_each(|_| async {}).await;
         if next.is_none() || backend.stop.is_cancelled() || !is_leader(backend) {

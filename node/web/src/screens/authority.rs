@@ -60,6 +60,9 @@ fn words(l: Language, action: AuthorityAction) -> (&'static str, &'static str) {
             l.t("Подтвердить получение", "Confirm the receipt"),
             l.t("Получение подтверждено", "The receipt is confirmed"),
         ),
+        AuthorityAction::Resume => {
+            (l.t("Возобновить", "Resume"), l.t("Рассмотрение возобновлено", "The case is resumed"))
+        }
         AuthorityAction::Return => (
             l.t("Вернуть на исправление", "Return for correction"),
             l.t("Комплект возвращён в МФЦ", "The set is returned to the centre"),
@@ -221,7 +224,8 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
         }
         p {
             @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
-            @else { (l.t("Это увидят МФЦ и заявитель, а комплект уйдёт из вашего списка. Возврат бумаг МФЦ отметит, когда получит их.", "The centre and the applicant will see this, and the set will leave your list. The centre checks the papers off when they arrive.")) }
+            @else if action == AuthorityAction::Resume { (l.t("Срок снова пойдёт с сегодняшнего дня.", "The term runs again from today.")) }
+                @else { (l.t("Это увидят МФЦ и заявитель, а комплект уйдёт из вашего списка. Возврат бумаг МФЦ отметит, когда получит их.", "The centre and the applicant will see this, and the set will leave your list. The centre checks the papers off when they arrive.")) }
         }
         button #confirm { (label) } " " a href=(path) { (l.t("Вернуться без изменений", "Go back without a change")) }
     } }

@@ -240,7 +240,11 @@ impl Day {
             Step::SendToAuthority(v1::SendToAuthorityStep::default()),
             Step::ReceiveResult(v1::ReceiveResultStep { reference: "0/1".to_owned(), note: String::new() }),
             Step::MakeReady(v1::MakeReadyStep::default()),
-            Step::Issue(v1::IssueStep { received_by: "Заявитель".to_owned(), paper_copy: false }),
+            Step::Issue(v1::IssueStep {
+                received_by: "Заявитель".to_owned(),
+                paper_copy: false,
+                party_id: 0,
+            }),
         ] {
             self.call(v1::AdvanceCaseRequest { meta: None, case_id: case_id.clone(), step: Some(step) })
                 .await?;

@@ -1,8 +1,12 @@
 //! A clerk takes back two stray steps, corrects a result and a document row, and extends the term.
+//! A head hands out the copies of two parties, annuls a case, and takes over from a closed office.
 
-use super::{centre, home, officer};
+use super::{at_window, centre, home, officer};
 use okno_client::v1::{self as proto, CaseState, advance_case_request::Step};
-use okno_e2e::browser::{Browser, key};
+use okno_e2e::{
+    browser::{Browser, key},
+    desk, people, receipts,
+};
 
 /// Opens a correction's page from the case page.
 async fn begin(clerk: &Browser, page: &str, title: &str) {
@@ -76,4 +80,66 @@ async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
     clerk.fill("code", &format!("{}{}", case.receipt_code, key::ENTER)).await;
     clerk.see("#due", &due.strftime("%d.%m.%Y").to_string()).await;
     clerk.see("main", "Документы у нас").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_head_serves_two_parties_annuls_a_case_and_inherits_a_register() {
+    let cluster = centre(1).await;
+    okno_e2e::queue::wait_level(&cluster).await;
+    let (desk, admin) = (cluster.officer(), cluster.admin());
+    let open = proto::OpenCaseRequest {
+        applicants: [1, 2].map(people::visitor).into(),
+        ..desk::open(people::QUIET_OFFICE, 1)
+    };
+    let id = desk.call(open).await.expect("a case").case_id;
+    desk.step(&id, Step::Accept(Default::default())).await.expect("accepted");
+    let case = desk.case(&id).await.expect("the case");
+    receipts::make_ready(&desk, &case).await;
+    let (head, home) = (at_window(&cluster, 1, 1, people::HEAD).await, home(&cluster, 1));
+    for (comer, state) in [(1, CaseState::ReadyForIssue), (0, CaseState::Issued)] {
+        head.go(&format!("{home}/handing-out/{id}")).await;
+        head.count_prints().await;
+        head.click(&format!("[name=comer][value='{comer}']")).await;
+        head.press("Личность проверена").await;
+        if comer == 1 {
+            head.choose("party", &case.parties[0].party_id.to_string()).await;
+            head.click("form.issue button[data-next]").await;
+            head.see("main", "Чужой экземпляр выдают представителю").await;
+            head.choose("party", "").await;
+        }
+        head.click("form.issue button[data-next]").await;
+        head.see("article.receipt", &case.parties[comer].name).await;
+        assert_eq!(desk.case(&id).await.expect("the case").state(), state);
+    }
+
+    let id = crate::documents::registers::accepted(&desk, 3).await;
+    head.go(&format!("{home}/cases/{id}")).await;
+    begin(&head, "annul", "Аннулировать дело").await;
+    finish(&head, &[("reason", "Не та услуга")], "Аннулировано").await;
+
+    let office =
+        Some(proto::Office { code: "old".into(), kiosks: Vec::new(), ..people::offices().remove(1) });
+    admin.call(proto::PutOfficeRequest { meta: None, office }).await.expect("an office");
+    let work_in = async |office: &str| {
+        let person = Some(proto::OfficePerson { offices: vec![office.into()], ..people::people().remove(0) });
+        admin.call(proto::PutPersonRequest { person, ..Default::default() }).await.expect("moved");
+    };
+    work_in("old").await;
+    let (office, authority, purpose) =
+        ("old".into(), "rosreestr".into(), proto::TransferPurpose::Sets.into());
+    desk.call(proto::OpenTransferRequest { office, authority, purpose, ..Default::default() })
+        .await
+        .expect("a register");
+    work_in(people::QUIET_OFFICE).await;
+    admin
+        .call(proto::RemoveOfficeRequest {
+            meta: None,
+            code: "old".into(),
+            successor: people::QUIET_OFFICE.into(),
+        })
+        .await
+        .expect("closed");
+    head.go(&format!("{home}/transfers")).await;
+    head.see("#unfinished [href='/transfers/old:1']", "1").await;
+    head.see_not("option[value=old]").await;
 }

@@ -137,7 +137,9 @@ async fn work(cluster: &Cluster, today: Date) {
             Step::SendToAuthority(proto::SendToAuthorityStep::default()),
             result,
             Step::MakeReady(proto::MakeReadyStep::default()),
-            Step::Issue(proto::IssueStep { received_by: "Примеров".into(), paper_copy: false }),
+            Step::Issue(proto::IssueStep {
+                received_by: "Примеров".into(), paper_copy: false, party_id: 0
+            }),
         ];
         for step in way.into_iter().take([7, 2, 7, 6, 1, 4, 7][place as usize]) {
             officer.step(&case, step).await.expect("a step");

@@ -8,6 +8,6 @@ mod files;
 mod forms;
 mod handover;
 mod notices;
-mod registers;
+pub mod registers;
 mod retention;
 mod scans;

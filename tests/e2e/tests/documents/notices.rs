@@ -35,6 +35,7 @@ fn choice(case: &str, email: &str, phone: &str) -> proto::ChooseNoticesRequest {
         email: email.into(),
         phone: phone.into(),
         call: String::new(),
+        party_id: 0,
     }
 }
 
@@ -139,7 +140,13 @@ async fn a_step_sends_an_email_and_a_failing_gateway_blocks_nothing() {
     all.push("ready sms waiting");
     let until = wait_notices(&officer, &case, &all).await[5].waits_until.expect("the morning");
     assert_eq!(until.seconds, (hour + 3) * 3600 - i64::from(offset) * 60);
-    step(&case, Step::Issue(proto::IssueStep { received_by: "заявитель".into(), paper_copy: false })).await;
+    step(
+        &case,
+        Step::Issue(proto::IssueStep {
+            received_by: "заявитель".into(), paper_copy: false, party_id: 0
+        }),
+    )
+    .await;
     all[5] = "ready sms dropped outdated";
     wait_notices(&officer, &case, &all).await;
 

@@ -143,7 +143,8 @@ async fn a_reception_continues_when_the_link_fails_and_syncs_exactly_once() {
     let second = office::receive(&kiosk, &head, OFFICE, "2", 3).await.unwrap();
     assert_ne!(second.number, first.number);
     assert_ne!(second.ticket.as_ref().unwrap().number, ticket.number);
-    let issue = proto::IssueStep { received_by: "Посетителев".into(), paper_copy: false };
+    let issue =
+        proto::IssueStep { received_by: "Посетителев".into(), paper_copy: false, party_id: 0 };
     officer.step(&ready, Step::Issue(issue)).await.unwrap();
     let issued = officer.case(&ready).await.unwrap();
     let history = proto::GetCaseHistoryRequest { case_id: case.clone(), ..Default::default() };

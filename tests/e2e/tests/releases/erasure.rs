@@ -25,7 +25,7 @@ fn traces(path: &Path) -> Vec<PathBuf> {
     )
 }
 
-async fn cases(cluster: &Cluster) -> Vec<proto::CaseSummary> {
+pub async fn cases(cluster: &Cluster) -> Vec<proto::CaseSummary> {
     let mut all = Vec::new();
     for office in [people::QUIET_OFFICE, people::BUSY_OFFICE] {
         let by = proto::case_filter::OfficeFilter { office: office.into(), ..Default::default() };
@@ -42,9 +42,7 @@ pub async fn every_case_can_be_erased(cluster: &mut Cluster) {
     cluster.start_all();
     cluster.wait_ready().await;
     let admin = cluster.admin();
-    if cluster.status(1).await.expect("it serves").level < 9 {
-        admin.call(proto::RaiseLevelRequest::default()).await.expect("the only member knows the level");
-    }
+
     let policy = admin.call(proto::GetPrivacyPolicyRequest::default()).await.expect("the policy");
     assert_eq!(policy.terms, [], "an upgrade sets no term");
 

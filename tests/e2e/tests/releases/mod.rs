@@ -1,5 +1,6 @@
 //! Compatibility between releases: recorded data directories and rolling upgrades.
 
+mod deadlines;
 mod erasure;
 mod frozen;
 mod released;

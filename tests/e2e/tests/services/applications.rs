@@ -52,7 +52,12 @@ async fn follow(officer: &Desk, case: &str, steps: impl IntoIterator<Item = (Ste
 }
 
 fn issue() -> (Step, State) {
-    (Step::Issue(proto::IssueStep { received_by: "Посетителев".into(), paper_copy: false }), State::Issued)
+    (
+        Step::Issue(proto::IssueStep {
+            received_by: "Посетителев".into(), paper_copy: false, party_id: 0
+        }),
+        State::Issued,
+    )
 }
 
 fn put(case: &str, answers: &Value, edition: u32) -> proto::PutAnswersRequest {

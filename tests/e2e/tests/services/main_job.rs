@@ -36,7 +36,11 @@ fn remaining_steps(interagency: u32) -> Vec<(Step, State)> {
         ),
         (Step::MakeReady(proto::MakeReadyStep { note: String::new() }), State::ReadyForIssue),
         (
-            Step::Issue(proto::IssueStep { received_by: "Посетителев".into(), paper_copy: false }),
+            Step::Issue(proto::IssueStep {
+                received_by: "Посетителев".into(),
+                paper_copy: false,
+                party_id: 0,
+            }),
             State::Issued,
         ),
         (Step::Archive(proto::ArchiveStep {}), State::Archived),

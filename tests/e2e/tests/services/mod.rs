@@ -2,6 +2,7 @@
 
 mod applications;
 mod calendars;
+mod combinations;
 mod first_office;
 mod main_job;
 mod migration;

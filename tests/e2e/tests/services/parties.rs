@@ -71,6 +71,7 @@ async fn steps_corrections_and_imports_warn_about_expired_documents() {
     let issue = Step::Issue(v1::IssueStep {
         received_by: "Поверенный, паспорт 0000 000002".into(),
         paper_copy: false,
+        party_id: 0,
     });
     assert_eq!(expired(&officer.step(&opened.case_id, issue).await.unwrap().warnings), ["authority"]);
 }

@@ -615,6 +615,18 @@ reasons! {
     CASE_WAITING FailedPrecondition
         "Дело ждёт результата другого дела из комплексного запроса"
         "The case waits for the result of another case of its complex request";
+    COPY_COLLECTED FailedPrecondition
+        "Этот участник уже получил свой экземпляр" "The party has already collected its copy";
+    COPIES_ISSUED_TOGETHER FailedPrecondition
+        "Экземпляры нескольких участников выданы одному получателю" "One recipient got several parties' copies. This is only a warning";
+    FIELDS_KEPT FailedPrecondition
+        "Не указанные в исправлении сведения сохранены" "Fields that the correction omitted were kept. This is only a warning";
+    PARTY_REPLACED FailedPrecondition
+        "Прежний участник выбыл: его уведомления прекращены" "A person has left the case, and gets no more notices. This is only a warning";
+    EXEMPTION_REMOVED FailedPrecondition
+        "Плательщик сменился, льгота снята" "The payer has changed, so the exemption was removed. This is only a warning";
+    PAYMENT_REUSED FailedPrecondition
+        "Этот платёж уже записан в другом деле" "Another case has the same payment. This is only a warning";
     CASE_NOT_WAITING FailedPrecondition
         "Дело не ждёт результатов других дел"
         "The case does not wait for another case";

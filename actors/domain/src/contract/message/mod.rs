@@ -210,6 +210,9 @@ impl Message {
         match self {
             Self::Refused { of, .. } => of.level(),
             Self::Complex(_) => level::SERVICES,
+            Self::Privacy(
+                privacy::PrivacyMessage::WithdrawConsentOf(_) | privacy::PrivacyMessage::Keep(_),
+            ) => level::PARTIES,
             Self::Register(message) => message.level(),
             Self::TransferOrder(_) | Self::TransferReport(_) => level::DOCUMENTS,
             Self::CaseOpened { .. }

@@ -14,13 +14,19 @@ pub enum PrivacyMessage {
     WithdrawConsent,
     /// Record → request: answers each of the other messages.
     Noted,
+    /// Request → case: the member with this id has withdrawn their consent.
+    WithdrawConsentOf(u32),
+    /// Case → transfer register: the signed sheets must stay (`true`), or no longer must. It is not answered.
+    Keep(bool),
 }
 
 impl PrivacyMessage {
     pub const fn role(self) -> MessageRole {
         match self {
-            Self::Block | Self::Unblock | Self::WithdrawConsent => MessageRole::Request,
-            Self::Noted => MessageRole::Answer,
+            Self::Block | Self::Unblock | Self::WithdrawConsent | Self::WithdrawConsentOf(_) => {
+                MessageRole::Request
+            }
+            Self::Keep(_) | Self::Noted => MessageRole::Answer,
         }
     }
 
@@ -28,7 +34,8 @@ impl PrivacyMessage {
         match self {
             Self::Block => "block",
             Self::Unblock => "unblock",
-            Self::WithdrawConsent => "withdraw-consent",
+            Self::WithdrawConsentOf(_) | Self::WithdrawConsent => "withdraw-consent",
+            Self::Keep(_) => "keep-sheets",
             Self::Noted => "restriction-noted",
         }
     }

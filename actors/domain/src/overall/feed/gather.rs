@@ -77,7 +77,7 @@ impl<'a, J: Journal> BatchBuilder<'a, J> {
             matches!(event, case::Event::Stepped(_) | case::Event::Asked(_) | case::Event::Exchanged(_))
         });
         let added = match (self.source, entity.kind) {
-            (Source::Statuses, Kind::Case) if relevant => statuses::add(self, &entity.id, index, events),
+            (Source::Statuses, Kind::Case) => statuses::add(self, &entity.id, index, events),
             (Source::Facts, Kind::Case) if relevant => {
                 facts::of_case(self, &entity.id, index).map_err(Stall::from)
             }

@@ -6,10 +6,11 @@ use super::{
     gather::{BatchBuilder, Journal, Stall, case_events, steps},
 };
 use crate::{
-    case::{Case, State, Step, StepRecord},
+    case::{Case, Event, State, Step, StepRecord},
     catalogue::Route,
     exchange::Content,
     people::{Applicant, IdentityDocument, PersonName},
+    privacy::Restrictions,
     registry::AnyEvent,
 };
 use serde_json::{Value, json};
@@ -42,7 +43,8 @@ pub(super) fn add<J: Journal>(
     index: u64,
     events: &[AnyEvent],
 ) -> Result<(), Stall<J::Error>> {
-    if statuses(events).next().is_none() {
+    let restricts = case_events(events).any(|event| matches!(event, Event::Restricted(_)));
+    if statuses(events).next().is_none() && !restricts {
         return Ok(());
     }
     let Some(case) = gathering.journal.case(id)? else { return Ok(()) };
@@ -57,9 +59,20 @@ pub(super) fn add<J: Journal>(
     let announced = case.imported().filter(|imported| imported.on_portal);
     let number = announced.map_or(number, |imported| imported.old_number.clone());
     let history = gathering.journal.history(id, index - 1)?;
-    let mut first = announced.is_none()
-        && !history.iter().any(|(at, events)| *at > gathering.root.from && statuses(events).next().is_some());
-    for step in statuses(events) {
+    // The statuses of a blocked case wait until its last block ends.
+    let (mut restrictions, mut waiting, mut first) = (Restrictions::NONE, Vec::new(), announced.is_none());
+    for (at, events) in history.iter().map(|(at, events)| (*at, &events[..])).chain([(index, events)]) {
+        if !restrictions.is_blocked() {
+            first &= std::mem::take(&mut waiting).is_empty();
+        }
+        waiting.extend(statuses(events).filter(|_| at > gathering.root.from));
+        for event in case_events(events) {
+            if let Event::Restricted(change) = event {
+                restrictions.apply(change);
+            }
+        }
+    }
+    for step in waiting.into_iter().filter(|_| !restrictions.is_blocked()) {
         // The first status creates the order on the portal, so it is always sent.
         if !first && is_undone(step, &case) {
             continue;

@@ -3,10 +3,11 @@
 //! - [`crate::retention`]: how long each kind of record is kept. The terms are entries of the directory.
 //! - `restrictions`: legal holds, blocking during a dispute, and withdrawn consents. Each record stores its own.
 //! - [`request`]: the register of people's requests.
-//! - `party`: the people in a case. `screen`: keeping other people's data out of an export.
+//! - `party`, `identity`: the people in a case. `screen`: keeping other people's data out of an export.
 //!
 //! [`crate::erasure`] does the erasing.
 
+mod identity;
 mod party;
 pub mod request;
 mod restrictions;

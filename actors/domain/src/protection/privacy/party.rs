@@ -1,11 +1,14 @@
 //! The natural persons in a case, each with only their own fields.
 
 use crate::{people::Applicant, typed::name_key};
+use serde::{Deserialize, Serialize};
 
 /// One person in a case: an applicant, or whoever acts for one.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Party {
-    /// The applicant's position in the case, from 1.
+    /// The id within the case, which follows the person and is never reused. It derives from the first position.
+    pub id: u32,
+    /// The applicant's position in the case, from 1. It is 0 for somebody who has left the case.
     pub position: u8,
     pub representative: bool,
     /// The person's non-empty fields, by their paths in [`Applicant::fields`].
@@ -24,7 +27,7 @@ impl Party {
             let fields =
                 applicant.fields().into_iter().filter(|(path, text)| !text.is_empty() && path != "role");
             let fields = fields.filter_map(|(path, text)| Some((own(&path)?, text))).collect();
-            Self { position, representative, fields }
+            Self { fields, ..Self::at(position, representative) }
         };
         // The document of a representative's authority names other people, such as a child or a notary.
         let acting = |path: &str| {
@@ -108,5 +111,26 @@ impl Party {
                     .iter()
                     .any(|word| *word == first || (word.chars().count() == 1 && first.starts_with(word)))
             })
+    }
+
+    /// Returns true if a list of typed values is about the person. A name alone does not say so.
+    pub fn is_identified_by(&self, values: &[&str]) -> bool {
+        let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
+        let has =
+            |number: String| number.len() > 5 && values.iter().any(|value| digits(value).ends_with(&number));
+        let (born, phone) = (
+            self.field("birth_date"),
+            crate::typed::phone_key(self.field("contact.phone")).unwrap_or_default(),
+        );
+        let details =
+            [born, &born.rsplit('-').collect::<String>(), &phone, self.field("identity.number")].map(digits);
+        let (text, given) =
+            (values.join(" ").replace([',', ';'], " "), name_key(self.field("name.first_name")));
+        // A surname may have been corrected since, while a family that shares a telephone has different given names.
+        let has_given_name = !given.is_empty() && text.split_whitespace().any(|word| name_key(word) == given);
+        values.iter().any(|value| self.has_identifier(value))
+            || has_given_name && has(digits(&phone))
+            || self.is_named_in(&text)
+                && details.into_iter().chain(self.identifiers().iter().map(|number| digits(number))).any(has)
     }
 }

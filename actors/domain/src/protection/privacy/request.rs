@@ -49,6 +49,13 @@ pub struct Subject {
     pub party: u8,
     /// True if the person acts for that applicant.
     pub representative: bool,
+    /// The person's id in the case. It is 0 for other records and for older requests, whose position the journal resolves.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub member: u32,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -179,7 +186,11 @@ impl PrivacyRequest {
 }
 
 fn tell(registered: &Registered, message: PrivacyMessage) -> Vec<Send> {
-    registered.subjects.iter().map(|subject| message.to(&subject.record)).collect()
+    let own = |subject: &Subject| match (message, subject.member) {
+        (PrivacyMessage::WithdrawConsent, id @ 1..) => PrivacyMessage::WithdrawConsentOf(id),
+        _ => message,
+    };
+    registered.subjects.iter().map(|subject| own(subject).to(&subject.record)).collect()
 }
 
 impl Entity for PrivacyRequest {
@@ -292,5 +303,13 @@ impl Entity for PrivacyRequest {
     fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         command.row().check(context)?;
         expect_responsible(context)
+    }
+}
+
+impl Subject {
+    /// Names a person in a record, as precisely as the feature level allows.
+    pub fn new(record: EntityRef, person: &super::Party, level: u32) -> Self {
+        let member = if level::allows(level, level::PARTIES) { person.id } else { 0 };
+        Self { record, party: person.position, representative: person.representative, member }
     }
 }

@@ -14,7 +14,7 @@ use crate::{
     rows,
 };
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::message::privacy::PrivacyMessage;
 
@@ -35,6 +35,13 @@ pub struct Restrictions {
     pub blocks: BTreeSet<String>,
     /// The time at which a withdrawal of consent was recorded.
     pub consent_withdrawn_ms: Option<i64>,
+    /// The times of the withdrawals of a case's single members, by their ids.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub withdrawals: BTreeMap<u32, i64>,
 }
 
 /// A command that places or releases a legal hold.
@@ -57,10 +64,16 @@ pub enum Restriction {
     Blocked { request: String },
     Unblocked { request: String },
     ConsentWithdrawn { at_ms: i64 },
+    ConsentWithdrawnBy { member: u32, at_ms: i64 },
 }
 
 impl Restrictions {
-    pub const NONE: Self = Self { hold: None, blocks: BTreeSet::new(), consent_withdrawn_ms: None };
+    pub const NONE: Self = Self {
+        hold: None,
+        blocks: BTreeSet::new(),
+        consent_withdrawn_ms: None,
+        withdrawals: BTreeMap::new(),
+    };
 
     pub fn is_blocked(&self) -> bool {
         !self.blocks.is_empty()
@@ -111,7 +124,12 @@ impl Restrictions {
             PrivacyMessage::Block => (!blocked).then_some(Restriction::Blocked { request }),
             PrivacyMessage::Unblock => blocked.then_some(Restriction::Unblocked { request }),
             PrivacyMessage::WithdrawConsent => Some(Restriction::ConsentWithdrawn { at_ms: now_ms }),
-            PrivacyMessage::Noted => return Err(unexpected(source, &Message::Privacy(message))),
+            PrivacyMessage::WithdrawConsentOf(member) => {
+                Some(Restriction::ConsentWithdrawnBy { member, at_ms: now_ms })
+            }
+            PrivacyMessage::Keep(_) | PrivacyMessage::Noted => {
+                return Err(unexpected(source, &Message::Privacy(message)));
+            }
         };
         let decision = decision_of(change.map(event).into_iter().collect(), E::no_reply());
         Ok(Decision { sends: vec![PrivacyMessage::Noted.to(source)], ..decision })
@@ -127,7 +145,15 @@ impl Restrictions {
             Restriction::Unblocked { request } => {
                 self.blocks.remove(request);
             }
+            Restriction::ConsentWithdrawnBy { member, at_ms } => {
+                self.withdrawals.insert(*member, *at_ms);
+            }
             Restriction::ConsentWithdrawn { at_ms } => self.consent_withdrawn_ms = Some(*at_ms),
         }
+    }
+
+    /// Returns when anybody last withdrew their consent.
+    pub fn last_withdrawal_ms(&self) -> Option<i64> {
+        self.withdrawals.values().copied().chain(self.consent_withdrawn_ms).max()
     }
 }

@@ -301,6 +301,7 @@ impl Catalogue {
         self.calendars().for_each(|calendar| hasher.update(format!("{calendar:?}\n")));
         for office in directory.offices() {
             hasher.update(format!("{:?}\n", (&office.code, &office.region, office.utc_offset_minutes)));
+            hasher.update(&office.details.successor);
         }
         hasher.finalize().into()
     }

@@ -28,6 +28,13 @@ pub struct OfficeDetails {
     pub email: String,
     /// Latitude and longitude in degrees, e.g. "55.7963, 49.1088".
     pub coordinates: String,
+    /// The code of the office that has taken over, if this one is closed.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub successor: String,
 }
 
 fn one_point(text: &str) -> Check {
@@ -53,6 +60,7 @@ impl OfficeDetails {
             phone: typed::phone(typed::optional(&self.phone)),
             email: typed::email(typed::optional(&self.email)),
             coordinates: read(&self.coordinates, typed::coordinates),
+            successor: self.successor.clone(),
         }
     }
 

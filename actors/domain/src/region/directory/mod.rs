@@ -11,6 +11,7 @@
 
 mod absences;
 mod check;
+mod closing;
 mod details;
 mod devices;
 mod grants;
@@ -53,6 +54,7 @@ use crate::{
     secret::ClusterKey,
     typed::with_known,
 };
+use closing::with_inherited;
 use std::{
     collections::BTreeMap,
     sync::{Arc, LazyLock},
@@ -154,7 +156,9 @@ impl Directory {
 
     fn put_office(&self, office: &Office, now_ms: i64) -> Result<Vec<Event>, Refusal> {
         check::office(office)?;
-        let office = &zone::resolve(office, self.office(&office.code), now_ms)?;
+        let mut office = zone::resolve(office, self.office(&office.code), now_ms)?;
+        office.details.successor = self.successor(&office.code).unwrap_or_default().to_owned();
+        let office = &office;
         limit("offices", self.offices.len(), OFFICES_MAX, self.offices.contains_key(&office.code))?;
         Ok(self.unless_same(self.office(&office.code), office, || Event::OfficePut(Arc::new(office.clone()))))
     }
@@ -162,6 +166,7 @@ impl Directory {
     fn put_window(&self, window: &Window) -> Result<Vec<Event>, Refusal> {
         check::window(window)?;
         self.known_office(&window.office)?;
+        self.expect_open(&window.office)?;
         let existing = self.window(&window.office, &window.number);
         limit("windows", self.windows(&window.office).count(), WINDOWS_PER_OFFICE_MAX, existing.is_some())?;
         if let Some(other) = self.window_of(&window.workstation)
@@ -181,6 +186,12 @@ impl Directory {
         for office in &person.offices {
             self.known_office(office)?;
         }
+        let (named, person) = (&person.offices, &with_inherited(person, &self.successions()));
+        let had = |office| self.person(&person.id).is_some_and(|old| old.offices.contains(office));
+        named
+            .iter()
+            .filter(|office| !person.offices.contains(office) && !had(office))
+            .try_for_each(|office| self.expect_open(office))?;
         limit("people", self.people.len(), PEOPLE_MAX, self.people.contains_key(&person.id))?;
         Ok(self.unless_same(self.person(&person.id), person, || Event::PersonPut(Arc::new(person.clone()))))
     }
@@ -220,13 +231,9 @@ impl Directory {
         if !self.offices.contains_key(code) {
             return Err(refuse(DIRECTORY_ENTRY_UNKNOWN).with("office", code));
         }
-        let people =
-            self.people().filter(|person| person.offices.iter().any(|office| office == code)).count();
-        let windows = self.windows(code).count();
-        if people + windows > 0 {
-            return Err(refuse(OFFICE_IN_USE)
-                .with("people", people.to_string())
-                .with("windows", windows.to_string()));
+        self.expect_vacated(code)?;
+        if let Some((closed, _)) = self.successions().into_iter().find(|(_, next)| *next == code) {
+            return Err(refuse(OFFICE_IN_USE).with("successor_of", closed));
         }
         let mut events = self.put_special_days(code, &[]);
         events.push(Event::OfficeRemoved { code: code.to_owned() });
@@ -263,6 +270,7 @@ impl Directory {
                 events.extend(self.put_special_days(&settings.office, days));
                 events
             }
+            Command::CloseOffice { code, successor } => self.close_office(code, successor)?,
             Command::RemoveOffice { code } => self.remove_office(code)?,
             Command::RemoveWindow { office, number } => {
                 if self.window(office, number).is_none() {
@@ -354,6 +362,10 @@ impl Entity for Directory {
         let mut events = self.changed(command, context)?;
         events.extend(self.first_mode(&events, context));
         let changes = events.iter().filter(|event| event.bumps_version()).count();
+        // A region without offices has no cases to migrate.
+        if self.root.version == 0 && changes > 0 && level::allows(context.level, level::PARTIES) {
+            events.push(Event::CasesUpToDate { level: level::PARTIES });
+        }
         let reply = Reply::Version(self.root.version + changes as u64);
         Ok(Decision { events, reply, sends: Vec::new(), timers: Vec::new() })
     }

@@ -51,6 +51,7 @@ impl Directory {
                 office(&mut put.office)
             }
             Command::RemoveOffice { code } => office(code),
+            Command::CloseOffice { code, successor } => [code, successor].into_iter().for_each(office),
             Command::RemoveWindow { office, number } => window(office, number),
             Command::RemovePerson { id } | Command::RemoveAbsence { person: id, .. } => person(id),
             Command::PutAbsence { person: id, absence } => {

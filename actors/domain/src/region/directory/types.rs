@@ -224,6 +224,11 @@ pub enum Command {
         person: String,
         first_day: Date,
     },
+    /// Closes an office for good, or names another successor for a closed one.
+    CloseOffice {
+        code: String,
+        successor: String,
+    },
 }
 
 /// The state in which the caller of a conditional change saw the entry.
@@ -240,7 +245,7 @@ impl Command {
     pub fn parts(&self) -> Vec<PartName> {
         vec![match self {
             Self::PutOffice(office) => office_part(&office.code),
-            Self::RemoveOffice { code } => office_part(code),
+            Self::CloseOffice { code, .. } | Self::RemoveOffice { code } => office_part(code),
             Self::PutWindow(window) => window_part(&window.office, &window.number),
             Self::RemoveWindow { office, number } => window_part(office, number),
             Self::PutPerson(person) => person_part(&person.id),
@@ -300,6 +305,7 @@ rows! { Command {
     Self::PutPerson(_) => completes(&[Method::PutPerson]),
     // A removal ends work and takes no more space.
     Self::RemoveOffice { .. } => completes(&[Method::RemoveOffice]),
+    Self::CloseOffice { .. } => completes(&[Method::RemoveOffice]).since(level::PARTIES),
     Self::RemoveWindow { .. } => completes(&[Method::RemoveWindow]),
     Self::RemovePerson { .. } => completes(&[Method::RemovePerson]),
     // Needed to reduce load by closing earlier or stopping bookings.

@@ -36,6 +36,8 @@ methods! {
             callers[operator] roles[] outside[] admin[];
         ExtendTerm "Продление срока" "Extending a term" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
+        AnnulCase "Аннулирование дела" "Annulling a case" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
         CorrectDocument "Исправление списка документов" "Correcting the list of documents" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
         StrikeDocument "Исправление списка документов" "Correcting the list of documents" Changed Nothing Online []

@@ -1,6 +1,6 @@
 //! What an applicant has as a party to a case: a role, a sex and an address in parts.
 
-use super::{Applicant, BirthDate};
+use super::{Applicant, BirthDate, Contact, IdentityDocument, RepresentationBasis};
 use okno_application::party::Principal;
 use serde::{Deserialize, Serialize};
 
@@ -120,5 +120,56 @@ impl Applicant {
             | Self::ForeignEntityRepresentative(_)
             | Self::AuthorisedRepresentative(_) => None,
         }
+    }
+
+    /// Takes the fields of feature level 9 from `stored`, for a client that does not know them. A field that describes a
+    /// replaced address or document is not taken.
+    pub(crate) fn restore_later_fields(&mut self, stored: &Self) {
+        let address = |own: &mut Contact, stored: &Contact| {
+            if own.address == stored.address {
+                own.address_parts.clone_from(&stored.address_parts);
+            }
+        };
+        let issuer = |own: &mut Option<IdentityDocument>, stored: &Option<IdentityDocument>| {
+            if let (Some(own), Some(stored)) = (own, stored)
+                && (own.number == stored.number || own.issued_by == stored.issued_by)
+            {
+                own.issuer_code.clone_from(&stored.issuer_code);
+            }
+        };
+        match (self, stored) {
+            (Self::Person(own), Self::Person(stored)) => {
+                own.sex = stored.sex;
+                address(&mut own.contact, &stored.contact);
+                issuer(&mut own.identity, &stored.identity);
+            }
+            (Self::ForeignPerson(own), Self::ForeignPerson(stored)) => {
+                own.sex = stored.sex;
+                address(&mut own.contact, &stored.contact);
+                issuer(&mut own.identity, &stored.identity);
+            }
+            (Self::SoleTrader(own), Self::SoleTrader(stored)) => address(&mut own.contact, &stored.contact),
+            (Self::LegalEntity(own), Self::LegalEntity(stored)) => address(&mut own.contact, &stored.contact),
+            (Self::ForeignEntityRepresentative(own), Self::ForeignEntityRepresentative(stored)) => {
+                address(&mut own.contact, &stored.contact);
+                issuer(&mut own.identity, &stored.identity);
+            }
+            (Self::AuthorisedRepresentative(own), Self::AuthorisedRepresentative(stored)) => {
+                own.basis = stored.basis;
+                address(&mut own.contact, &stored.contact);
+                issuer(&mut own.identity, &stored.identity);
+                own.principal.restore_later_fields(&stored.principal);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns true if the applicant has a role, or a field that [`Self::restore_later_fields`] takes.
+    pub(crate) fn has_later_fields(&self) -> bool {
+        let is_later = |path: &str| {
+            ["sex", "issuer_code", "address_parts", "role"].iter().any(|name| path.contains(name))
+        };
+        self.fields().iter().any(|(path, text)| !text.is_empty() && is_later(path))
+            || matches!(self, Self::AuthorisedRepresentative(one) if one.basis != RepresentationBasis::Attorney)
     }
 }

@@ -2,6 +2,7 @@
 //! R-C2, R-C3, R-C6, R-C10). Each case is an entity `case/<uuid>`.
 //!
 //! Each folder is a topic. All of them extend one struct, so they are no layers. Start with `model`.
+//! Every decision ends in `effects::gate`.
 //!
 //! Invariants:
 //!
@@ -42,6 +43,7 @@ pub use self::{
     intake::{complex, import, inbox},
     model::{life, routes, types},
     paper::{authority, handover, location, set},
+    privacy::copies,
     requests::{charges, correspondence, exchanges, fill, kinds},
     staff::work,
     term::extend,
@@ -118,6 +120,10 @@ pub struct Case {
     restrictions: Option<Arc<Restrictions>>,
     erased: Option<Arc<Tombstone>>,
     imported: Option<Arc<import::Imported>>,
+    /// The steps from before the import, which are derived from `imported`.
+    prior: Box<[StepRecord]>,
+    parties: Numbered<crate::privacy::Party>,
+    recorded: Option<Arc<copies::Recorded>>,
 }
 
 impl Case {
@@ -182,28 +188,23 @@ impl Case {
 
     /// Decides a command regardless of the size limit.
     fn decide_command(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        let decided = match command {
-            Command::Erase(order) => return self.erase(order, context),
-            _ if self.erased.is_some() => return Err(erasure::erased()),
-            Command::Hold(change) => return self.change_hold(change, context),
-            Command::Import(old) => return self.import(old, context),
+        match command {
+            Command::Erase(order) => self.erase(order, context),
+            _ if self.erased.is_some() => Err(erasure::erased()),
+            Command::Hold(change) => self.change_hold(change, context),
+            Command::Import(old) => self.import(old, context),
             Command::ChooseNotices(to) => self.choose(to, context),
             Command::Open(opening) => self.decide_open(opening, context),
             Command::AddDocument { kind, form, sheets, reference, note, handling } => {
                 self.decide_add_document(kind, (*form, *handling), *sheets, reference, note, context)
             }
             Command::RemoveDocument { document } => self.decide_remove_document(*document),
-            Command::Advance { step } => {
-                let done = self.with_release(self.decide_step(step, context)?);
-                Ok(self.with_report(self.with_upgrade(done, context), context))
-            }
+            Command::Advance { step } => Ok(self.with_upgrade(self.decide_step(step, context)?, context)),
             Command::TakeOver => self.take_over(context),
             Command::Complex(command) => self.decide_complex(command, context),
-            Command::Work(command) => return self.decide_work(command, context),
+            Command::Work(command) => self.decide_work(command, context),
             Command::ChooseIssuer { office } => self.choose_issuer(office, context),
-            Command::Correspond { step, way } => {
-                Ok(self.with_report(self.correspond(step, way, context)?, context))
-            }
+            Command::Correspond { step, way } => self.correspond(step, way, context),
             Command::Ask { code, bodies } => self.plain_request(code, bodies, context),
             Command::AskKinds(asked) => self.request_kinds(asked, context),
             Command::SendSet(dispatch) => self.send_set(dispatch, context),
@@ -214,8 +215,8 @@ impl Case {
                 let events = self.missing_work_rows(context.level).into_iter().collect();
                 Ok(self.with_upgrade(decide::done(events, Reply::None), context))
             }
-            Command::CorrectApplicants { applicants, reason, refilled } => self
-                .correct(applicants, reason, context)
+            Command::CorrectApplicants { applicants, reason, refilled, ids } => self
+                .correct(applicants, ids, reason, context)
                 .and_then(|decision| self.with_refilled(decision, refilled.as_deref(), context)),
             Command::Recount => self.recount(context),
             Command::Amend(request) => self.amend(request, context),
@@ -227,9 +228,8 @@ impl Case {
             Command::NoteCheck(found) => self.record_check(found),
             Command::PutAnswers(answers) => self.put_answers(answers, self.service_due(context), context),
             Command::RecordFee(record) => self.record_fee(record, context),
-        };
-        let decided = decided.map(|decision| self.with_shared_files(decision, context));
-        decided.map(|decision| self.with_notices(self.with_automatic_result(decision, context), context))
+            Command::Backfill(found) => self.backfill(found, context),
+        }
     }
 }
 
@@ -300,6 +300,9 @@ impl Entity for Case {
             restrictions: None,
             erased: None,
             imported: None,
+            prior: Box::default(),
+            parties: Vec::new(),
+            recorded: None,
         }
     }
 
@@ -313,7 +316,7 @@ impl Entity for Case {
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         self.expect_unblocked_for(command)?;
-        let decision = self.with_followers(self.decide_command(command, context)?, context);
+        let decision = self.settle(Some(command), self.decide_command(command, context)?, context)?;
         self.check_size(&decision.events, &context.origin.principal)?;
         Ok(decision)
     }
@@ -327,33 +330,26 @@ impl Entity for Case {
         if let Some(tombstone) = &self.erased {
             return self.receive_erased(tombstone, source, message);
         }
-        if let Some(decision) = self.take_notice_message(source, message, context) {
-            return Ok(decision);
-        }
-        if let Message::Privacy(message) = message {
-            return self.take_restriction(source, *message, context);
-        }
-        let taken = match source.kind {
-            // A register entry only acknowledges that it was created.
-            Kind::Entry => Ok(decide::done(Vec::new(), Reply::None)),
-            Kind::Channel => Ok(self.with_set_taken(self.take_channel(source, message, context)?, context)),
-            Kind::Transfer => self.take_order(source, message, context),
-            Kind::Case => self.take_complex(source, message, context),
-            // A file only acknowledges a hold or release.
-            Kind::File => Ok(decide::done(Vec::new(), Reply::None)),
-            _ => self.take_message(source, message, context.now_ms),
+        let decision = match (source.kind, message) {
+            // A register entry and a file only acknowledge the case's messages.
+            (Kind::Entry | Kind::File, _) => decide::done(Vec::new(), Reply::None),
+            (_, Message::Privacy(message)) => self.take_restriction(source, *message, context)?,
+            (Kind::Channel, _) => match self.take_notice_message(source, message, context) {
+                Some(decision) => decision,
+                None => self.take_channel(source, message, context)?,
+            },
+            (Kind::Transfer, _) => self.take_order(source, message, context)?,
+            (Kind::Case, _) => self.take_complex(source, message, context)?,
+            _ => self.take_message(source, message, context.now_ms)?,
         };
-        let taken = taken.map(|decision| self.with_shared_files(decision, context));
-        taken
-            .map(|decision| self.with_notices(self.with_automatic_result(decision, context), context))
-            .map(|decision| self.with_followers(decision, context))
+        self.settle(None, decision, context)
     }
 
     fn fire(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         if self.erased.is_some() {
             Ok(self.fire_erased(timer, context))
         } else {
-            self.take_timer(timer, context)
+            self.settle(None, self.take_timer(timer, context)?, context)
         }
     }
 
@@ -402,7 +398,9 @@ impl Entity for Case {
                 (1..).take(most).map(|number| part_name("applicant", number)).collect()
             }
             Event::Asked(update) | Event::Exchanged(update) => update.touched(),
-            Event::NoticesChosen(_) => vec![part_name("choice", 1)],
+            Event::NoticesChosen(choice) => vec![part_name("choice", choice.slot())],
+            Event::Identified(parties) => parties.iter().map(|party| part_name("party", party.id)).collect(),
+            Event::Copied(_) => vec![part_name("copies", 1)],
             Event::Noticed(noticed) => noticed.touched(),
             Event::Amended(amended) => amended.touched(),
             Event::LetterTaken(letter) => vec![part_name("letter", letter.number)],
@@ -436,6 +434,7 @@ impl Entity for Case {
             Event::Printed(print) => crate::file_ref::level_of(&print.signed),
             Event::NoticesChosen(_) | Event::Noticed(_) => level::DOCUMENTS,
             Event::TimersSet => level::CALENDARS,
+            Event::Identified(_) | Event::Copied(_) => level::PARTIES,
             Event::Signed(_) | Event::SignatureChecked(_) => level::STATE,
             Event::Scanned { scan, .. } if scan.has_checks() => {
                 crate::file_ref::level_of(&scan.files).max(level::STATE)
@@ -472,6 +471,8 @@ impl Entity for Case {
             "handover" if number == 1 => self.handover.clone().map(Part::Handover),
             "restrictions" if number == 1 => self.restrictions.clone().map(Part::Restrictions),
             "keys" => self.key_part(number),
+            "party" => get(&self.parties, number).cloned().map(Part::Party),
+            "copies" if number == 1 => self.recorded.clone().map(Part::Copies),
             "complex" if number == 1 => self.links.clone().map(Part::Complex),
             "imported" if number == 1 => self.imported.clone().map(Part::Imported),
             "comment" | "indexed" => self.work.part(kind, number).map(Part::Work),
@@ -499,7 +500,11 @@ impl Entity for Case {
                 Part::Restrictions(restrictions) => case.restrictions = Some(restrictions),
                 Part::Complex(links) => case.links = Some(links),
                 Part::Keys(keys) => case.further_keys.extend(keys),
-                Part::Imported(imported) => case.imported = Some(imported),
+                Part::Imported(imported) => {
+                    (case.prior, case.imported) = (imported.steps().into(), Some(imported))
+                }
+                Part::Party(party) => put(&mut case.parties, party.id, party),
+                Part::Copies(recorded) => case.recorded = Some(recorded),
                 Part::Work(part) => case.work.load(part),
                 Part::Erased(tombstone) => case.erased = Some(tombstone),
                 Part::Handover(handover) => case.handover = Some(handover),

@@ -17,6 +17,7 @@ use super::{
 use crate::{
     directory::OpeningHours,
     entity::{Context, Decision, Principal, Refusal},
+    mutants::{self, Fault},
     refusal::{
         BOOKING_EARLY, BOOKING_LATE, BOOKING_OFF, BOOKING_STATE, BOOKING_UNKNOWN, BOOKINGS_LIMIT,
         FIELD_INVALID, IMPORT_CONFLICT, OFFICE_CLOSED, SLOT_PAST, SLOT_TAKEN, SLOT_TOO_FAR, SLOT_UNKNOWN,
@@ -211,7 +212,7 @@ impl Queue {
             if !plan.is_staffed(visit) {
                 return Err(refuse(SLOT_UNKNOWN).with("step_minutes", step.to_string()));
             }
-            !plan.has_room(visit)
+            !plan.has_room(visit) && !mutants::is_active(Fault::Overbook)
         } else {
             self.slot_taken(service, slot_ms)
         };

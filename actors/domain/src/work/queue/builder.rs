@@ -29,6 +29,7 @@ pub(super) struct QueueContext<'a> {
 impl Queue {
     /// Returns the context for deciding a command. Refuses if the office is not in the directory.
     pub(super) fn at<'a>(&self, context: &'a Context<'a>) -> Result<QueueContext<'a>, Refusal> {
+        context.directory.expect_open(&self.id)?;
         let office = context.directory.office(&self.id);
         let office = office.ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", self.id.clone()))?;
         Ok(self.at_office(Some(office), context))
@@ -116,7 +117,7 @@ impl Builder<'_> {
     }
 
     /// Returns the statistics record of a ticket, if it has reached its final state.
-    fn counted(&self, ticket: &Ticket, window: &str) -> Option<Counted> {
+    pub fn counted(&self, ticket: &Ticket, window: &str) -> Option<Counted> {
         let (ending, service_ms) = match &ticket.state {
             TicketState::Finished { begun_ms: Some(begun_ms), finished_ms, .. } => {
                 (Ending::Served, Some(ticket.served_before_ms + (finished_ms - begun_ms).max(0)))

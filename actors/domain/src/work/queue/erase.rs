@@ -1,7 +1,10 @@
 //! Removes the free text that a queue holds about the visitor of an erased case (ADR 0024).
 
 use super::{BookingRef, Event, Queue, TicketRef, consultations, redact};
-use crate::{entity::PartName, erasure::Notice};
+use crate::{
+    entity::{Decision, PartName, decision_of},
+    erasure::Notice,
+};
 use serde::{Deserialize, Serialize};
 
 /// The notes of one visit that were removed.
@@ -62,5 +65,12 @@ impl Queue {
                 *consultation = redact::consultation(consultation);
             }
         }
+    }
+
+    pub(super) fn erase_visitor(&self, name: &BookingRef) -> Decision<Self> {
+        decision_of(
+            Vec::from_iter(self.booking(name).map(redact::booking).map(Event::BookingChanged)),
+            super::Reply::None,
+        )
     }
 }

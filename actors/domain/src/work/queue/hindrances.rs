@@ -39,7 +39,10 @@ impl Queue {
         if booking.state != BookingState::Booked {
             return None;
         }
-        let Some(office) = context.directory.office(&self.id) else { return Some(Hindrance::OfficeRemoved) };
+        let Some(office) = context.directory.office(&self.id).filter(|own| own.details.successor.is_empty())
+        else {
+            return Some(Hindrance::OfficeRemoved);
+        };
         self.hindrance_at(booking, &self.at_office(Some(office), context))
     }
 

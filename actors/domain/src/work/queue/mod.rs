@@ -363,9 +363,15 @@ impl Entity for Queue {
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        if matches!(command, Command::ReviewBookings) {
+        let cancels = matches!(
+            command,
+            Command::CancelBooking { .. } | Command::Guest(guests::GuestCommand::Cancel { .. })
+        );
+        if matches!(command, Command::ReviewBookings | Command::EraseVisitor(_))
+            || cancels && context.directory.successor(&self.id).is_some()
+        {
             // The change may have been the removal of the office.
-            return Ok(self.text_round(&self.at_office(context.directory.office(&self.id), context)));
+            return self.command(command, &self.at_office(context.directory.office(&self.id), context));
         }
         let at = self.at(context)?;
         if self.root.alone {
@@ -406,6 +412,7 @@ impl Entity for Queue {
                 }
             }
             Event::Moved(moved) => self.moved(moved, meta),
+            Event::Uncounted { counted, .. } => self.uncount(counted),
             Event::WindowChanged(desk) => self.put_desk(Arc::clone(desk)),
             Event::BookingChanged(booking) => self.put_booking(Arc::clone(booking)),
             Event::OutsideTaken(seen) => {
@@ -463,6 +470,7 @@ impl Entity for Queue {
                 parts.iter().cloned().chain(months).collect()
             }
             Event::Cleared { parts } => parts.clone(),
+            Event::Uncounted { counted, .. } => counted.parts(),
             Event::NotesErased(erased) => erased.parts(),
             Event::CodeChanged(code) => vec![code.part_name()],
             Event::Texted(texted) => vec![texted.text.part_name()],
@@ -544,6 +552,7 @@ impl Entity for Queue {
             Event::Moved(moved) => moved.what.level(),
             Event::NumbersChanged(_) | Event::Consulted { .. } => level::NUMBERS,
             Event::Alone(_) | Event::HallLost(_) => level::OFFICES,
+            Event::Uncounted { .. } => level::PARTIES,
             Event::NotesErased(_) => level::LIFE_CYCLE,
             Event::CodeChanged(_) | Event::Texted(_) => level::VISITORS,
             Event::BookingChanged(booking) if booking.guest.is_some() => level::VISITORS,
@@ -564,6 +573,7 @@ impl Entity for Queue {
         self.expect_granted(command, context)?;
         let office = &self.id;
         match (context.origin.principal.kind.as_str(), command) {
+            ("operator" | "admin", Command::EraseVisitor(_)) => access::expect_responsible(context),
             (_, Command::ImportBooking(_)) => access::administrator(context),
             (_, Command::Guest(_)) if context.origin.principal.id != RECEIPT_PORTAL => {
                 Err(access::denied(context))

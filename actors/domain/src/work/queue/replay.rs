@@ -14,10 +14,14 @@
 use super::{
     BOOKINGS_MAX, Booking, BookingState, CASES_PER_TICKET_MAX, CONSULTATIONS_PER_DAY_MAX, Closing,
     Consultation, Event, Move, Moved, Queue, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef, TicketState,
-    WORK_MAX, WindowRecord, builder::Builder, restored,
+    WORK_MAX, WindowRecord,
+    builder::Builder,
+    day::{CLOSE_TIMER, SWEEP_TIMER},
+    restored,
 };
 use crate::{
-    entity::{Context, Entity, EventMeta, Refusal},
+    entity::{Context, Entity, EventMeta, Refusal, TimerChange},
+    level,
     refusal::{BOOKINGS_LIMIT, CONSULTATIONS_LIMIT, refuse},
     replay::{
         ConflictKind, OfflineAction, Replay, SyncedEntry, Warning, expect, invalid_entry, is_name,
@@ -45,6 +49,7 @@ struct Replayer<'a> {
     repeated: bool,
     /// The office's date according to the cluster's clock.
     today: Date,
+    now_ms: i64,
     warning: Option<Warning>,
 }
 
@@ -67,8 +72,13 @@ impl Queue {
                 queue.to_mut().evolve(taken, &meta);
             }
             folded = replay.decision.events.len();
-            let mut replayer =
-                Replayer { draft: queue.draft(&at), repeated: synced.repeated, today, warning: None };
+            let mut replayer = Replayer {
+                draft: queue.draft(&at),
+                repeated: synced.repeated,
+                today,
+                now_ms: synced.now_ms,
+                warning: None,
+            };
             replayer.take(event)?;
             replay.decision.events.append(&mut replayer.draft.events);
             replay = replay.with_warning(replayer.warning);
@@ -81,6 +91,14 @@ impl Queue {
             let mut draft = queue.draft(&at);
             queue.set_timers(&mut draft);
             replay.decision.timers = draft.timers;
+            // The day of a late entry must not end before the rest of the journal has arrived.
+            for timer in &mut replay.decision.timers {
+                if let TimerChange::Set { name, due_ms } = timer
+                    && [CLOSE_TIMER, SWEEP_TIMER].contains(&name.as_str())
+                {
+                    *due_ms = (*due_ms).max(synced.now_ms + AHEAD_MS);
+                }
+            }
         }
         Ok(replay)
     }
@@ -115,6 +133,7 @@ impl Replayer<'_> {
             | Event::CaseLinked(_)
             | Event::OutsideTaken(_)
             | Event::HallLost(_)
+            | Event::Uncounted { .. }
             | Event::NotesErased(_)
             | Event::CodeChanged(_)
             | Event::Texted(_)
@@ -132,10 +151,14 @@ impl Replayer<'_> {
 
     fn take_move(&mut self, moved: &Moved) -> Result<(), Refusal> {
         expect(is_valid(&moved.ticket) && is_name(&moved.window), "ticket")?;
-        let (queue, synced) = (self.draft.queue, &*moved.ticket);
+        let (queue, synced) = (self.draft.queue, &self.redated(&moved.ticket));
+        let corrects =
+            moved.what != Move::CaseLinked && level::allows(self.draft.at.context.level, level::PARTIES);
         if moved.what == Move::Taken {
             expect(self.is_day(synced.ticket.day) && synced.state == TicketState::Waiting, "ticket")?;
             self.take_ticket(synced);
+            // The office's new day began its numbers again, and one task already reports the clock.
+            self.warning.take_if(|_| synced.ticket != moved.ticket.ticket);
             return Ok(());
         }
         let mut ticket = synced.clone();
@@ -151,6 +174,16 @@ impl Replayer<'_> {
                 ticket.revision = own.revision;
                 ticket.counted_before =
                     own.counted_before || (own.state.is_final() && moved.what != Move::CaseLinked);
+                if corrects
+                    && !own.counted_before
+                    && matches!(
+                        own.state,
+                        TicketState::Closed { why: Closing::DayOver | Closing::DayOverInService, .. }
+                    )
+                {
+                    self.uncount(own, moved);
+                    ticket.counted_before = false;
+                }
                 // In the cluster, the ticket is at a window that the office's move does not involve. Return
                 // it to the queue first, so that the board stops showing it there.
                 if let Some(window) = own
@@ -161,11 +194,17 @@ impl Replayer<'_> {
                     ticket.revision = self.send_back(own, window);
                 }
             }
-            // Either the ticket's day is over and it was closed, counted and swept, or its issue was refused
-            // and a task reports that.
-            None if synced.ticket.day != self.today => return Ok(()),
-            // The cluster lost today's ticket in a restore, so issue it again before applying the move.
+            // The ticket's day is over, and it was closed, counted and swept.
+            None if synced.ticket.day != self.today && (!corrects || moved.what == Move::DayOver) => {
+                return Ok(());
+            }
+            // The cluster has swept the ticket, or lost it in a restore, so it is issued again before the move.
             None => {
+                if synced.ticket.day != self.today {
+                    let was_uncalled = matches!(synced.state, TicketState::Called { called_ms, .. } if Some(called_ms) == synced.called_first_ms);
+                    let uncalled = Ticket { called_first_ms: None, officer: String::new(), ..synced.clone() };
+                    self.uncount(if was_uncalled { &uncalled } else { synced }, moved);
+                }
                 let taken = self.give(Ticket { state: TicketState::Waiting, ..synced.clone() }, 0);
                 (ticket.sequence, ticket.revision, ticket.counted_before) =
                     (taken.sequence, taken.revision, false);
@@ -237,6 +276,41 @@ impl Replayer<'_> {
             revision = own.state.occupies().map_or(own.revision, |window| self.send_back(own, window));
         }
         self.give(synced.clone(), revision);
+    }
+
+    /// Takes back the count with which the cluster closed a visit that the office continued with `next`.
+    fn uncount(&mut self, ticket: &Ticket, next: &Moved) {
+        let closed =
+            Ticket { state: TicketState::Closed { closed_ms: 0, why: Closing::DayOver }, ..ticket.clone() };
+        let counted = self.draft.counted(&closed, if next.what == Move::Called { "" } else { &next.window });
+        self.draft.events.extend(
+            counted.map(|counted| Event::Uncounted { ticket: closed.ticket, counted: Box::new(counted) }),
+        );
+    }
+
+    /// Moves a ticket to today if the office's clock dated it later. Its visitor is in the hall, and must be called.
+    fn redated(&self, ticket: &Ticket) -> Ticket {
+        let mut ticket = ticket.clone();
+        if ticket.ticket.day <= self.today {
+            return ticket;
+        }
+        let ahead_ms = self.today.duration_until(ticket.ticket.day).as_secs() * 1_000;
+        ticket.ticket.day = self.today;
+        let of_state = match &mut ticket.state {
+            TicketState::Waiting => Vec::new(),
+            TicketState::Called { called_ms: at_ms, .. }
+            | TicketState::PutOff { until_ms: at_ms }
+            | TicketState::Closed { closed_ms: at_ms, .. } => vec![at_ms],
+            TicketState::InService { called_ms, begun_ms, .. } => vec![called_ms, begun_ms],
+            TicketState::Finished { called_ms, begun_ms, finished_ms, .. } => {
+                [called_ms, finished_ms].into_iter().chain(begun_ms).collect()
+            }
+        };
+        let times = [&mut ticket.taken_ms, &mut ticket.wait_from_ms, &mut ticket.rank_ms]
+            .into_iter()
+            .chain(&mut ticket.called_first_ms);
+        times.chain(of_state).for_each(|at_ms| *at_ms = (*at_ms - ahead_ms).clamp(0, self.now_ms));
+        ticket
     }
 
     fn give(&mut self, ticket: Ticket, revision: u32) -> Arc<Ticket> {

@@ -355,4 +355,24 @@ impl Queue {
         let range = "stats:m:".to_owned()..format!("stats:m:{}:", month_of(before));
         self.tallies.range(range).take(FOLD_PARTS_MAX).map(|(name, _)| name.clone()).collect()
     }
+
+    /// Takes back the count of an unserved visit.
+    pub(super) fn uncount(&mut self, counted: &Counted) {
+        for part in counted.parts() {
+            let Some(tally) =
+                self.tallies.get_mut(&part).filter(|tally| tally.unserved > 0).map(Arc::make_mut)
+            else {
+                continue;
+            };
+            (tally.visits, tally.unserved) = (tally.visits - 1, tally.unserved - 1);
+            if let Some(wait_ms) = counted.wait_ms
+                && let Some(count) = tally.wait.buckets.get_mut(&bucket(wait_ms))
+            {
+                (*count, tally.wait.count) = (*count - 1, tally.wait.count - 1);
+                tally.wait.buckets.retain(|_, count| *count > 0);
+                tally.wait.sum_ms = tally.wait.sum_ms.saturating_sub(wait_ms.unsigned_abs());
+                tally.in_norm = tally.in_norm.saturating_sub(counted.in_norm.into());
+            }
+        }
+    }
 }

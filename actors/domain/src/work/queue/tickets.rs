@@ -81,6 +81,7 @@ impl Queue {
             }
             Command::ImportBooking(old) => self.import_booking(old, at),
             Command::Guest(command) => self.guest_command(command, at),
+            Command::EraseVisitor(booking) => Ok(self.erase_visitor(booking)),
             Command::ReviewBookings => Ok(self.text_round(at)),
             Command::CancelBooking { booking } => self.cancel_booking(booking, at),
             Command::CheckIn { booking } => self.check_in(booking, at),

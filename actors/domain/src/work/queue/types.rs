@@ -169,12 +169,15 @@ pub enum Command {
     Guest(GuestCommand),
     /// A node reports a change that may hinder booked visits, so that their visitors are warned.
     ReviewBookings,
+    /// Removes what a booking says about its visitor. The visit stays booked.
+    EraseVisitor(BookingRef),
 }
 
 rows! { Command {
     // A node sends these as the portal `RECEIPT_PORTAL`, for the callers of `AppointmentService`.
     Self::Guest(GuestCommand::Cancel { .. }) => completes(&[]).by(&["portal"]).since(level::VISITORS),
     Self::Guest(_) => begins(&[]).by(&["portal"]).since(level::VISITORS),
+    Self::EraseVisitor(_) => crate::erasure::SPEC.since(level::PARTIES),
     Self::ReviewBookings => completes(&[]).since(level::VISITORS),
     Self::ImportBooking(_) => begins(&[Method::ImportBooking]).since(level::SERVICES),
     Self::TakeTicket { .. } => begins(&[Method::TakeTicket]),
@@ -233,6 +236,7 @@ impl Command {
             | Self::ImportBooking(_)
             | Self::Guest(_)
             | Self::ReviewBookings
+            | Self::EraseVisitor(_)
             | Self::CancelBooking { .. }
             | Self::CheckIn { .. }
             | Self::CloseDay
@@ -544,6 +548,11 @@ pub enum Event {
     NotesErased(Box<super::NotesErased>),
     CodeChanged(PhoneCode),
     Texted(Texted),
+    /// A visit that the end of the day counted as unserved had continued in an offline office.
+    Uncounted {
+        ticket: TicketRef,
+        counted: Box<super::statistics::Counted>,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,16 +1,18 @@
 //! Decides a transfer register's commands and the reports of its cases.
 
 use super::{
-    AuthorityResponse, Command, ENTRIES_MAX, Event, HandoverRecord, LINE_MAX, LINES_MAX, Line, LineStatus,
-    Order, OrderKind, Print, Purpose, Reply, Report, SCANS_MAX, State, Transfer, parse_id,
+    AuthorityResponse, Command, ENTRIES_MAX, Event, HandoverRecord, Keeping, LINE_MAX, LINES_MAX, Line,
+    LineStatus, Order, OrderKind, Print, Purpose, Reply, Report, SCANS_MAX, State, Transfer, parse_id,
 };
 use crate::{
     access::{known_office, stamp},
-    entity::{Context, Decision, Entity, EntityRef, Kind, Refusal, Send, unexpected},
+    entity::{Context, Decision, Entity, EntityRef, Kind, Refusal, Send, decision_of, unexpected},
     erasure::{Ground, Notice},
     file::{self, FileRef},
     level,
     message::Message,
+    mutants::{self, Fault},
+    privacy::PrivacyMessage,
     refusal::{
         self, AUTHORITY_UNKNOWN, CASE_CHECKED_OFF, CASE_NOT_ON_TRANSFER, CASE_ON_TRANSFER, FIELD_INVALID,
         MESSAGE_UNEXPECTED, PAPER_RECEIVED, TRANSFER_BUSY, TRANSFER_EMPTY, TRANSFER_EXISTS, TRANSFER_LIMIT,
@@ -253,6 +255,15 @@ impl Transfer {
         if let Message::Erased(notice) = message {
             return Ok(self.erase_case(notice));
         }
+        if let Message::Privacy(PrivacyMessage::Keep(is_kept)) = message {
+            let mut keeping = self.root.keeping.clone();
+            if *is_kept {
+                keeping.cases.insert(source.id.clone());
+            } else {
+                keeping.cases.remove(&source.id);
+            }
+            return Ok(self.keep(keeping));
+        }
         let line = self.line(&source.id);
         let event = match (source.kind, message, line) {
             (Kind::File, Message::FileNoted | Message::Refused { .. }, _) => None,
@@ -280,22 +291,43 @@ impl Transfer {
     /// Removes an erased case's line. The sheets name every applicant, so they go too. If only the case's term is
     /// over, signed sheets stay as evidence for the other cases until the last of them is erased.
     fn erase_case(&self, notice: &Notice) -> Decision<Self> {
-        let mut decision =
-            Decision { events: Vec::new(), reply: Reply::None, sends: Vec::new(), timers: Vec::new() };
-        let Some(line) = self.line(&notice.case) else { return decision };
+        let Some(line) = self.line(&notice.case) else { return decision_of(Vec::new(), Reply::None) };
         let others = self.lines().iter().any(|other| other.case != line.case);
         let sheets = match self.root.handed {
             Some(_) => line.stands != LineStatus::Off && (notice.ground == Ground::Request || !others),
             None => line.stands != LineStatus::Off || self.print().is_none(),
         };
-        if sheets {
-            let files = self.root.print.iter().map(|print| &print.file).chain(&self.root.scans);
-            decision
-                .sends
-                .extend(files.map(|file| Send { target: file.id.entity(), message: Message::FileErased }));
-        }
+        let mut keeping = self.root.keeping.clone();
+        keeping.cases.remove(&notice.case);
+        let is_kept = self.is_kept(&keeping);
+        keeping.is_erasure_due = if sheets { is_kept } else { keeping.is_erasure_due };
+        let (mut decision, sheets) = (self.keep(keeping), sheets && !is_kept);
+        decision.sends.extend(self.sheet_erasures().filter(|_| sheets));
         decision.events.push(Event::LineErased { case: notice.case.clone(), sheets });
         decision
+    }
+
+    fn sheet_erasures(&self) -> impl Iterator<Item = Send> {
+        let files = self.root.print.iter().map(|print| &print.file).chain(&self.root.scans);
+        files.map(|file| Send { target: file.id.entity(), message: Message::FileErased })
+    }
+
+    /// Returns true if the signed sheets are evidence for a case that must not be erased.
+    fn is_kept(&self, keeping: &Keeping) -> bool {
+        self.root.handed.is_some()
+            && self.lines().iter().any(|line| keeping.cases.contains(&line.case))
+            && !mutants::is_active(Fault::IgnoreHolds)
+    }
+
+    /// Stores what keeps the sheets, and erases them if that is due and nothing keeps them any more.
+    fn keep(&self, mut keeping: Keeping) -> Decision<Self> {
+        let sheets = keeping.is_erasure_due && !self.is_kept(&keeping);
+        keeping.is_erasure_due &= !sheets;
+        let event = (keeping != self.root.keeping).then_some(Event::KeepingChanged { keeping, sheets });
+        Decision {
+            sends: self.sheet_erasures().filter(|_| sheets).collect(),
+            ..decision_of(Vec::from_iter(event), Reply::None)
+        }
     }
 
     fn apply_report(&self, line: &Line, report: &Report, now_ms: i64) -> Event {
@@ -310,6 +342,12 @@ impl Transfer {
             stands: status,
             awaited: line.awaited && !report.answers,
             declined: report.declined.clone(),
+            // A case that declined the register does not record it, so its erasure would not reach this text.
+            reason: if status == LineStatus::Off && report.answers {
+                String::new()
+            } else {
+                line.reason.clone()
+            },
             since_ms: if status == line.stands { line.since_ms } else { now_ms },
             ..line.clone()
         }))

@@ -17,8 +17,8 @@ mod decide;
 pub mod types;
 
 pub use types::{
-    AuthorityResponse, Command, ENTRIES_MAX, Event, HandoverRecord, LINE_MAX, LINES_MAX, Line, LineStatus,
-    Order, OrderKind, Part, Print, Purpose, Reply, Report, Root, SCANS_MAX,
+    AuthorityResponse, Command, ENTRIES_MAX, Event, HandoverRecord, Keeping, LINE_MAX, LINES_MAX, Line,
+    LineStatus, Order, OrderKind, Part, Print, Purpose, Reply, Report, Root, SCANS_MAX,
 };
 
 use crate::{
@@ -185,6 +185,12 @@ impl Entity for Transfer {
             Event::HandedOver(handed) => self.root.handed = Some(handed.clone()),
             Event::ScanAttached(file) => self.root.scans.push(file.clone()),
             Event::Cancelled(stamp) => self.root.cancelled = Some(stamp.clone()),
+            Event::KeepingChanged { keeping, sheets } => {
+                self.root.keeping.clone_from(keeping);
+                if *sheets {
+                    (self.root.print, self.root.scans) = Default::default();
+                }
+            }
             Event::LineErased { case, sheets } => {
                 let was_on = self.lines.remove(case).is_some_and(|line| line.stands != LineStatus::Off);
                 self.root.revision += u32::from(was_on && self.root.handed.is_none());
@@ -203,6 +209,7 @@ impl Entity for Transfer {
             | Event::Printed(_)
             | Event::HandedOver(_)
             | Event::ScanAttached(_)
+            | Event::KeepingChanged { .. }
             | Event::Cancelled(_) => Vec::new(),
         }
     }
@@ -211,6 +218,7 @@ impl Entity for Transfer {
         match event {
             Event::ScanAttached(scan) => scan.media.level(),
             Event::Opened { purpose: Purpose::Office, .. } => level::SERVICES,
+            Event::KeepingChanged { .. } => level::PARTIES,
             Event::LineErased { .. } => level::LIFE_CYCLE,
             _ => level::DOCUMENTS,
         }

@@ -120,6 +120,12 @@ pub struct Root {
     pub handed: Option<HandoverRecord>,
     pub cancelled: Option<Stamp>,
     pub scans: Vec<FileRef>,
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub keeping: Keeping,
 }
 
 /// A part of a transfer register, named `line:<case>`.
@@ -146,6 +152,11 @@ pub enum Event {
         case: String,
         sheets: bool,
     },
+    /// With `sheets`, the last hold has ended, and the register lost the sheets that name an erased person.
+    KeepingChanged {
+        keeping: Keeping,
+        sheets: bool,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,4 +167,13 @@ pub enum Reply {
     Done {
         transfer: String,
     },
+}
+
+/// What keeps the signed sheets from an erasure.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Keeping {
+    /// The cases that are on hold or blocked.
+    pub cases: std::collections::BTreeSet<String>,
+    /// True if the sheets name somebody who has been erased on request.
+    pub is_erasure_due: bool,
 }

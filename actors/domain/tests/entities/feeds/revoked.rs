@@ -1,8 +1,8 @@
-//! Tests what feeds report about revoked steps.
+//! Tests what feeds report about revoked steps and blocked cases.
 
 use super::{FACTS, STATUSES, Scene, done, story, to_the_end};
-use crate::entities::laws::person;
-use okno_domain::{case::Step, feed::Source, level};
+use crate::entities::{laws::person, privacy};
+use okno_domain::{case::Step, feed::Source, level, privacy::request::RequestKind};
 use serde_json::Value;
 
 /// Returns a case whose sending to the authority both feeds have reported.
@@ -94,4 +94,14 @@ fn a_revoked_fact_is_withdrawn_until_it_reaches_the_channel() {
         );
         assert_eq!(scene.root(Source::Facts).held, 0);
     }
+}
+
+#[test]
+fn the_status_of_a_blocked_case_waits_until_the_block_ends() {
+    let (mut scene, case) = sent_case();
+    privacy::register(&mut scene.world, "dispute", RequestKind::Block, privacy::case_ref(&case));
+    scene.steps(&case, [Step::Withdraw { reason: "передумал".into() }]);
+    assert_eq!(scene.reported(Source::Statuses), Vec::<Value>::new());
+    privacy::close(&mut scene.world, "dispute");
+    assert_eq!(reported_field(&mut scene, Source::Statuses, "state"), ["withdrawn"]);
 }

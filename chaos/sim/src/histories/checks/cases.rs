@@ -66,6 +66,12 @@ impl World {
             self.check_paper(&case);
             self.check_ends(&case);
             let counts = self.reports.of(case.id());
+            self.expect(
+                !case.is_annulled() || !counts.contains_key("accepted"),
+                Effects,
+                "a report counts an annulled case",
+                &counts,
+            );
             let is_sane = counts
                 .iter()
                 .all(|(kind, count)| *count == 1 || *count > 1 && ["requested", "answered"].contains(kind));
@@ -127,7 +133,7 @@ impl World {
                 &(person, &last),
             );
             self.expect(
-                !is_invited || !case.state().term_runs(),
+                !is_invited || !(case.state().term_runs() || case.is_annulled()),
                 Effects,
                 "a wrong invitation is not corrected",
                 &person,
@@ -148,7 +154,7 @@ impl World {
             );
         }
         let result = decision_of(case)
-            .filter(|step| step.kind() != StepKind::ReceiveRefusal)
+            .filter(|step| step.kind() != StepKind::ReceiveRefusal && !case.is_annulled())
             .and_then(Step::result_details);
         let expected = result
             .zip(case.applicants().next())
@@ -188,7 +194,7 @@ impl World {
             &people,
         );
         if case.links().membership.is_some() {
-            let receipt = self.cluster.snapshot().complex_request(case.first_case()).expect(IN_MEMORY);
+            let receipt = self.cluster.snapshot().cases_beside(case).expect(IN_MEMORY);
             let is_shared = receipt.iter().all(|other| people.iter().any(|person| has(other, *person)));
             self.expect(is_shared, Identity, "strangers share a complex request", &people);
         }
@@ -252,10 +258,8 @@ impl World {
     }
 
     fn can_cancel(&self, case: &Case) -> bool {
-        let revoked =
-            || self.tried(case, &Action::Revoke { step: case.revocable().ok()?.number }.because("ошибка"));
-        self.tried(case, &Command::Advance { step: Step::Withdraw { reason: String::new() } }).is_some()
-            || revoked().is_some_and(|earlier| self.can_cancel(&earlier))
+        let is_collected = case.steps().any(|record| record.step.kind().hands_out());
+        is_collected || self.tried(case, &Action::Annul.because("ошибка")).is_some()
     }
 
     fn check_ends(&mut self, case: &Case) {

@@ -42,6 +42,7 @@ impl World {
         query(Personal {
             snapshot: &self.cluster.snapshot(),
             world: &self.cluster.world(),
+            level: self.cluster.level(),
             in_time: &|| true,
         })
         .expect(IN_MEMORY)
@@ -94,13 +95,15 @@ impl World {
                 .find(|one| one.kind == Kind::Case && !is_found(one));
             self.expect(missed.is_none(), Found, "the search misses a case", &person);
             let queue = self.cluster.read::<Queue>(HOME);
+            let listed =
+                found.copies.iter().filter(|copy| copy.kind() == "booking" && copy.kept.is_none()).count();
             let booked = queue
                 .iter()
                 .flat_map(Queue::bookings)
                 .filter(|one| one.reference.contains(&person.phone()))
                 .count();
             self.expect(
-                found.records.is_empty() || booked == 0,
+                found.records.is_empty() || booked == listed,
                 Found,
                 "the search misses a booking",
                 &person,
@@ -203,7 +206,11 @@ impl World {
         self.spoiled_sheets.extend(before.sheets.iter().cloned());
         let elsewhere: BTreeSet<_> =
             self.cases.iter().filter(|one| !one.is_erased).flat_map(|one| one.people.clone()).collect();
-        let gone = &(&self.cases[self.slot].people - &elsewhere) - &self.twinned;
+        let mut gone = &(&self.cases[self.slot].people - &elsewhere) - &self.twinned;
+        // The other parties have not asked, so their own bookings and drafts stay.
+        gone.retain(|one| {
+            !self.visitors.contains(one) || self.requests.last().is_some_and(|request| request.person == *one)
+        });
         let hashes = gone.iter().filter_map(|one| applicant_key(&one.snils())).map(Vec::from);
         let left = self.row_with(
             &STORE,

@@ -39,11 +39,11 @@ super::verbs! {
         open Progress 8, advance Progress 14, hand_out Progress 3, archive Time 2, review Inbox 4,
         correct_party Parties 2, reorder Parties 3, replace_party Parties 3,
         add_document Documents 2, change_document Documents 3, print Documents 2, sign Documents 1, put_answers Documents 2,
-        record_fee Fee 4, suspend Term 5, request Requests 4, ask Requests 4, give_up Requests 1,
+        record_fee Fee 4, suspend Term 8, request Requests 4, ask Requests 4, give_up Requests 1,
         choose_notices Notices 4, withdraw Cancellation 2, take_over Staff 1,
     }
     online {
-        apply Inbox 8, reply Progress 6, extend Term 5, revoke Revocation 10, correct_result Revocation 2,
+        apply Inbox 8, reply Progress 6, extend Term 10, annul Cancellation 1, revoke Revocation 10, correct_result Revocation 2,
         join Complex 16, stop_waiting Complex 1, assign Staff 3, comment Staff 2,
     }
 }
@@ -126,11 +126,16 @@ fn advance(w: &mut World) -> Option<()> {
 fn hand_out(w: &mut World) -> Option<()> {
     let (case, party) = (w.case().filter(|case| case.has_result())?, w.party()?);
     let received_by = w.text();
-    w.give(Command::Advance { step: Step::Issue { received_by, paper_copy: false } })?;
+    let own = id_of(w, &case, party).filter(|_| case.route() != Route::IssuedByAuthority);
+    let step = match own {
+        Some(party) => Step::HandOut { party, received_by, paper_copy: false },
+        None => Step::Issue { received_by, paper_copy: false },
+    };
+    w.give(Command::Advance { step })?;
     w.tracked().collectors.insert(party);
     if w.offline {
         w.tracked().offline_decision = decision_of(&case).cloned();
-    } else if w.is_latest() && case.route() != Route::IssuedByAuthority {
+    } else if own.is_some() {
         let is_owed = case.applicants().any(|one| !w.tracked().collectors.contains(&Resident::of(one)));
         let is_open = w.cluster.read::<Case>(case.id())?.has_result();
         w.expect(is_open || !is_owed, Invariant::NoDeadEnd, "a party cannot collect its copy", &party);
@@ -160,7 +165,12 @@ fn change_parties(
     change(w, &mut applicants)?;
     let people: Vec<_> = applicants.iter().map(Resident::of).collect();
     let applicants = applicants.into_iter().map(Arc::new).collect();
-    w.give(Command::CorrectApplicants { applicants, reason: String::new(), refilled: None })?;
+    w.give(Command::CorrectApplicants {
+        applicants,
+        reason: String::new(),
+        refilled: None,
+        ids: Vec::new(),
+    })?;
     w.tracked().listeners.retain(|one| people.contains(one));
     w.tracked().people.extend(people);
     Some(())
@@ -345,10 +355,15 @@ fn reply(w: &mut World) -> Option<()> {
 
 fn choose_notices(w: &mut World) -> Option<()> {
     let party = w.party()?;
-    w.give(Command::ChooseNotices(Box::new(Addresses { email: party.email(), ..Addresses::default() })))?;
+    let own = id_of(w, &*w.case()?, party);
+    w.give(Command::ChooseNotices(Box::new(Addresses {
+        email: party.email(),
+        party: own.unwrap_or(0),
+        ..Addresses::default()
+    })))?;
     let is_sure = !w.cluster.is_cut && w.lag == 0;
     let tracked = w.tracked();
-    tracked.listeners.clear();
+    tracked.listeners.retain(|_| own.is_some());
     tracked.listeners.extend(is_sure.then_some(party));
     tracked.objectors.remove(&party);
     Some(())
@@ -357,7 +372,7 @@ fn choose_notices(w: &mut World) -> Option<()> {
 fn join(w: &mut World) -> Option<()> {
     let (case, other) = (w.case()?, w.pick(w.cases.len()));
     let (with, snapshot) = (w.cases[other].seen.clone()?, w.cluster.snapshot());
-    let cases = snapshot.complex_request(with.first_case()).expect(IN_MEMORY);
+    let cases = snapshot.cases_beside(&with).expect(IN_MEMORY);
     let is_first = snapshot.complex_request(case.id()).expect(IN_MEMORY).len() > 1;
     let after = Vec::from_iter((case.state() == State::Draft).then(|| with.id().to_owned()));
     let membership = case.membership_in(&cases, &after, is_first, w.today()).ok()?;
@@ -385,4 +400,15 @@ fn comment(w: &mut World) -> Option<()> {
         None => work::Command::Comment { text: w.text(), addressee: w.head_of(case.holding_office()).id },
     };
     w.give(Command::Work(Box::new(command)))
+}
+
+fn annul(w: &mut World) -> Option<()> {
+    let command = Action::Annul.because(w.text());
+    w.give_both(command)
+}
+
+/// Returns a party's id, unless the action comes from a released client.
+fn id_of(w: &mut World, case: &Case, person: Resident) -> Option<u32> {
+    let position = case.applicants().position(|one| Resident::of(one) == person)?;
+    (w.is_latest() && w.pick(4) < 3).then(|| case.parties()[position].id)
 }

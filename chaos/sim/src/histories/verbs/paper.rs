@@ -124,6 +124,7 @@ fn send_set(w: &mut World) -> Option<()> {
 /// Acts as the authority's own staff.
 fn decide(w: &mut World) -> Option<()> {
     let action = match w.pick(4) {
+        1 | 3 if w.case()?.state() == case::State::Suspended => AuthorityAction::Resume,
         0 => AuthorityAction::Receive,
         1 => AuthorityAction::Return { reason: w.text() },
         2 => AuthorityAction::Refusal { reason: w.text(), reference: w.text() },

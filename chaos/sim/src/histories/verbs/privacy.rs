@@ -22,7 +22,7 @@ use okno_runtime::{personal::Record, query::privacy::RetentionScan};
 super::verbs! {
     offline {}
     online {
-        request_access Access 3, export Access 5, extend_request Access 1, block Block 4, close_request Block 4,
+        request_access Access 3, export Access 5, extend_request Access 1, block Block 3, close_request Block 4,
         withdraw_consent Consent 3, hold Hold 3, save_draft Erasure 1, erase Erasure 2, expire Erasure 1,
     }
 }
@@ -35,11 +35,7 @@ fn register(w: &mut World, kind: RequestKind) -> Option<Vec<String>> {
     found.retain(|one| !one.doubtful && (!is_narrow || one.record.entity.id == *own));
     let subjects = found
         .iter()
-        .map(|one| Subject {
-            record: one.record.entity.clone(),
-            party: one.party.position,
-            representative: one.party.representative,
-        })
+        .map(|one| Subject::new(one.record.entity.clone(), &one.party, w.cluster.level()))
         .collect();
     w.send::<PrivacyRequest>(
         &admin(),
@@ -102,6 +98,7 @@ fn hold(w: &mut World) -> Option<()> {
 /// Saves a reception's unfinished form.
 fn save_draft(w: &mut World) -> Option<()> {
     let person = if w.pick(2) == 0 { w.party()? } else { Resident::NAMESAKE };
+    w.visitors.insert(person);
     let (office, name) = (w.one_of([HOME, HOME, OFFICES[1]])?, person.name());
     let text = Content(
         format!("{:?}", [name.last_name, name.first_name, person.snils(), person.passport()]).into_bytes(),
@@ -115,21 +112,22 @@ fn save_draft(w: &mut World) -> Option<()> {
 
 /// Erases the case on request, without overriding any hold.
 fn erase(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|_| w.lag == 0)?;
+    let case = w.case().filter(|case| w.lag == 0 && !case.restrictions().suspends_term())?;
+    register(w, RequestKind::Erasure)?;
+    w.cluster.pass(0);
     let record = Record::load(&w.cluster.snapshot(), EntityRef { kind: Kind::Case, id: case.id().into() })
         .expect(IN_MEMORY)?;
     let reach = w.personal(|data| data.erasure_of(record))?;
-    reach
+    reach.held.is_empty().then_some(())?;
+    let order = Order { open: true, ..Order::new(Ground::Request, "act", "1") };
+    let records = reach
         .records
         .iter()
-        .all(|one| !one.restrictions().is_some_and(Restrictions::suspends_term))
-        .then_some(())?;
-    let order = Order { open: true, ..Order::new(Ground::Request, "act", "1") };
-    let mut targets = w.cluster.snapshot().drafts_about(&case).expect(IN_MEMORY);
-    targets.extend(reach.records.into_iter().rev().map(|record| record.entity));
+        .rev()
+        .filter_map(|one| Some((one.entity.clone(), order.clone().command(one.entity.kind)?)));
     let before = w.before_erasure();
-    for target in targets {
-        w.send_any(&admin(), &target.id, order.clone().command(target.kind)?)?;
+    for (target, command) in reach.copies.iter().filter_map(|copy| copy.erasure(&order)).chain(records) {
+        w.send_any(&admin(), &target.id, command)?;
     }
     w.tracked().is_erased = true;
     w.check_erasure(&before, Ground::Request);

@@ -27,7 +27,7 @@ use okno_runtime::query::old_numbers::ImportTarget;
 super::verbs! {
     offline {}
     online {
-        import Import 12, import_twin Import 3, export_row Import 2, import_again Import 2, change_entry Registers 4,
+        import Import 8, import_twin Import 5, export_row Import 2, import_again Import 2, change_entry Registers 4,
         complain Complaints 5, book Bookings 3, change_booking Bookings 3,
     }
 }
@@ -216,6 +216,7 @@ fn guest(w: &mut World, command: GuestCommand) -> Option<()> {
 
 fn book(w: &mut World) -> Option<()> {
     let person = if w.pick(3) == 2 { Resident::NAMESAKE } else { w.party()? };
+    w.visitors.insert(person);
     let (purpose, category, slot_ms) = (Purpose::Apply, String::new(), slot(w));
     let (service, reference) =
         (w.one_of(Route::ALL)?.name().to_owned(), format!("{} {}", person.name().display(), person.phone()));

@@ -1,6 +1,7 @@
 //! Changes of the region and of the cluster: editions, the directory, time, the link and the feature level.
 
 use crate::histories::{
+    cluster::IN_MEMORY,
     region::{self, HOME, OFFICES, RELEASED, WINDOWS, admin, node, staff, working},
     world::World,
 };
@@ -8,6 +9,7 @@ use okno_domain::{
     case::{self, Case},
     catalogue::{self, Catalogue, Load, Service},
     directory::{self, Absence, Command, Directory, Office, Role, SpecialDay},
+    entity::{EntityRef, Kind},
     time::{DAY_MS, plus_days},
 };
 use okno_storage::level::FEATURE_LEVEL;
@@ -55,7 +57,7 @@ fn change_directory(w: &mut World) -> Option<()> {
         4 => Command::RemoveAbsence { person: officer.id, first_day: today },
         _ => Command::PutTimetable {
             settings: Box::new(settings.clone()),
-            days: vec![SpecialDay { day: plus_days(today, 1), opens_minute: 0, closes_minute: 0 }],
+            days: vec![SpecialDay { day: plus_days(today, 1), opens_minute: 0, closes_minute: 600 }],
         },
     };
     change(w, command)
@@ -76,7 +78,22 @@ fn close_office(w: &mut World) -> Option<()> {
     for number in WINDOWS {
         change(w, Command::RemoveWindow { office: code.into(), number: number.into() })?;
     }
-    change(w, Command::RemoveOffice { code: code.into() })
+    if w.cases.iter().all(|tracked| tracked.id.is_empty()) {
+        return change(w, Command::RemoveOffice { code: code.into() });
+    }
+    let world = w.cluster.world();
+    let open =
+        world.directory.offices().filter(|office| office.code != code && office.details.successor.is_empty());
+    let successor = w.one_of(open)?.code.clone();
+    change(w, Command::CloseOffice { code: code.into(), successor })?;
+    // The leader's task recounts the open cases.
+    for id in w.cases.each_mut().map(|tracked| {
+        tracked.twin = None;
+        tracked.id.clone()
+    }) {
+        w.send::<Case>(&node(), &id, case::Command::Recount);
+    }
+    Some(())
 }
 
 fn cut(w: &mut World) -> Option<()> {
@@ -111,9 +128,14 @@ fn raise(w: &mut World) -> Option<()> {
     Some(())
 }
 
-/// Brings one case up to date, as the leader's task does.
+/// Takes one step of the leader's migration, so that other actions interrupt it.
 fn backfill(w: &mut World) -> Option<()> {
-    let case =
-        w.case().filter(|case| !case.is_listed() || case.missing_work_rows(w.cluster.level()).is_some())?;
-    w.send::<Case>(&node(), case.id(), case::Command::BringUpToDate)
+    let (level, world, snapshot) = (w.cluster.level(), w.cluster.world(), w.cluster.snapshot());
+    (world.directory.cases_level() < level).then_some(())?;
+    let mut cases = w.cases.iter().map(|tracked| EntityRef { kind: Kind::Case, id: tracked.id.clone() });
+    match cases.find_map(|case| Some((snapshot.upgrade_of(&case, level, &world).expect(IN_MEMORY)?, case.id)))
+    {
+        Some((command, id)) => w.send::<Case>(&node(), &id, command),
+        None => w.send::<Directory>(&node(), directory::ENTITY_ID, Command::CasesUpToDate { level }),
+    }
 }

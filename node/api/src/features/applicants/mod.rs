@@ -177,7 +177,7 @@ async fn get_progress(
     backend.record_read(&context, case.id())?;
     let world = backend.query.world();
     let displayed = cases::convert::case(&case, &world.catalogue, context.language);
-    let office = world.directory.office(case.applicant_office()).cloned().unwrap_or_default();
+    let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     let issuer = world.directory.office(case.issuing_office());
     let issuer = issuer.filter(|issuer| case.is_open() && issuer.code != office.code);
     let office_days = if world.directory.queue_settings(&office.code).hours.is_empty() {
@@ -202,6 +202,7 @@ async fn get_progress(
         route: displayed.route,
         returned: displayed.returned.is_some(),
         acceptance_refused: displayed.acceptance_refused,
+        annulled: displayed.annulled,
         accepted_at: case.head().due.as_ref().and_then(|due| timestamp(due.accepted_ms)),
         changed_at: displayed.changed_at,
         visits: backend.visits(&case, number)?,

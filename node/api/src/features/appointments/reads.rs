@@ -66,7 +66,7 @@ pub(super) async fn list_offices(
         backend.appointment_service(service).ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN)))?;
     let plain = |text: &str| text.to_lowercase().replace('ё', "е");
     let (words, today) = (plain(&message.find), backend.catalogue_day());
-    let mut matching = world.directory.offices().filter(|one| {
+    let mut matching = world.directory.open_offices().filter(|one| {
         let text = plain(&format!("{} {}", one.name, one.address));
         words.split_whitespace().all(|word| text.contains(word))
             && world.catalogue.offered(service, &one.code, today).is_ok()

@@ -110,7 +110,10 @@ impl Inquiry {
                 "expected a case's id or a valid number",
             )
         })?;
-        let found = self.ids(&CaseFilter::Number(number), 1)?.pop();
+        let erased = self
+            .backend
+            .blocking_read(|| self.backend.query.snapshot()?.erased_by_number("", &number.to_string()))?;
+        let found = self.ids(&CaseFilter::Number(number), 1)?.pop().or(erased.map(|case| case.id));
         found.ok_or_else(|| Failure::field("case", "дела с таким номером нет", "no case has this number"))
     }
 

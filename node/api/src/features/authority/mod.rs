@@ -138,6 +138,10 @@ async fn get(
         (v1::AuthorityAction::Receive, case.set_receipt().is_none()),
         (v1::AuthorityAction::Result, steps.contains(&StepKind::ReceiveResult)),
         (v1::AuthorityAction::Refusal, steps.contains(&StepKind::ReceiveRefusal)),
+        (
+            v1::AuthorityAction::Resume,
+            steps.contains(&StepKind::Resume) && backend.platform.level() >= okno_domain::level::PARTIES,
+        ),
         (v1::AuthorityAction::Return, steps.contains(&StepKind::ReturnForCorrection)),
     ];
     let (mut answers_json, mut form_json) = (String::new(), String::new());
@@ -173,6 +177,7 @@ async fn handle(
     let (reason, reference) = (message.reason.trim().to_owned(), message.reference.trim().to_owned());
     let action = match message.action() {
         v1::AuthorityAction::Receive => AuthorityAction::Receive,
+        v1::AuthorityAction::Resume => AuthorityAction::Resume,
         v1::AuthorityAction::Return => AuthorityAction::Return { reason },
         v1::AuthorityAction::Result => AuthorityAction::Result { reference },
         v1::AuthorityAction::Refusal => AuthorityAction::Refusal { reason, reference },

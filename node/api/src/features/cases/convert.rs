@@ -87,6 +87,9 @@ pub fn step_from(step: Option<v1::advance_case_request::Step>) -> Converted<Step
             }
         }
         Wire::MakeReady(step) => Step::MakeReady { note: step.note },
+        Wire::Issue(v1::IssueStep { party_id: party @ 1.., received_by, paper_copy }) => {
+            Step::HandOut { party, received_by, paper_copy }
+        }
         Wire::Issue(step) => Step::Issue { received_by: step.received_by, paper_copy: step.paper_copy },
         Wire::Withdraw(step) => Step::Withdraw { reason: step.reason },
         Wire::MarkUnclaimed(_) => Step::MarkUnclaimed,
@@ -168,8 +171,8 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
             .requests()
             .map(crate::features::correspondence::convert::request)
             .collect(),
-        steps: case.steps().map(step_record).collect(),
-        revoked_steps: case.revoked_steps().map(step_record).collect(),
+        steps: case.steps().map(|step| step_record(case, step)).collect(),
+        revoked_steps: case.revoked_steps().map(|step| step_record(case, step)).collect(),
         revocable_step,
         revocable_title,
         revoke_obstacle,
@@ -225,7 +228,9 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         opened_on: date_text(case.imported().map(|imported| imported.due.accepted_on)),
         documents_unknown: case.imported().is_some(),
         awaits_paper: case.awaits_paper(),
-        consent_withdrawn: case.restrictions().consent_withdrawn_ms.is_some(),
+        consent_withdrawn: case.restrictions().last_withdrawal_ms().is_some(),
+        annulled: case.is_annulled(),
+        parties: Vec::new(),
         next_steps: case.next_steps().into_iter().map(|step| step.name().to_owned()).collect(),
     }
 }
@@ -262,7 +267,11 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
     }
 }
 
-fn step_record(step: &okno_domain::case::StepRecord) -> v1::StepRecord {
+fn step_record(case: &Case, step: &okno_domain::case::StepRecord) -> v1::StepRecord {
+    let owner = match step.step {
+        Step::HandOut { party, .. } => case.members().into_iter().find(|one| one.id == party),
+        _ => None,
+    };
     v1::StepRecord {
         number: step.number,
         step: step.step.name().to_owned(),
@@ -270,7 +279,8 @@ fn step_record(step: &okno_domain::case::StepRecord) -> v1::StepRecord {
         to: state(step.to).into(),
         time: timestamp(step.stamp.at_ms),
         actor: stamp_actor(&step.stamp),
-        note: step_note(&step.step),
+        note: owner.map(|one| format!("{}. Получатель: ", one.name())).unwrap_or_default()
+            + &step_note(&step.step),
         warnings: step.warnings.clone(),
     }
 }
@@ -335,12 +345,14 @@ fn derived(case: &Case) -> DerivedFields {
             Step::Withdraw { reason } | Step::RefuseApplication { reason } => {
                 derived.reason.clone_from(reason)
             }
+            Step::Annul { reason } => derived.reason.clone_from(reason),
             Step::Issue { received_by, .. } => derived.received_by.clone_from(received_by),
             Step::Accept
             | Step::AcceptFor(_)
             | Step::Recount { .. }
             | Step::Revoke { .. }
             | Step::Extend(_)
+            | Step::HandOut { .. }
             | Step::RequestInteragency { .. }
             | Step::InteragencyAnswered { .. }
             | Step::SendToAuthority { .. }
@@ -412,7 +424,8 @@ pub fn step_note(step: &Step) -> String {
         Step::CompleteOnTheSpot { reference, received_by } => join(reference, received_by),
         Step::RequestInternal { subject, .. } => subject.clone(),
         Step::Extend(extension) => extension.ground.clone(),
-        Step::Issue { received_by, .. } => received_by.clone(),
+        Step::HandOut { received_by, .. } | Step::Issue { received_by, .. } => received_by.clone(),
+        Step::Annul { reason } => reason.clone(),
     }
 }
 
@@ -456,6 +469,8 @@ pub(crate) fn title(kind: StepKind, language: Language) -> &'static str {
         StepKind::MarkUnclaimed => ("Не востребовано", "Unclaimed"),
         StepKind::Archive => ("Сдано в архив", "Archived"),
         StepKind::ReturnForCorrection => ("Возвращено на исправление", "Returned for correction"),
+        StepKind::HandOut => ("Выдан экземпляр участника", "A party's copy handed out"),
+        StepKind::Annul => ("Аннулировано", "Annulled"),
         StepKind::Extend => ("Срок продлён", "Term extended"),
         // No other step can be revoked.
         other => (other.name(), other.name()),
@@ -497,6 +512,29 @@ pub fn location(case: &Case) -> Option<v1::CaseLocation> {
     })
 }
 
+pub(super) fn parties(case: &Case) -> Vec<v1::CaseParty> {
+    let party = |one: &okno_domain::privacy::Party| v1::CaseParty {
+        party_id: one.id,
+        name: one.name(),
+        received_by: case.hand_out_to(one.id).map(|record| step_note(&record.step)).unwrap_or_default(),
+    };
+    case.parties().iter().map(party).collect()
+}
+
+/// Removes the texts of the requests between staff.
+pub(super) fn hide_internal(whole: &mut v1::Case, case: &Case) {
+    for (shown, _) in
+        whole.interagency_requests.iter_mut().zip(case.requests()).filter(|(_, own)| own.is_for_staff())
+    {
+        (shown.subject, shown.answer) = Default::default();
+    }
+    let steps = whole
+        .steps
+        .iter_mut()
+        .zip(case.steps())
+        .chain(whole.revoked_steps.iter_mut().zip(case.revoked_steps()));
+    steps.filter(|(_, own)| case.is_for_staff(own)).for_each(|(shown, _)| shown.note.clear());
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,10 +9,12 @@ use crate::{
 };
 use okno_client::money::roubles;
 use okno_domain::{
-    case::{Case, CaseFee, Command, FeeRecord, FeeStatus, Reply},
+    case::{Case, CaseFee, Command, FeeRecord, FeeStatus, Reply, State, copies::payment_key},
+    refusal::PAYMENT_REUSED,
     typed,
 };
 use okno_proto::v1;
+use okno_runtime::CaseFilter;
 use std::sync::Arc;
 
 pub(super) async fn record(
@@ -29,8 +31,20 @@ pub(super) async fn record(
         // An offline office cannot reach the payment system.
         checked: message.checked && backend.platform.office().is_none(),
     }));
-    match backend.command_to::<Case>(&context, request, target, command).await? {
-        (Reply::FeeRecorded(recorded), meta) => Ok(v1::RecordFeeResponse { meta, fee: Some(fee(recorded)) }),
+    match backend.command_to::<Case>(&context, request, target.clone(), command).await? {
+        (Reply::FeeRecorded(recorded), meta) => {
+            let filter = payment_key(&recorded.reference).map(CaseFilter::Applicant);
+            // The fee is recorded, so a failed search must not fail the call.
+            let same = filter.and_then(|filter| {
+                backend.blocking_read(|| backend.query.list_cases(&filter, None, SAME_PAYMENT_MAX)).ok()
+            });
+            let is_reused = same
+                .iter()
+                .flat_map(|page| &page.cases)
+                .any(|other| other.value.id() != target.id && other.value.state() != State::Withdrawn);
+            let warnings = Vec::from_iter(is_reused.then(|| PAYMENT_REUSED.code.to_owned()));
+            Ok(v1::RecordFeeResponse { meta, fee: Some(fee(recorded)), warnings })
+        }
         _ => Err(unexpected_reply()),
     }
 }
@@ -43,6 +57,7 @@ fn reference_from(text: &str) -> String {
 
 pub(super) fn fee(fee: CaseFee) -> v1::CaseFee {
     let status = match fee.status {
+        FeeStatus::Unknown => v1::FeeStatus::Unknown,
         FeeStatus::Due => v1::FeeStatus::Due,
         FeeStatus::Exempt => v1::FeeStatus::Exempt,
         FeeStatus::Paid => v1::FeeStatus::Paid,
@@ -92,6 +107,8 @@ pub(crate) fn describe(record: &FeeRecord, language: Language) -> EventText {
     )
 }
 
+/// The number of cases with one payment that are read.
+const SAME_PAYMENT_MAX: usize = 16;
 #[cfg(test)]
 mod tests {
     use super::*;

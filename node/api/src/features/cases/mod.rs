@@ -217,17 +217,25 @@ async fn correct_applicants(
     message: v1::CorrectApplicantsRequest,
 ) -> Result<v1::CorrectApplicantsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    let applicants = people::applicants_from(message.applicants)?;
+    let (mut applicants, ids) = (people::applicants_from(message.applicants)?, message.party_ids);
+    if !ids.is_empty() {
+        backend.require_level(&context, level::PARTIES).await?;
+    }
     backend.read_barrier(&context, None).await?;
     let case = backend.query.case(&target.id).map_err(|error| backend.storage_failure(error))?;
+    let kept = case
+        .as_ref()
+        .filter(|_| !message.complete)
+        .map(|case| case.value.complete_correction(&mut applicants, &ids));
     let refilled = match (case, applicants.first()) {
         (Some(case), Some(first)) => backend.refilled(&case.value, first)?,
         _ => None,
     };
     let command =
-        Command::CorrectApplicants { applicants: applicants.clone(), reason: message.reason, refilled };
+        Command::CorrectApplicants { applicants: applicants.clone(), reason: message.reason, refilled, ids };
     match backend.command_to::<Case>(&context, request, target, command).await? {
         (Reply::Corrected { mut warnings }, meta) => {
+            warnings.extend(kept.into_iter().flatten());
             warnings.extend(people::doubts(&applicants));
             Ok(v1::CorrectApplicantsResponse { meta, warnings })
         }
@@ -250,7 +258,14 @@ async fn get_case(
         backend.check_case(&context, &case.value)?;
     }
     backend.record_read(&context, &target.id)?;
-    let whole = convert::case(&case.value, &backend.query.world().catalogue, context.language);
+    let mut whole = convert::case(&case.value, &backend.query.world().catalogue, context.language);
+    // An older node would ignore a party's id, and hand out every copy.
+    if backend.platform.level() >= level::PARTIES {
+        whole.parties = convert::parties(&case.value);
+    }
+    if crate::access::grants::is_outside(context.caller()) {
+        convert::hide_internal(&mut whole, &case.value);
+    }
     Ok(v1::GetCaseResponse {
         meta: backend.read_meta_at(case.applied_index),
         case: Some(if only_progress { convert::progress(whole) } else { whole }),

@@ -34,7 +34,7 @@ impl Backend {
         if !self.scope(context)?.covers(&case.head().office) {
             return Ok(Vec::new());
         }
-        self.blocking_read(|| self.query.snapshot()?.complex_request(case.first_case()))
+        self.blocking_read(|| self.query.snapshot()?.cases_beside(case))
     }
 }
 

@@ -28,6 +28,7 @@ pub fn routes(routes: &mut Routes) {
         .online()
         .write(revoke_step)
         .write(extend_term)
+        .write(annul_case)
         .write(correct_document)
         .write(strike_document)
         .write(correct_result);
@@ -118,4 +119,16 @@ async fn correct_result(
     let (_, meta) =
         backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
     Ok(v1::CorrectResultResponse { meta })
+}
+
+async fn annul_case(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::AnnulCaseRequest,
+) -> Result<v1::AnnulCaseResponse, Failure> {
+    let command = Action::Annul.because(typed::line(&message.reason));
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    Ok(v1::AnnulCaseResponse { meta })
 }

@@ -42,6 +42,7 @@ pub fn office(office: &Office) -> v1::Office {
         kiosks: office.kiosks.clone(),
         priority_categories: office.priority_categories.clone(),
         boards: (!office.boards.is_empty()).then(|| v1::OfficeBoards { ids: office.boards.clone() }),
+        successor: office.details.successor.clone(),
         details: (*office.details != OfficeDetails::default()).then(|| details(&office.details)),
     }
 }
@@ -49,13 +50,34 @@ pub fn office(office: &Office) -> v1::Office {
 fn details_from(details: v1::OfficeDetails) -> OfficeDetails {
     let v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } =
         details;
-    OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }
-        .normalised()
+    OfficeDetails {
+        legal_name,
+        inn,
+        kpp,
+        ogrn,
+        legal_address,
+        founder,
+        phone,
+        email,
+        coordinates,
+        successor: String::new(),
+    }
+    .normalised()
 }
 
 fn details(details: &OfficeDetails) -> v1::OfficeDetails {
-    let OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } =
-        details.clone();
+    let OfficeDetails {
+        legal_name,
+        inn,
+        kpp,
+        ogrn,
+        legal_address,
+        founder,
+        phone,
+        email,
+        coordinates,
+        successor: _,
+    } = details.clone();
     v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }
 }
 

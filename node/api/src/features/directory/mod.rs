@@ -17,14 +17,15 @@ use jiff::Timestamp;
 use okno_domain::{
     account::{self, Holder, account_id},
     directory::{Command, Directory, ENTITY_ID, OfficeDetails, Position, Reply, Role, Seen},
-    entity::{Entity, EntityRef, Kind, PartName, Refusal, RefusalClass},
+    entity::{Entity, EntityRef, Kind, PartName, RefusalClass},
     level,
-    refusal::{DIRECTORY_ENTRY_UNKNOWN, ENTRY_CHANGED, refuse},
+    refusal::{DIRECTORY_ENTRY_UNKNOWN, ENTRY_CHANGED, OFFICE_IN_USE, Refusal, refuse},
     registry::{AnyCommand, AnyReply},
     time::local_date,
     validators::expect_code,
 };
-use okno_proto::v1::{self};
+use okno_proto::v1;
+use okno_runtime::CaseFilter;
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -236,7 +237,14 @@ async fn remove_office(
     message: v1::RemoveOfficeRequest,
 ) -> Result<v1::RemoveOfficeResponse, Failure> {
     let office = backend.resolve_office(&message.code);
-    let command = Command::RemoveOffice { code: message.code };
+    let command = if message.successor.trim().is_empty() {
+        backend.read_barrier(&context, None).await?;
+        backend.expect_administrator(&context)?;
+        expect_no_cases(&backend, &office)?;
+        Command::RemoveOffice { code: message.code }
+    } else {
+        Command::CloseOffice { code: message.code, successor: message.successor }
+    };
     let (meta, version) = backend.directory_command(&context, request, command).await?;
     let hindered_bookings =
         backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
@@ -468,4 +476,20 @@ async fn list_people(
         next_page_token,
         version: directory.version(),
     })
+}
+
+/// Refuses to remove an office that owns or holds a case, because nobody could reach that case afterwards.
+fn expect_no_cases(backend: &NodeBackend, office: &str) -> Result<(), Failure> {
+    for filter in
+        [CaseFilter::Office(office.to_owned()), CaseFilter::Held { office: office.to_owned(), state: None }]
+    {
+        if !backend.blocking_read(|| backend.query.list_cases(&filter, None, 1))?.cases.is_empty() {
+            return Err(Failure::Refused(Refusal {
+                text_ru: "У офиса есть дела. Укажите офис-преемник, который их примет".to_owned(),
+                text_en: "The office has cases: name the successor that takes them over".to_owned(),
+                ..refuse(OFFICE_IN_USE).with("successor", "required")
+            }));
+        }
+    }
+    Ok(())
 }

@@ -35,6 +35,7 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         amount: roubles(i64::try_from(due.kopecks).unwrap_or(i64::MAX)),
         exemption: exemption.map(|exemption| exemption.name.ru.clone()).unwrap_or_default(),
         status: String::from(match due.status {
+            FeeStatus::Unknown => "сведений об оплате нет",
             FeeStatus::Due => "не оплачено",
             FeeStatus::Exempt => "не взимается",
             FeeStatus::Paid => "оплачено",

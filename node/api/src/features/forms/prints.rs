@@ -68,6 +68,7 @@ pub(crate) fn page_address((file, page): (FileId, u32), quarters: u8) -> String 
 fn fingerprint(form: Form, case: &data::Case, blank: Option<u32>) -> [u8; 32] {
     let mut bytes = parties::fingerprint(&case.applicants);
     let further = match (form, blank) {
+        (Form::Issue, _) => Some(json!(case.received_by)),
         (Form::Fee, _) => Some(json!(case.fee)),
         (Form::Application, Some(blank)) => Some(json!([case.answers, case.number, case.documents, blank])),
         (Form::Application, None) if !case.answers.is_empty() => Some(json!(case.answers)),
@@ -236,6 +237,14 @@ pub(crate) async fn print(
     // A visitor is waiting for these forms, so they are returned even if file storage fails.
     let awaited = matches!(form, Form::Receipt | Form::Issue);
     let mut filled = sheets::case(&case, &world.catalogue, &world.directory);
+    if form == Form::Issue {
+        // The receipt is for the latest hand-out, so it names only the parties whose copies that covered.
+        let (latest, mut parties) =
+            (case.steps().filter(|record| record.step.kind().hands_out()).last(), case.parties().into_iter());
+        filled
+            .applicants
+            .retain(|_| parties.next().is_some_and(|party| case.hand_out_to(party.id) == latest));
+    }
     if matches!(form, Form::Issue | Form::PaperCopy) {
         filled.office = sheets::office(&world.directory, case.holding_office());
     }

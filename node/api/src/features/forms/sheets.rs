@@ -15,12 +15,13 @@ use okno_templates::data::{self, Operator};
 const RESULT: &str = "result";
 
 /// Returns an office's name and address. An office that is no longer in the directory is shown by its code.
+/// A closed office has its successor's address and telephone.
 pub fn office(directory: &Directory, code: &str) -> data::Office {
-    match directory.office(code) {
-        Some(office) => data::Office {
+    match directory.office(code).zip(directory.serving(code)) {
+        Some((office, serving)) => data::Office {
             name: office.name.clone(),
-            address: office.address.clone(),
-            phone: office.details.phone.clone(),
+            address: serving.address.clone(),
+            phone: serving.details.phone.clone(),
             legal_name: office.details.legal_name.clone(),
             inn: office.details.inn.clone(),
             ogrn: office.details.ogrn.clone(),
@@ -207,7 +208,11 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
                 sheet.outcome = refusal(reference, reason, grounds())
             }
             Step::RefuseApplication { reason } => sheet.outcome = refusal("", reason, grounds()),
-            Step::Issue { received_by, paper_copy } => {
+            Step::Issue { received_by, paper_copy } | Step::HandOut { received_by, paper_copy, .. }
+                if case
+                    .steps()
+                    .all(|later| later.number <= record.number || !later.step.kind().hands_out()) =>
+            {
                 sheet.issued = act(directory, &head.office, &record.stamp);
                 sheet.received_by.clone_from(received_by);
                 if *paper_copy {

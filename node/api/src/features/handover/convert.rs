@@ -201,7 +201,8 @@ pub fn set_body(
     let lacking = set.gaps.iter().map(|gap| json!({ "kind": gap.kind, "lack": gap.lack.name() }));
     let fee = fee.map(|fee| {
         let status = match fee.status {
-            FeeStatus::Due => "due",
+            FeeStatus::Unknown => "unknown",
+FeeStatus::Due => "due",
             FeeStatus::Exempt => "exempt",
             FeeStatus::Paid => "paid",
             FeeStatus::Unchecked => "unchecked",

@@ -410,6 +410,12 @@ impl NodeBackend {
         command: Command,
         answered: impl Fn(&Transfer) -> bool,
     ) -> ApiResult<(Transfer, Option<v1::WriteMeta>)> {
+        // These commands act on every case of the register, so each case's audit trail must have them.
+        if matches!(command, Command::HandOver { .. } | Command::Cancel)
+            && let Ok(register) = self.transfer(id)
+        {
+            register.lines().iter().for_each(|line| context.audit.note_cases(&line.case));
+        }
         let target = EntityRef { kind: Kind::Transfer, id: id.to_owned() };
         let (Reply::Done { transfer: id }, meta) =
             self.command_to::<Transfer>(context, request, target, command).await?

@@ -1,6 +1,6 @@
 //! The handlers that read and watch the history of cases.
 
-use super::{describe, watch};
+use super::watch;
 use crate::{
     failure::{Failure, Language},
     lookup::case_ref,
@@ -40,7 +40,11 @@ async fn get_case_history(
     let found = backend.blocking_read(|| backend.query.history(&target, after, page.size + 1))?;
     let (mut events, mut bytes, mut shown) = (Vec::new(), 0, 0);
     while shown < found.len().min(page.size) && bytes < HISTORY_PAGE_BYTES {
-        for event in journal_events(&found[shown], context.language) {
+        for event in journal_events(
+            &found[shown],
+            crate::access::grants::is_outside(context.caller()),
+            context.language,
+        ) {
             bytes += prost::Message::encoded_len(&event);
             events.push(event);
         }
@@ -90,9 +94,13 @@ async fn watch_cases(
 }
 
 /// Converts a commit's events into human-readable journal events.
-fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {
+fn journal_events(
+    entry: &HistoryEntry,
+    is_outside: bool,
+    language: Language,
+) -> impl Iterator<Item = v1::JournalEvent> {
     (0_u32..).zip(&entry.events).map(move |(number, event)| {
-        let given = describe(event, language);
+        let given = super::describe_for(is_outside, event, language);
         v1::JournalEvent {
             index: entry.index,
             number,

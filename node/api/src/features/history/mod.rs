@@ -239,6 +239,16 @@ fn describe_case(event: &Event, language: Language) -> EventText {
                     "Срок пересчитан: изменился производственный календарь или день начала срока".to_owned(),
                     "recount: the production calendar or the start of the term changed".to_owned(),
                 )
+            } else if matches!(record.step, Step::HandOut { .. }) {
+                (
+                    "Выдан экземпляр одного из участников".to_owned(),
+                    "one party's copy was handed out".to_owned(),
+                )
+            } else if matches!(record.step, Step::Annul { .. }) {
+                (
+                    "Дело аннулировано как заведённое по ошибке".to_owned(),
+                    "the case was annulled as entered by mistake".to_owned(),
+                )
             } else if matches!(record.step, Step::RefuseApplication { .. }) {
                 ("Отказано в приёме заявления".to_owned(), "the application was refused".to_owned())
             } else if matches!(record.step, Step::ReturnForCorrection { .. }) {
@@ -321,7 +331,9 @@ fn describe_case(event: &Event, language: Language) -> EventText {
         }
         Event::OfficerSet(assignment) => {
             let officer = &assignment.officer;
-            let (russian, english) = if assignment.by_load {
+            let (russian, english) = if officer.is_empty() {
+                ("Дело ждёт нового исполнителя".to_owned(), "the case needs a new officer".to_owned())
+            } else if assignment.by_load {
                 (format!("Дело передано сотруднику {officer}"), format!("given to officer {officer} by load"))
             } else {
                 (format!("Дело принял сотрудник {officer}"), format!("taken over by officer {officer}"))
@@ -330,6 +342,17 @@ fn describe_case(event: &Event, language: Language) -> EventText {
         }
         Event::Asked(update) => {
             describe_exchanges("asked", language, ("Направлены запросы", "channels were asked"), update)
+        }
+        Event::Exchanged(update)
+            if update.exchanges.is_empty() && update.requests.iter().any(|one| one.answered_ms.is_none()) =>
+        {
+            event_text(
+                "requests_reopened",
+                language,
+                "Внутренние запросы снова ждут ответа".into(),
+                "internal requests reopened".into(),
+                [("requests", update.requests.len().to_string())],
+            )
         }
         Event::Exchanged(update) if update.exchanges.is_empty() && update.asking.is_none() => event_text(
             "requests_withdrawn",
@@ -402,6 +425,13 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             [],
         ),
         Event::Work(event) => crate::features::work::convert::describe(event, language),
+        Event::Identified(_) | Event::Copied(_) => event_text(
+            "copies_listed",
+            language,
+            "Обновлён учёт участников и копий их данных".into(),
+            "the list of parties and of the copies of their data changed".into(),
+            [],
+        ),
         Event::KeysListed(_) => event_text(
             "keys_listed",
             language,
@@ -432,4 +462,18 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             [],
         ),
     }
+}
+
+/// Returns true if an event holds a text that only staff may read.
+pub(crate) fn is_internal(event: &AnyEvent) -> bool {
+    matches!(event, AnyEvent::Case(event) if event.has_internal_text())
+}
+
+/// Describes an event. A reader outside the centre does not get the text of a request between staff.
+pub(crate) fn describe_for(is_outside: bool, event: &AnyEvent, language: Language) -> EventText {
+    let mut described = describe(event, language);
+    if is_outside && is_internal(event) {
+        described.details.remove("note");
+    }
+    described
 }

@@ -173,7 +173,8 @@ impl Watch {
             if !is_visible(event, visibility) {
                 continue;
             }
-            let described = history::describe(event, self.language);
+            let described =
+                history::describe_for(crate::access::grants::is_outside(&self.caller), event, self.language);
             let event = v1::JournalEvent {
                 index: commit.index,
                 number: u32::try_from(number).unwrap_or(u32::MAX),

@@ -67,6 +67,15 @@ pub(super) async fn check(
             return Ok((Some(this), unchanged(&case, old, language)));
         }
         ImportTarget::Twin(case) => return Ok((None, unchanged(&case, old, language))),
+        ImportTarget::Annulled => {
+            return Ok((
+                None,
+                skipped(language.t(
+                    "Дело из этой строки аннулировано. Исправьте строку, чтобы перенести его заново",
+                    "This row's case was annulled. Correct the row to import it again",
+                )),
+            ));
+        }
         ImportTarget::Erased => {
             return Ok((
                 None,

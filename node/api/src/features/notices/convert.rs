@@ -61,6 +61,7 @@ pub fn choice(choice: &Choice) -> v1::NoticeChoice {
         email: choice.to.email.clone(),
         phone: choice.to.phone.clone(),
         call: choice.to.call.clone(),
+        party_id: choice.to.party,
         chosen_at: timestamp(choice.at_ms),
         chosen_by: format!("{}/{}", choice.by.kind, choice.by.id),
     }

@@ -69,6 +69,7 @@ async fn choose_notices(
         email: typed::email(&message.email),
         phone: message.phone.trim().to_owned(),
         call: message.call.trim().to_owned(),
+        party: message.party_id,
     };
     let command = case::Command::ChooseNotices(Box::new(to));
     let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
@@ -88,6 +89,7 @@ async fn list_case_notices(
     Ok(v1::ListCaseNoticesResponse {
         meta: backend.read_meta_at(read.applied_index),
         choice: case.choice().map(convert::choice),
+        choices: case.choices().into_iter().map(convert::choice).collect(),
         notices: notices.collect::<Result<_, Failure>>()?,
         ways: convert::contact_methods(backend.query.world().catalogue.notice_rules()),
         full: case.notices().any(|notice| notice.number >= NOTICES_MAX),

@@ -341,7 +341,11 @@ impl TaskFormatter<'_> {
             case::Event::NumberGiven(number) => {
                 lines = vec![self.line(("Номер в расписке", "number on the receipt"), &number.to_string())];
             }
-            case::Event::Listed { .. } | case::Event::KeysListed(_) | case::Event::TimersSet => lines.clear(),
+            case::Event::Listed { .. }
+            | case::Event::KeysListed(_)
+            | case::Event::Identified(_)
+            | case::Event::Copied(_)
+            | case::Event::TimersSet => lines.clear(),
             _ => {}
         }
         lines

@@ -3,7 +3,10 @@
 //! A case is erased last, after its person's complaints about it, its register entries and the reception's drafts about
 //! its people. Only the case says which those are, so a call that was interrupted finds the rest when it is repeated.
 
-use super::{Also, records::record_proto};
+use super::{
+    Also,
+    records::{copies_proto, record_proto},
+};
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
@@ -13,12 +16,12 @@ use crate::{
 use okno_domain::{
     entity::EntityRef,
     erasure::{Ground, Order},
-    privacy::{self, Restrictions},
+    privacy,
     refusal::{ERASURE_UNCONFIRMED, RECORD_HELD, refuse},
     typed,
 };
 use okno_proto::v1;
-use okno_runtime::personal::{Content, Reach, Record};
+use okno_runtime::personal::{Reach, Record};
 use std::sync::Arc;
 
 impl Backend {
@@ -36,10 +39,16 @@ pub(super) async fn preview(
 ) -> Result<v1::PreviewErasureResponse, Failure> {
     backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let Reach { records, shared, kept } = backend.erasure_of(&context, &message.record)?;
+    let Reach { records, shared, kept, copies, .. } = backend.erasure_of(&context, &message.record)?;
     let convert =
         |all: &[Record]| -> Vec<_> { all.iter().map(|one| record_proto(one, &world.catalogue)).collect() };
-    Ok(v1::PreviewErasureResponse { meta, records: convert(&records), shared, kept: convert(&kept) })
+    Ok(v1::PreviewErasureResponse {
+        meta,
+        records: convert(&records),
+        shared,
+        kept: convert(&kept),
+        copies: copies_proto(&copies, context.language),
+    })
 }
 
 pub(super) async fn erase(
@@ -51,21 +60,18 @@ pub(super) async fn erase(
     backend.enter_privacy(&context, None, Also::Nobody).await?;
     let reason = typed::line(&message.reason);
     privacy::expect_line("reason", "Основание", &reason).map_err(Failure::Refused)?;
-    let Reach { records, kept, .. } = backend.erasure_of(&context, &message.record)?;
+    let Reach { records, kept, copies, held, .. } = backend.erasure_of(&context, &message.record)?;
     let Some((first, others)) = records.split_first() else { return Err(unexpected_reply()) };
     // Each record checks this again. Checking all of them first keeps a refusal from erasing some.
+    if let Some(record) = held.first().filter(|_| !message.confirm_hold) {
+        return Err(Failure::Refused(refuse(RECORD_HELD).with("record", record)));
+    }
     for record in &records {
-        if !message.confirm_hold && record.restrictions().is_some_and(Restrictions::suspends_term) {
-            return Err(Failure::Refused(refuse(RECORD_HELD).with("record", record.name())));
-        }
         if !message.confirm_open && record.is_open() {
             return Err(Failure::Refused(refuse(ERASURE_UNCONFIRMED).with("record", record.name())));
         }
     }
-    let mut targets: Vec<_> = others.iter().map(|record| record.entity.clone()).collect();
-    if let Content::Case(case) = &first.content {
-        targets.extend(backend.blocking_read(|| backend.query.snapshot()?.drafts_about(case))?);
-    }
+
     let reason = backend.lasting_line(&reason, records.iter().chain(&kept).map(|one| one.entity.clone()))?;
     // The records of one call share an act. The end of an entry's id is as unique as a UUID.
     let act = first.entity.id.rsplit(':').next().unwrap_or_default();
@@ -75,7 +81,10 @@ pub(super) async fn erase(
         ..Order::new(Ground::Request, act, &reason)
     };
     let command = |target: &EntityRef| order.clone().command(target.kind).ok_or_else(unexpected_reply);
-    for target in targets {
+    let linked = others.iter().filter_map(|one| Some((one.entity.clone(), command(&one.entity).ok()?)));
+    for (target, command) in
+        Vec::from_iter(linked.chain(copies.iter().filter_map(|copy| copy.erasure(&order))))
+    {
         // Erasing twice is harmless, so these commands need no deduplication.
         let own = WriteRequest {
             principal: request.principal.clone(),
@@ -84,7 +93,7 @@ pub(super) async fn erase(
             workstation: request.workstation.clone(),
             ..request
         };
-        let command = command(&target)?;
+
         backend.command(&context, own, target, command).await?;
     }
     let command = command(&first.entity)?;
@@ -96,6 +105,7 @@ pub(super) async fn erase(
     let world = backend.query.world();
     Ok(v1::EraseRecordResponse {
         meta,
+        copies: copies_proto(&copies, context.language),
         records: erased.iter().map(|one| record_proto(one, &world.catalogue)).collect(),
     })
 }

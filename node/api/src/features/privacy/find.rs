@@ -29,18 +29,28 @@ pub(super) async fn find(
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let found = backend.personal(&context, |data| data.find(&text))?;
     let records = found.records.iter().map(|one| match_proto(one, &world.catalogue)).collect();
-    Ok(v1::FindPersonRecordsResponse { meta, records, partial: found.partial })
+    Ok(v1::FindPersonRecordsResponse {
+        meta,
+        records,
+        copies: super::records::copies_proto(&found.copies, context.language),
+        partial: found.partial,
+    })
 }
 
 pub(super) fn match_proto(one: &Match, catalogue: &Catalogue) -> v1::PersonRecord {
     let party = &one.party;
+    let mut record = record_proto(&one.record, catalogue);
+    if let Content::Case(case) = &one.record.content {
+        record.consent_withdrawn = case.consent_withdrawn_ms(party).is_some();
+    }
     v1::PersonRecord {
-        record: Some(record_proto(&one.record, catalogue)),
+        record: Some(record),
         party: party.position.into(),
+        party_id: party.id,
         representative: party.representative,
         name: party.name(),
         birth_date: party.field("birth_date").to_owned(),
         doubtful: one.doubtful,
-        shared: matches!(&one.record.content, Content::Case(case) if party.representative || case.applicants().len() > 1),
+        shared: matches!(&one.record.content, Content::Case(case) if !party.is_applicant() || case.applicants().len() > 1),
     }
 }

@@ -97,6 +97,7 @@ impl Backend {
             query(Personal {
                 snapshot: &self.query.snapshot()?,
                 world: &self.query.world(),
+                level: self.platform.level(),
                 in_time: &|| Instant::now() < until,
             })
         })

@@ -26,7 +26,7 @@ use okno_domain::{
 use okno_proto::v1;
 use okno_runtime::{
     CaseFilter,
-    personal::{Content, Record, scope_name},
+    personal::{Content, PersonalCopy, Record, scope_name},
 };
 use std::sync::Arc;
 
@@ -192,7 +192,7 @@ pub(crate) fn describe_restriction(change: &Restriction, language: Language) -> 
         Restriction::Unblocked { .. } => {
             ("unblocked", "Блокирование по обращению снято", "a request's block ended")
         }
-        Restriction::ConsentWithdrawn { .. } => {
+        Restriction::ConsentWithdrawn { .. } | Restriction::ConsentWithdrawnBy { .. } => {
             ("consent_withdrawn", "Согласие на обработку данных отозвано", "consent to processing withdrawn")
         }
     };
@@ -216,7 +216,7 @@ pub(super) fn record_proto(record: &Record, catalogue: &Catalogue) -> v1::Privac
         open: record.is_open(),
         hold,
         blocked: restrictions.is_some_and(Restrictions::is_blocked),
-        consent_withdrawn: restrictions.is_some_and(|own| own.consent_withdrawn_ms.is_some()),
+        consent_withdrawn: restrictions.is_some_and(|own| own.last_withdrawal_ms().is_some()),
         erasure: record.tombstone().map(|tombstone| v1::Erasure {
             erased_at: timestamp(tombstone.at_ms),
             erased_by: actor(&tombstone.by, "", ""),
@@ -224,4 +224,14 @@ pub(super) fn record_proto(record: &Record, catalogue: &Catalogue) -> v1::Privac
             reason: tombstone.reason.clone(),
         }),
     }
+}
+
+pub(super) fn copies_proto(copies: &[PersonalCopy], language: Language) -> Vec<v1::PersonalCopy> {
+    let convert = |copy: &PersonalCopy| v1::PersonalCopy {
+        kind: copy.kind().to_owned(),
+        office: copy.office.clone(),
+        text: copy.title(language == Language::Russian),
+        kept: copy.kept.is_some(),
+    };
+    copies.iter().take(privacy::request::RECORDS_MAX).map(convert).collect()
 }

@@ -94,7 +94,7 @@ impl Backend {
         let is_pending = |record: &Record| {
             record.restrictions().is_some_and(|own| match registered.kind {
                 RequestKind::Block => own.blocks.contains(id) != blocked,
-                RequestKind::ConsentWithdrawal => own.consent_withdrawn_ms.is_none(),
+                RequestKind::ConsentWithdrawal => own.last_withdrawal_ms() < Some(registered.at_ms),
                 RequestKind::Access | RequestKind::Correction | RequestKind::Erasure => false,
             })
         };
@@ -112,19 +112,24 @@ impl Backend {
     fn subject_from(&self, given: &v1::PersonRecord) -> Result<Subject, Failure> {
         let record = self.record_named(given.record.as_ref().map_or("", |record| &record.record))?;
         let Content::Case(case) = &record.content else {
-            return Ok(Subject { record: record.entity, party: 0, representative: false });
+            return Ok(Subject::new(record.entity, &Party::default(), 0));
         };
-        let is_given = |party: &Party| {
-            u32::from(party.position) == given.party && party.representative == given.representative
+        // Former parties have no position, so a released client tells them apart by their names.
+        let is_given = |party: &Party| match given.party_id {
+            0 => {
+                (party.position.into(), party.representative) == (given.party, given.representative)
+                    && (!party.is_former() || party.name() == given.name)
+            }
+            id => party.id == id,
         };
-        let party = Party::all(case.applicants()).into_iter().find(is_given).ok_or_else(|| {
+        let party = case.people().into_iter().find(is_given).ok_or_else(|| {
             Failure::field(
                 "records",
                 "в деле нет такого участника: повторите поиск",
                 "the case has no such party",
             )
         })?;
-        Ok(Subject { record: record.entity, party: party.position, representative: party.representative })
+        Ok(Subject::new(record.entity, &party, self.platform.level()))
     }
 }
 

@@ -7,9 +7,9 @@ use self::{
     journal::Range,
     notary::{Notary, signed, signing_failure},
 };
-use super::history::describe;
 use crate::{
     failure::{Failure, Language},
+    features::history::{describe_for, is_internal},
     lookup::{case_ref, case_unknown},
     middleware::CallContext,
     node_backend::NodeBackend,
@@ -104,10 +104,14 @@ fn read_page(
         }
         let proved = current.as_ref().and_then(|range| range.prove(row.index));
         let (leaf, path) = proved.ok_or_else(|| unproved(row.index, "is outside its checkpoint"))?;
-        let stored = view.stored_events(row.index)?.map(|section| Base64(section.to_vec()));
+        // A proof is meant for outsiders, so a row with an internal text is proved by its hash alone.
+        let stored = view
+            .stored_events(row.index)?
+            .filter(|_| !row.events.iter().any(is_internal))
+            .map(|section| Base64(section.to_vec()));
         bytes += stored.as_ref().map_or(0, |section| section.0.len());
         let events = row.events.iter().map(|event| {
-            let described = describe(event, language);
+            let described = describe_for(true, event, language);
             EventText { kind: described.kind.to_owned(), text: described.text, details: described.details }
         });
         entries.push(Entry { row: leaf, events: events.collect(), stored, path });

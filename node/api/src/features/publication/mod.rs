@@ -58,7 +58,7 @@ fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
     backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         let mut all = Vec::new();
-        for office in world.directory.offices() {
+        for office in world.directory.open_offices() {
             let timetable =
                 world.directory.timetable(&office.code, &world.catalogue, backend.platform.level());
             let today = local_date(now_ms, office.utc_offset_minutes);
@@ -122,7 +122,7 @@ async fn measures(backend: &NodeBackend, month: &str) -> Result<Vec<v1::Publishe
     let count = move || {
         let table =
             measure_values_by_office(&view, &world.catalogue, period, &MEASURES.map(|(code, ..)| code))?;
-        let offices = world.directory.offices().map(|office| {
+        let offices = world.directory.open_offices().map(|office| {
             let row = table.rows.iter().find(|row| row.keys.first() == Some(&office.code));
             published(&office.code, &office.name, row.map_or(&[][..], |row| &row.cells[..]), month_over)
         });

@@ -13,6 +13,7 @@ pub fn describe(event: &Located, language: Language) -> EventText {
             ("addressed", "Документы готовят к отправке в офис", "the paper will go to")
         }
         LocationChange::Arrived => ("arrived", "Документы поступили в офис", "the paper has arrived in"),
+        LocationChange::Inherited => ("inherited", "Офис закрыт, дело ведёт", "the case has passed to"),
     };
     let name = &event.office_name;
     let details = [("change", change.to_owned()), ("office", event.office.clone())];

@@ -99,7 +99,7 @@ pub(crate) fn disclose_case(
     backend.record_read(context, case.id())?;
     let world = backend.query.world();
     let view = cases::convert::case(case, &world.catalogue, context.language);
-    let office = world.directory.office(case.applicant_office()).cloned().unwrap_or_default();
+    let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
         number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
         state: wire::state(case.applicant_state()).into(),

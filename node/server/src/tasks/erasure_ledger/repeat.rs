@@ -24,13 +24,15 @@ use okno_infra::{
     alarms::{Alarms, kinds},
     error_chain,
 };
-use okno_ops::backup::{
-    BackupError,
-    ledger::{Erased, Ledger, Pending},
-    target::{Place, Target},
+use okno_ops::{
+    backup::{
+        BackupError,
+        ledger::{Erased, Ledger, Pending},
+        target::{Place, Target},
+    },
+    standby::local::Promoted,
 };
-use okno_ops::standby::local::Promoted;
-use okno_runtime::{CallResult, SystemResult, work::entity_ref};
+use okno_runtime::{CallResult, SystemResult, personal::Personal, work::entity_ref};
 use okno_storage::{
     commit::{EntityKey, SystemOp},
     error::StorageError,
@@ -383,21 +385,39 @@ impl Eraser<'_> {
         let order = order(erased, &self.backend.query.world().directory);
         if entity.kind == Kind::Case {
             let office = order.earlier.as_ref().map_or("", |earlier| &earlier.record.office);
-            let drafts = self.read(|| match snapshot()?.entity::<Case>(&entity.id)? {
-                Some(case) => snapshot()?.drafts_about(&case.value),
-                // The case was opened later, so any draft of its office may be the one that it began as.
-                None => snapshot()?.drafts_where(office, |_| !office.is_empty()),
+            let copies: Vec<_> = self.read(|| {
+                let (snapshot, world) = (&snapshot()?, &*self.backend.query.world());
+                let data =
+                    Personal { snapshot, world, level: self.backend.platform.level(), in_time: &|| true };
+                let of_draft =
+                    |(draft, _): (EntityRef, String)| Some((draft, order.clone().command(Kind::Draft)?));
+                Ok(match snapshot.entity::<Case>(&entity.id)? {
+                    Some(case) => {
+                        data.copies_of(&case.value)?.iter().filter_map(|copy| copy.erasure(&order)).collect()
+                    }
+                    // The case was opened later, so any draft of its office may be the one that it began as.
+                    None => snapshot
+                        .drafts_of(office)?
+                        .into_iter()
+                        .filter(|_| !office.is_empty())
+                        .filter_map(of_draft)
+                        .collect(),
+                })
             })?;
-            for draft in drafts {
-                self.send(draft, order.clone()).await?;
+            for (holder, command) in copies {
+                self.send(holder, command).await?;
             }
         }
-        self.send(entity, order).await
+        let command = order.command(entity.kind).ok_or_else(|| format!("{entity} needs a newer program"))?;
+        self.send(entity, command).await
     }
 
     /// Sends an order, and waits until this node has applied it.
-    async fn send(&self, entity: EntityRef, order: Order) -> Result<(), String> {
-        let command = order.command(entity.kind).ok_or_else(|| format!("{entity} needs a newer program"))?;
+    async fn send(
+        &self,
+        entity: EntityRef,
+        command: okno_domain::registry::AnyCommand,
+    ) -> Result<(), String> {
         let deadline = Instant::now() + CALL_TIMEOUT;
         match self.backend.internal_command(entity.clone(), command, "", CALL_TIMEOUT).await {
             CallResult::Done { index, .. } => {

@@ -55,7 +55,7 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
         table {
             thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Адрес", "Address")) } th { (l.t("Код", "Code")) } th { (l.t("Терминалы", "Kiosks")) } } }
             tbody #offices { @for office in &offices {
-                tr { th scope="row" { a href=(address(&office.code)) { (office.name) } } td { (office.address) } td { (office.code) } td { (office.kiosks.join(", ")) } }
+                tr { th scope="row" { a href=(address(&office.code)) { (office.name) } } td { @if office.successor.is_empty() { (office.address) } @else { (l.t("Закрыт, преемник: ", "Closed, successor: ")) (office.successor) } } td { (office.code) } td { (office.kiosks.join(", ")) } }
             } }
         }
     };
@@ -286,6 +286,7 @@ async fn one(admin: Admin, Query(code): Query<Code>, Query(done): Query<Done>) -
             p { (l.t("Сначала удалите его окна и переведите сотрудников.", "First remove its windows and move its people.")) }
             form.act method="post" action="/admin/offices/remove" {
                 (request()) input type="hidden" name="code" value=(office.code);
+                (field(Field { name: "successor", label: l.t("Код офиса-преемника", "The successor's code"), value: &office.successor, hint: l.t("Нужен, если у офиса есть дела. Офис закроется навсегда, а дела перейдут преемнику", "An office with cases needs one. It closes for good, and the successor takes its cases"), ..Field::default() }))
                 button.danger { (l.t("Удалить офис", "Remove the office")) }
             }
         }
@@ -316,7 +317,11 @@ async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
             ));
         }
     }
-    let request = v1::RemoveOfficeRequest { meta: forms::meta(fields.get("request"), 0), code: code.clone() };
+    let request = v1::RemoveOfficeRequest {
+        meta: forms::meta(fields.get("request"), 0),
+        code: code.clone(),
+        successor: fields.get("successor").to_owned(),
+    };
     admin.put(request).await?;
     Ok(redirect_done("/admin/offices", &[], "removed", &code))
 }

@@ -28,12 +28,16 @@ pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressRespon
                     (note(l, false, words))
                     p { (l.t("Приносим извинения. Пожалуйста, выберите другое время.", "We are sorry. Please choose another time.")) }
                 }
-                p {
-                    (l.t("Код для терминала в зале: ", "Code for the kiosk in the hall: ")) strong.code { (name.code) } ". "
-                    (l.t("Он даст вам талон.", "It gives you your ticket."))
-                }
-                @if !visit.link.is_empty() {
-                    p { a href=(address(l, &visit.link, "", &[])) { (l.t("Перенести запись или добавить её в календарь", "Move the booking, or add it to a calendar")) } }
+                @if visit.hindrance() == BookingHindrance::OfficeRemoved {
+                    p { (l.t("Отмените эту запись и запишитесь снова.", "Cancel this booking, and book again.")) }
+                } @else {
+                    p {
+                        (l.t("Код для терминала в зале: ", "Code for the kiosk in the hall: ")) strong.code { (name.code) } ". "
+                        (l.t("Он даст вам талон.", "It gives you your ticket."))
+                    }
+                    @if !visit.link.is_empty() {
+                        p { a href=(address(l, &visit.link, "", &[])) { (l.t("Перенести запись или добавить её в календарь", "Move the booking, or add it to a calendar")) } }
+                    }
                 }
                 form method="post" action="/status/cancel" {
                     (request()) (asked.fields())

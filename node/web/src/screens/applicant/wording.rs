@@ -29,6 +29,14 @@ impl StatusText {
             (labels::centre_decides(progress.route()), progress.route() == Route::IssuedByAuthority);
         let usual = Self::of(l, progress.state(), progress.outcome());
         let (title, text, next) = match progress.state() {
+            _ if progress.annulled => (
+                l.t("Дело аннулировано", "The case was annulled"),
+                l.t("Оно было заведено по ошибке.", "It was entered by mistake."),
+                l.t(
+                    "Если вы подавали заявление, узнайте его новый номер в офисе.",
+                    "If you have applied, ask the office for the new number.",
+                ),
+            ),
             CaseState::Withdrawn if progress.acceptance_refused => (
                 l.t("Документы не приняты", "Your documents were not accepted"),
                 l.t("Причины названы в отказе в приёме.", "The notice of refusal says why."),
@@ -268,6 +276,7 @@ pub fn event(
         }
         CaseState::Issued if by_authority => l.t("Ведомство выдало ответ", "The authority issued its answer"),
         CaseState::Issued => l.t("Вы получили документы", "You received the documents"),
+        CaseState::Withdrawn if progress.annulled => l.t("Дело аннулировано", "The case was annulled"),
         CaseState::Withdrawn if progress.acceptance_refused => {
             l.t("В приёме документов отказано", "The documents were not accepted")
         }

@@ -21,11 +21,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
+use axum::{Form, Router, extract::Path};
 use maud::{Markup, html};
 use okno_application::{countries, party::Format};
 use okno_client::v1;
@@ -174,11 +170,17 @@ async fn save(
         case_id: id.clone(),
         applicants,
         reason: typed("reason").unwrap_or_default(),
+        complete: true,
+        party_ids: Vec::new(),
     };
     let saved = signed.call(request).await.map_err(|error| attach_field_errors(l, error))?;
     // The form is shown again with what looks mistyped, and the officer corrects or confirms it.
     let is_doubted = saved.warnings.iter().any(|warning| warning.starts_with("FIELD_DOUBTFUL"));
-    Ok(Redirect::to(&format!("/cases/{id}{}", if is_doubted { "/applicants" } else { "" })).into_response())
+    Ok(super::remarks::then(
+        &signed,
+        &saved.warnings,
+        &format!("/cases/{id}{}", if is_doubted { "/applicants" } else { "" }),
+    ))
 }
 
 /// Attaches the cluster's validation errors to their form fields. The cluster identifies each field by its

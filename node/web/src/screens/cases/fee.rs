@@ -12,11 +12,7 @@ use crate::{
     },
     visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
+use axum::{Form, Router, extract::Path};
 use maud::{Markup, html};
 use okno_client::{
     money::roubles,
@@ -34,6 +30,7 @@ fn status(l: Language, status: FeeStatus) -> Markup {
         FeeStatus::Due | FeeStatus::Unspecified => {
             html! { span.tag.late { (l.t("не оплачена", "not paid")) } }
         }
+        FeeStatus::Unknown => html! { span.tag { (l.t("сведений об оплате нет", "payment unknown")) } },
         FeeStatus::Exempt => html! { span.tag { (l.t("платить не нужно", "nothing to pay")) } },
         FeeStatus::Paid => html! { span.tag { (l.t("оплачена", "paid")) } },
         FeeStatus::Unchecked => {
@@ -115,8 +112,8 @@ async fn record(signed: SignedIn, Path(id): Path<String>, Form(payment): Form<Pa
         reference: payment.reference,
         checked: !payment.checked.is_empty(),
     };
-    signed.call(request).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    let warnings = signed.call(request).await?.warnings;
+    Ok(super::remarks::then(&signed, &warnings, &format!("/cases/{id}")))
 }
 
 #[cfg(test)]

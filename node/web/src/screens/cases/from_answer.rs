@@ -221,6 +221,8 @@ async fn save(
                 "из ответа на запрос № {number} «{}»",
                 title.chars().take(200).collect::<String>()
             ),
+            complete: true,
+            party_ids: Vec::new(),
         };
         signed.call(request).await?;
         // An application's form is filled from the first party.

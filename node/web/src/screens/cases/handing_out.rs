@@ -13,15 +13,14 @@ use super::{
     steps::explain_conflict,
 };
 use crate::{
-    error::PageResult,
+    error::{PageError, PageResult},
     forms,
     routing::get_post,
-    screens::reception::people::written_phone,
-    screens::{prints, region, scans, url_with},
+    screens::{prints, reception::people::written_phone, region, scans, url_with},
     server::App,
     ui::{
         Language, labels, page,
-        parts::{empty_message, note, request},
+        parts::{choice, empty_message, note, request},
         time,
     },
     visit::SignedIn,
@@ -220,6 +219,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                 form.panel.issue method="post" action=(format!("/handing-out/{id}")) data-steps {
                     (request())
                     (recipient::fields(l, &case.applicants, today))
+                    (copies(l, &case))
                     label.one { input type="checkbox" name="paper" value="1" checked[copied]; (l.t("Выдаётся бумажный экземпляр электронного документа", "A paper copy of an electronic document is handed out")) }
                     button data-next { (l.t("Выдать и напечатать расписку", "Hand out and print the receipt")) " " kbd { "Ctrl+Enter" } }
                 }
@@ -237,6 +237,8 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
 struct HandOutForm {
     request: String,
     paper: String,
+    /// The id of the party whose copy is handed out, 0 for all copies, or empty for the party of whoever came.
+    party: String,
     #[serde(flatten)]
     recipient: RecipientForm,
 }
@@ -245,10 +247,49 @@ async fn issue(signed: SignedIn, Path(id): Path<String>, Form(form): Form<HandOu
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let today = time::today(signed.office()?.utc_offset_minutes);
-    let received_by = form.recipient.received_by(l, &case(&signed, &id).await?.applicants, today)?;
-    let step = Step::Issue(v1::IssueStep { received_by, paper_copy: !form.paper.is_empty() });
+    let case = case(&signed, &id).await?;
+    let received_by = form.recipient.received_by(l, &case.applicants, today)?;
+    let own = form
+        .recipient
+        .position(l, &case.applicants, today)
+        .and_then(|at| Some(case.parties.get(at)?.party_id));
+    let party_id = if case.parties.len() > 1 { form.party.parse().ok().or(own) } else { Some(0) };
+    let party_id = party_id.ok_or_else(|| {
+        PageError::new(l, "").with_field(
+            "party",
+            l.t(
+                "Выберите, чей экземпляр получает представитель",
+                "Choose whose copy the representative collects",
+            ),
+        )
+    })?;
+    if party_id != 0 && own.is_some_and(|own| own != party_id) {
+        let text = l.t(
+            "Чужой экземпляр выдают представителю: выберите «Другой представитель» и впишите доверенность",
+            "Another party's copy goes only to a representative: enter the power of attorney",
+        );
+        return Err(PageError::new(l, "").with_field("party", text));
+    }
+    let step = Step::Issue(v1::IssueStep { received_by, paper_copy: !form.paper.is_empty(), party_id });
     let request =
         v1::AdvanceCaseRequest { meta: forms::meta(&form.request, 0), case_id: id.clone(), step: Some(step) };
     signed.call(request).await.map_err(|error| explain_conflict(l, error))?;
     Ok(Redirect::to(&format!("/cases/{id}/issued?print=1")).into_response())
+}
+
+/// Renders the choice among the copies of several parties.
+fn copies(l: Language, case: &v1::Case) -> Markup {
+    let (owed, served): (Vec<_>, Vec<_>) =
+        case.parties.iter().partition(|party| party.received_by.is_empty());
+    let ids: Vec<_> = owed.iter().map(|party| party.party_id.to_string()).collect();
+    let own =
+        ("", l.t("Того, кто пришёл или кого он представляет", "That of whoever came, or of their principal"));
+    let all = ("0", l.t("Все оставшиеся: полномочия проверены", "All that remain: the authority is checked"));
+    let named = ids.iter().zip(&owed).map(|(id, party)| (id.as_str(), party.name.as_str()));
+    html! {
+        @if case.parties.len() > 1 {
+            (choice("party", l.t("Чей экземпляр выдаётся", "Whose copy is handed out"), "", [own].into_iter().chain(named).chain([all])))
+            @for party in served { p.collected { (l.t("Экземпляр уже выдан: ", "Already collected: ")) strong { (party.name) } } }
+        }
+    }
 }

@@ -65,7 +65,7 @@ pub fn state(name: &str) -> CaseState {
 }
 
 /// The history label of each completed step, by step name.
-const STEPS: [(&str, Label); 18] = [
+const STEPS: [(&str, Label); 20] = [
     ("accept", ("Документы приняты", "Documents accepted")),
     ("request-interagency", ("Направлен межведомственный запрос", "Interagency request sent")),
     ("interagency-answered", ("Получен ответ на запрос", "Interagency request answered")),
@@ -88,6 +88,8 @@ const STEPS: [(&str, Label); 18] = [
     ),
     ("mark-unclaimed", ("Не востребовано", "Unclaimed")),
     ("archive", ("Сдано в архив", "Archived")),
+    ("hand-out", ("Выдан экземпляр участника", "A party's copy handed out")),
+    ("annul", ("Аннулировано", "Annulled")),
     ("extend", ("Срок продлён", "Term extended")),
     ("recount", ("Срок пересчитан", "Term recalculated")),
 ];
@@ -111,6 +113,7 @@ pub fn section(
         "timers_set",
         "noticed",
         "keys_listed",
+        "copies_listed",
         "comment_read",
     ];
     let visible = events.iter().filter(|event| !internal.contains(&event.kind.as_str()));
@@ -151,7 +154,7 @@ fn describe(
             let names: Vec<_> = kinds.map(|kind| catalogue.document(kind)).collect();
             html! { p { (l.t("Приняты документы: ", "Documents taken: ")) (names.join(", ")) } }
         }
-        "officer_set" => {
+        "officer_set" if !detail("officer").is_empty() => {
             let officer = detail("officer");
             html! { p { (l.t("Дело ведёт ", "The case is with ")) (people.get(officer).map_or(officer, String::as_str)) } }
         }

@@ -31,7 +31,12 @@ fn holder<'a>(owner: &'a str, location: Option<&'a v1::CaseLocation>) -> &'a str
 /// Returns the same applicant's other cases that are ready at this office. This is only a hint, so errors
 /// yield an empty list.
 async fn others(signed: &SignedIn, case: &v1::Case) -> Vec<v1::CaseSummary> {
-    let Some(number) = case.applicants.first().and_then(applicant::number) else { return Vec::new() };
+    // With several parties, the visitor need not be the first of them.
+    let Some(number) =
+        case.applicants.first().filter(|_| case.applicants.len() == 1).and_then(applicant::number)
+    else {
+        return Vec::new();
+    };
     let found =
         list_page(signed, By::Applicant(number), "", 50).await.map(|page| page.cases).unwrap_or_default();
     let here = holder(&case.office, case.location.as_ref());
@@ -68,4 +73,9 @@ async fn show(
         (sheet?)
     };
     Ok(page::full(&signed, title, content))
+}
+
+/// Returns true if at least one party has collected its copy.
+pub fn has_hand_out(case: &okno_client::v1::Case) -> bool {
+    !case.received_by.is_empty() || case.parties.iter().any(|party| !party.received_by.is_empty())
 }

@@ -17,6 +17,7 @@ pub mod list;
 mod page;
 mod parties;
 mod recipient;
+mod remarks;
 mod step_forms;
 mod steps;
 

@@ -241,7 +241,7 @@ fn receipts(l: Language, case: &v1::Case) -> Markup {
     html! {
         nav.panel.links.unprinted aria-label=(l.t("Расписки и подписи", "Receipts and signatures")) {
             @if !case.number.is_empty() { a href=(format!("/cases/{id}/receipt")) { (l.t("Расписка о приёме", "Receipt")) } }
-            @if !case.received_by.is_empty() && case.route() != Route::IssuedByAuthority { a href=(format!("/cases/{id}/issued")) { (l.t("Расписка о выдаче", "Receipt of the result")) } }
+            @if super::issued::has_hand_out(case) && case.route() != Route::IssuedByAuthority { a href=(format!("/cases/{id}/issued")) { (l.t("Расписка о выдаче", "Receipt of the result")) } }
             a href=(signing::path(id)) { (l.t("Подписи", "Signatures")) }
         }
     }

@@ -251,6 +251,15 @@ impl RecipientForm {
             obstacle: None,
         })
     }
+
+    /// Returns the position of the party for whom the recipient came, unless they are new to the case.
+    pub fn position(&self, l: Language, parties: &[v1::Applicant], today: Date) -> Option<usize> {
+        parties
+            .iter()
+            .enumerate()
+            .flat_map(|(at, party)| known(l, party, today).into_iter().map(move |_| at))
+            .nth(self.comer.parse().ok()?)
+    }
 }
 
 #[cfg(test)]

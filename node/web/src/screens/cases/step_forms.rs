@@ -220,7 +220,7 @@ impl Fields {
             "complete-on-the-spot" => {
                 Step::CompleteOnTheSpot(v1::CompleteOnTheSpotStep { reference, received_by })
             }
-            "issue" => Step::Issue(v1::IssueStep { received_by, paper_copy: false }),
+            "issue" => Step::Issue(v1::IssueStep { received_by, paper_copy: false, party_id: 0 }),
             "make-ready" => Step::MakeReady(v1::MakeReadyStep { note }),
             "withdraw" => Step::Withdraw(v1::WithdrawStep { reason: note }),
             "mark-unclaimed" => Step::MarkUnclaimed(v1::MarkUnclaimedStep {}),

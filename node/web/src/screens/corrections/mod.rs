@@ -1,6 +1,7 @@
 //! The pages that correct a case: revoking its last step, extending its term, and correcting its result and its
 //! document rows.
 
+mod annul;
 mod documents;
 mod result;
 mod revoke;
@@ -29,6 +30,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
+        .route("/cases/{id}/corrections/annul", get_post(annul::show, annul::save))
         .route("/cases/{id}/corrections/revoke", get_post(revoke::show, revoke::save))
         .route("/cases/{id}/corrections/term", get_post(term::show, term::save))
         .route("/cases/{id}/corrections/result", get_post(result::show, result::save))
@@ -68,6 +70,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
                     None => p { a href=(path(case, "term")) { (term::title(l)) } },
                 }
             }
+            @if annul::is_offered(signed, case) { p { a href=(path(case, "annul")) { (annul::title(l)) } } }
             @if has_result { p { a href=(path(case, "result")) { (result::title(l)) } } }
             @if case.documents.iter().any(|document| is_correctable(signed, case, document)) {
                 p { a href="#documents" { (l.t("Исправить или вычеркнуть документ", "Correct or strike out a document")) } }

@@ -34,6 +34,9 @@ pub fn routes() -> Router<Arc<App>> {
 /// Returns the "Not accepted" label if the office refused the application. The API reports such a case as
 /// withdrawn.
 pub fn refused(l: Language, case: &v1::Case) -> Option<&'static str> {
+    if case.annulled {
+        return Some(l.t("Аннулировано", "Annulled"));
+    }
     let refused = case.acceptance_refused || case.review.as_ref().is_some_and(|review| review.refused);
     (refused && case.state() == CaseState::Withdrawn).then_some(l.t("Отказано в приёме", "Not accepted"))
 }

@@ -8,7 +8,7 @@ use crate::{
     screens::{
         cases::CASE_ROLES,
         names::{Names, named},
-        region::office_choices,
+        region::{office_choices, open_office_names},
     },
     server::App,
     ui::{
@@ -44,17 +44,22 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
     let (l, own) = (signed.l, signed.office()?);
     let incoming =
         v1::ListTransfersRequest { office: own.code.clone(), incoming: true, ..Default::default() };
-    let (incoming, waiting) =
-        tokio::try_join!(signed.call(incoming), ready(signed, &own.code, "", TransferPurpose::Office))?;
+    let (incoming, targets, waiting) = tokio::try_join!(
+        super::overview::with_inherited(signed, incoming),
+        open_office_names(signed),
+        ready(signed, &own.code, "", TransferPurpose::Office)
+    )?;
     let mut by_office: BTreeMap<&str, usize> = BTreeMap::new();
     for one in &waiting {
         *by_office.entry(issuer(one)).or_default() += 1;
     }
     let open = |office: &str| {
-        under_way.iter().find(|one| one.state() == TransferState::Open && one.to_office == office)
+        under_way.iter().find(|one| {
+            one.state() == TransferState::Open && one.to_office == office && one.office == own.code
+        })
     };
     let purpose = html! { input type="hidden" name="purpose" value=(i32::from(TransferPurpose::Office)); };
-    let others = office_choices(names).into_iter().filter(|(code, _)| *code != own.code);
+    let others = office_choices(&targets).into_iter().filter(|(code, _)| *code != own.code);
     Ok(html! {
         @if !incoming.transfers.is_empty() {
             section #incoming {

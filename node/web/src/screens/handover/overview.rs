@@ -42,6 +42,26 @@ pub fn unfinished(office: &str) -> v1::ListTransfersRequest {
     v1::ListTransfersRequest { office, unfinished: true, page_size: UNFINISHED_MAX, ..Default::default() }
 }
 
+/// Lists an office's registers. The last page also has the latest ones of the closed offices that it has succeeded.
+pub async fn with_inherited(
+    signed: &SignedIn,
+    request: v1::ListTransfersRequest,
+) -> PageResult<v1::ListTransfersResponse> {
+    let mut all = signed.call(request.clone()).await?;
+    for closed in &signed.me.works_in {
+        if closed.successor == request.office && all.next_page_token.is_empty() {
+            let (office, page_token) = (closed.code.clone(), String::new());
+            all.transfers.extend(
+                signed
+                    .call(v1::ListTransfersRequest { office, page_token, ..request.clone() })
+                    .await?
+                    .transfers,
+            );
+        }
+    }
+    Ok(all)
+}
+
 async fn show(signed: SignedIn) -> PageResult<Markup> {
     render(&signed, &ScanOutcome::default()).await
 }
@@ -72,7 +92,7 @@ pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Mark
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = unfinished(office);
     let (titles, names, listed) =
-        tokio::try_join!(Titles::load(signed), office_names(signed), signed.call(request))?;
+        tokio::try_join!(Titles::load(signed), office_names(signed), with_inherited(signed, request))?;
     // Between two barcode scans, skip the lists of ready cases, which are slow because they go through all of
     // the office's cases.
     let scanning = outcome.note.is_some();
@@ -130,7 +150,11 @@ fn waiting(
         *incomplete += usize::from(!case.gaps.is_empty());
     }
     let open = |authority: &str| {
-        let fits = |one: &&v1::Transfer| one.authority == authority && one.purpose == purpose;
+        let fits = |one: &&v1::Transfer| {
+            signed.office().is_ok_and(|own| own.code == one.office)
+                && one.authority == authority
+                && one.purpose == purpose
+        };
         under_way.iter().filter(|one| one.state() == TransferState::Open).find(fits)
     };
     html! {
@@ -194,7 +218,7 @@ async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Mar
     let office = signed.office()?.code.clone();
     let request = v1::ListTransfersRequest { office, page_token: query.page, ..Default::default() };
     let (titles, names, listed) =
-        tokio::try_join!(Titles::load(&signed), office_names(&signed), signed.call(request))?;
+        tokio::try_join!(Titles::load(&signed), office_names(&signed), with_inherited(&signed, request))?;
     let heading = l.t("Все реестры передачи", "All transfer registers");
     let content = html! {
         h1 { (heading) }

@@ -128,6 +128,7 @@ pub async fn chosen(signed: &SignedIn, request: &str, case: &str, form: &Fields)
         email,
         phone,
         call,
+        party_id: 0,
     };
     match signed.call(request).await {
         Err(error) if error.is("FIELD_INVALID") => Err(PageError::new(
@@ -148,18 +149,24 @@ pub async fn load(signed: &SignedIn, case: &str) -> PageResult<v1::ListCaseNotic
 }
 
 pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesResponse, offset: i32) -> Markup {
-    let choice = listing.choice.clone().unwrap_or_default();
+    let (choice, further) =
+        (listing.choice.clone().unwrap_or_default(), listing.choices.get(1..).unwrap_or_default());
+    let party_of =
+        |choice: &v1::NoticeChoice| case.parties.iter().find(|party| party.party_id == choice.party_id);
+    let choice_of =
+        |id| listing.choices.iter().find(|choice| choice.party_id == id).cloned().unwrap_or_default();
     html! {
         @if !listing.ways.is_empty() || listing.choice.is_some() {
             section #told.panel {
                 h2 { (l.t("Уведомления заявителю", "Notices to the applicant")) }
-                p.chosen {
+                @for choice in [&choice].into_iter().chain(further) { p.chosen {
+                    @if let Some(party) = party_of(choice) { span { (party.name) } }
                     @if listing.choice.is_none() { (l.t("Заявитель не выбрал уведомления: ничего не отправляется.", "The applicant has not chosen: nothing is sent.")) }
                     @else if choice.phone.is_empty() && choice.email.is_empty() && choice.call.is_empty() { (l.t("Заявитель отказался от уведомлений.", "The applicant wants none.")) }
                     @if !choice.phone.is_empty() { span { (l.t("СМС: ", "Text messages: ")) strong { (choice.phone) } } }
                     @if !choice.call.is_empty() { span { (l.t("Звонки: ", "Calls: ")) strong { (choice.call) } } }
                     @if !choice.email.is_empty() { span { (l.t("Письма: ", "Mail: ")) strong { (choice.email) } } }
-                }
+                } }
                 @if listing.full { (note(l, false, l.t("По этому делу уведомлений слишком много: новые не отправляются", "This case has had too many notices: no more are sent"))) }
                 @if !listing.notices.is_empty() {
                     table {
@@ -167,7 +174,12 @@ pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesRespon
                         tbody { @for one in listing.notices.iter().rev() { (row(l, one, offset)) } }
                     }
                 }
-                @if case.state() != CaseState::Archived { (form(l, case, &choice, &listing.ways)) }
+                @if case.state() != CaseState::Archived {
+                    (form(l, case, None, &choice, &listing.ways))
+                    @for (at, party) in case.parties.iter().enumerate().filter(|_| case.parties.len() > 1) {
+                        (form(l, case, Some(at), &choice_of(party.party_id), &listing.ways))
+                    }
+                }
             }
         }
     }
@@ -197,8 +209,16 @@ fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
     }
 }
 
-fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, channels: &[String]) -> Markup {
-    let known = case.applicants.first().map(people::write).unwrap_or_default();
+fn form(
+    l: Language,
+    case: &v1::Case,
+    position: Option<usize>,
+    choice: &v1::NoticeChoice,
+    channels: &[String],
+) -> Markup {
+    let party = position.and_then(|at| case.parties.get(at));
+    let suffix = party.map(|party| format!("-{}", party.party_id)).unwrap_or_default();
+    let known = case.applicants.get(position.unwrap_or(0)).map(people::write).unwrap_or_default();
     let lines = [
         (
             "sms",
@@ -218,9 +238,14 @@ fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, channels: &[Str
     ];
     html! {
         details.unprinted.anew {
-            summary { (l.t("Изменить или отправить ещё раз", "Change, or send again")) }
+            summary {
+                @if let Some(party) = party { (l.t("Свои уведомления: ", "Own notices: ")) (party.name) }
+                @else if case.parties.len() > 1 { (l.t("Заменить все адреса одним общим", "Replace all addresses with a common one")) }
+                @else { (l.t("Изменить или отправить ещё раз", "Change, or send again")) }
+            }
             form method="post" action=(format!("/cases/{}/notices", case.case_id)) {
                 (request())
+                input type="hidden" name="party" value=(party.map_or(0, |party| party.party_id));
                 div.row { @for (way, name, chosen, tick, label) in lines {
                     // Show a channel that was chosen earlier even if the region no longer offers it, so that
                     // it can be deselected.
@@ -228,7 +253,7 @@ fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, channels: &[Str
                         @let value = if chosen.is_empty() { contact(&known, name) } else { chosen.clone() };
                         div {
                             label.one { input type="checkbox" name=(if way == "call" { "calls" } else { way }) value="1" checked[!chosen.is_empty()]; (tick) }
-                            (field(Field { name, id: &format!("notify-{name}"), label, value: &value, kind: if way == "mail" { "" } else { "tel" }, ..Field::default() }))
+                            (field(Field { name, id: &format!("notify-{name}{suffix}"), label, value: &value, kind: if way == "mail" { "" } else { "tel" }, ..Field::default() }))
                         }
                     }
                 } }
@@ -248,6 +273,7 @@ struct ChoiceForm {
     mail: String,
     email: String,
     calls: String,
+    party: u32,
     call: String,
 }
 
@@ -280,6 +306,7 @@ async fn choose(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Choic
         phone: ticked(&form.sms, "phone", &form.phone)?,
         email: ticked(&form.mail, "email", &form.email)?,
         call: ticked(&form.calls, "call", &form.call)?,
+        party_id: form.party,
     };
     signed.call(request).await.map_err(|error| {
         ["phone", "email", "call"]

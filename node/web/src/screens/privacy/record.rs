@@ -84,6 +84,8 @@ fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &FormPairs) -
                 h2 { (l.t("Уничтожение", "Erasure")) }
                 (request()) (hidden("record", &first.record))
                 (reason("erase-reason", &prefilled, l.t("Попадёт в акт и хранится: не пишите имя человека", "It is kept for the act: do not name the person")))
+                (copies(l.t("Будут уничтожены и данные здесь:", "The data here is erased too:"), found.copies.iter().filter(|copy| !copy.kept)))
+                (copies(l.t("Останутся:", "These stay:"), found.copies.iter().filter(|copy| copy.kept)))
                 @if !found.kept.is_empty() {
                     p { (l.t("Эти жалобы по делу останутся: их мог подать другой человек. Каждую можно уничтожить отдельно.", "These complaints about the case stay, because another person may have lodged them. Each can be erased by itself.")) }
                     ul #kept { @for one in &found.kept { li { (record_link(l, one, &prefilled)) } } }
@@ -137,4 +139,10 @@ pub(super) async fn holds(signed: SignedIn, Query(query): Query<FormPairs>) -> P
         (next_page_link(l, "/privacy/holds", &[], &found.next_page_token))
     };
     Ok(frame(&signed, "/privacy/holds", "", content))
+}
+
+/// Lists personal data outside records, if there is any.
+pub(super) fn copies<'a>(heading: &str, all: impl IntoIterator<Item = &'a v1::PersonalCopy>) -> Markup {
+    let all = Vec::from_iter(all);
+    html! { @if !all.is_empty() { p { (heading) } ul.copies { @for copy in all { li { (copy.text) } } } } }
 }

@@ -132,11 +132,12 @@ pub(super) async fn find(signed: SignedIn, Form(form): Form<FormPairs>) -> PageR
     let content = html! {
         form.panel #register method="post" action="/privacy/requests" {
             h2 { (l.t("Записи этого человека", "This person's records")) }
+            (super::record::copies(l.t("Кроме того, найдены:", "Also found:"), &found.copies))
             @if found.partial { (note(l, false, l.t("Список неполный: ищите по СНИЛС или номеру документа.", "The list is incomplete: search by СНИЛС or a document's number."))) }
             @if found.records.is_empty() { (empty_message(l.t("Ничего не найдено. Сверьте номер и поищите по имени; обращение можно записать и без записей.", "Nothing was found. Check the number and search by name; a request may also have no records."))) }
             @for one in &found.records { @if let Some(record) = &one.record {
                 label {
-                    input type="checkbox" name="records" value=(format!("{} {} {}", one.party, one.representative, record.record)) checked[!one.doubtful];
+                    input type="checkbox" name="records" value=(format!("{} {} {} {}", one.party, one.representative, record.record, one.party_id)) checked[!one.doubtful];
                     (record_label(l, record)) ": " (person(l, one))
                 }
             } }
@@ -153,10 +154,11 @@ pub(super) async fn find(signed: SignedIn, Form(form): Form<FormPairs>) -> PageR
 pub(super) async fn register(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
     signed.require_role(RESPONSIBLE)?;
     let chosen = |value: &str| {
-        let mut words = value.splitn(3, ' ');
+        let mut words = value.splitn(4, ' ');
         let (party, representative) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
         let record = Some(v1::PrivacyRecord { record: words.next()?.to_owned(), ..Default::default() });
-        Some(v1::PersonRecord { record, party, representative, ..Default::default() })
+        let party_id = words.next().and_then(|id| id.parse().ok()).unwrap_or(0);
+        Some(v1::PersonRecord { record, party, party_id, representative, ..Default::default() })
     };
     let request = v1::RegisterPrivacyRequestRequest {
         meta: forms::meta(&form.get("request"), 0),

@@ -116,6 +116,8 @@ pub async fn store(reception: &mut Reception, contents: &Contents) -> PageResult
                 case_id: case_id(),
                 applicants,
                 reason: String::new(),
+                complete: true,
+                party_ids: Vec::new(),
             })
             .await?;
     }

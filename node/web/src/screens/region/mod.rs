@@ -32,6 +32,12 @@ pub async fn office_names(signed: &SignedIn) -> PageResult<Names> {
     Ok(offices(signed).await?.into_iter().map(|office| (office.code, office.name)).collect())
 }
 
+/// Fetches the names of the offices that can receive paper.
+pub async fn open_office_names(signed: &SignedIn) -> PageResult<Names> {
+    let open = offices(signed).await?.into_iter().filter(|office| office.successor.is_empty());
+    Ok(open.map(|office| (office.code, office.name)).collect())
+}
+
 /// Returns the offices as the codes and labels of a drop-down list, ordered by name.
 pub fn office_choices(names: &Names) -> Vec<(&str, &str)> {
     let mut choices: Vec<_> = names.iter().map(|(code, name)| (code.as_str(), name.as_str())).collect();

@@ -1,6 +1,6 @@
 //! Where a case's paper is, and the choice of the office in which the applicant collects the result.
 
-use super::{office_choices, office_names, works_in};
+use super::{office_choices, office_names, open_office_names, works_in};
 use crate::{
     error::PageResult,
     forms,
@@ -106,7 +106,7 @@ async fn selectable(signed: &SignedIn) -> Option<Names> {
     if signed.visit.is_offline() || !signed.has_editions() {
         return None;
     }
-    office_names(signed).await.ok().filter(|names| names.len() > 1)
+    open_office_names(signed).await.ok().filter(|names| names.len() > 1)
 }
 
 fn issuer_field(l: Language, current: &str, names: &Names) -> Markup {

@@ -37,7 +37,12 @@ pub enum OfficeCommand {
     /// Show an office with its windows, or list all offices
     Show { code: Option<String> },
     /// Remove an office that no window or person refers to
-    Remove { code: String },
+    Remove {
+        code: String,
+        /// Close the office instead, and pass its cases to this one
+        #[arg(long, value_name = "OFFICE")]
+        successor: Option<String>,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -288,10 +293,16 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
                 version(r.version) + &conflict_warning(r.hindered_bookings, &args.code)
             });
         }
-        OfficeCommand::Remove { code } => {
-            session
-                .confirm(&format!("Office {code} leaves the directory, with its address and settings."))?;
-            let request = RemoveOfficeRequest { meta: session.meta(), code: code.clone() };
+        OfficeCommand::Remove { code, successor } => {
+            session.confirm(&match &successor {
+                Some(next) => format!("Office {code} closes for good, and {next} takes its cases."),
+                None => format!("Office {code} leaves the directory, with its address and settings."),
+            })?;
+            let request = RemoveOfficeRequest {
+                meta: session.meta(),
+                code: code.clone(),
+                successor: successor.unwrap_or_default(),
+            };
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| {
                 version(r.version) + &conflict_warning(r.hindered_bookings, &code)
@@ -305,6 +316,7 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
                 let text = key_values([
                     ("code", office.code),
                     ("name", office.name),
+                    ("closed, successor", office.successor),
                     ("address", office.address),
                     ("region", office.region),
                     ("time zone", format!("{} ({:+} min)", office.time_zone, office.utc_offset_minutes)),
@@ -330,7 +342,12 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
             let response = every_page!(session, request, offices);
             output::print(session.format, &response, |r| {
                 let rows = r.offices.iter().map(|o| {
-                    [o.code.clone(), o.name.clone(), o.region.clone(), o.time_zone.clone(), o.address.clone()]
+                    let address = if o.successor.is_empty() {
+                        o.address.clone()
+                    } else {
+                        format!("closed, successor {}", o.successor)
+                    };
+                    [o.code.clone(), o.name.clone(), o.region.clone(), o.time_zone.clone(), address]
                 });
                 table(["CODE", "NAME", "REGION", "TIME ZONE", "ADDRESS"], rows)
             });

@@ -231,7 +231,14 @@ pub async fn correct(session: &Session, case_id: String, args: CorrectArgs) -> R
     if let Some(role) = args.role.or(Some(corrected.role).filter(|role| !role.is_empty())) {
         one.role = role;
     }
-    let request = CorrectApplicantsRequest { meta: session.meta(), case_id, applicants, reason: args.reason };
+    let request = CorrectApplicantsRequest {
+        meta: session.meta(),
+        case_id,
+        applicants,
+        reason: args.reason,
+        party_ids: Vec::new(),
+        complete: true,
+    };
     let response = session.call(request).await?;
     output::print(session.format, &response, |r| {
         let mut text = format!("applicant {number} is as it should be");

@@ -40,6 +40,8 @@ pub enum AuthorityCommand {
         #[arg(long, default_value = "")]
         reference: String,
     },
+    /// Resume a suspended case
+    Resume { case: String },
 }
 
 pub async fn run(session: &Session, command: AuthorityCommand) -> Result<(), Failure> {
@@ -47,6 +49,7 @@ pub async fn run(session: &Session, command: AuthorityCommand) -> Result<(), Fai
     let (case, action, reason, reference) = match command {
         AuthorityCommand::List => return list(session).await,
         AuthorityCommand::Show { case } => return show(session, case).await,
+        AuthorityCommand::Resume { case } => (case, AuthorityAction::Resume, none(), none()),
         AuthorityCommand::Receive { case } => (case, AuthorityAction::Receive, none(), none()),
         AuthorityCommand::Return { case, reason } => (case, AuthorityAction::Return, reason, none()),
         AuthorityCommand::Result { case, reference } => (case, AuthorityAction::Result, none(), reference),

@@ -76,6 +76,8 @@ pub enum CorrectionCommand {
         #[arg(long)]
         text: Option<String>,
     },
+    /// Annul a case that was entered by mistake, as the head of its office
+    Annul(Target),
 }
 
 #[derive(Debug, Args)]
@@ -96,6 +98,14 @@ pub async fn run(session: &Session, command: CorrectionCommand) -> Result<(), Fa
             output::print(format, &response, |r| {
                 format!("step revoked; case is {}", enum_name(r.state().as_str_name(), "CASE_STATE_"))
             });
+        }
+        CorrectionCommand::Annul(Target { case, reason }) => {
+            session.confirm(&format!(
+                "Case {case} is annulled for good, and leaves the reports and registers."
+            ))?;
+            let request =
+                v1::AnnulCaseRequest { meta, case_id: resolve_case_id(session, case).await?, reason };
+            output::print(format, &session.call(request).await?, |_| "case annulled".to_owned());
         }
         CorrectionCommand::Extend { case, days, day_kind, until, ground } => {
             let case_id = resolve_case_id(session, case).await?;

@@ -1,6 +1,6 @@
 //! `oknoctl case fee`: shows a case's fee, and records an exemption or a payment.
 
-use super::cases::resolve_case_id;
+use super::{applicants::warnings, cases::resolve_case_id};
 use crate::cli::{
     Failure, Session,
     output::{self, enum_name},
@@ -55,7 +55,11 @@ pub async fn run(session: &Session, args: FeeArgs) -> Result<(), Failure> {
         paid_kopecks: args.paid.unwrap_or_default(),
         checked: args.checked,
     };
-    output::print(session.format, &session.call(request).await?, |r| text(r.fee.as_ref()));
+    output::print(session.format, &session.call(request).await?, |r| {
+        let mut text = text(r.fee.as_ref());
+        warnings(&mut text, &r.warnings);
+        text
+    });
     Ok(())
 }
 

@@ -58,6 +58,19 @@ fn document_form(document: &Document) -> String {
 }
 
 fn show(case: &Case, served_by: u64) -> String {
+    let parties: Vec<_> = case
+        .parties
+        .iter()
+        .filter(|_| case.parties.len() > 1)
+        .map(|one| {
+            format!(
+                "id {} {}{}",
+                one.party_id,
+                one.name,
+                if one.received_by.is_empty() { "" } else { " (collected)" }
+            )
+        })
+        .collect();
     let applicants: Vec<_> = case.applicants.iter().map(applicants::line).collect();
     let ticket = case.ticket.as_ref().map(|t| format!("{} of {} ({})", t.number, t.day, case.ticket_link));
     let suspension = case.suspension.as_ref().map(|s| {
@@ -86,6 +99,7 @@ fn show(case: &Case, served_by: u64) -> String {
         (case.suspension_over, "the suspension is over"),
         (case.storage_over, "the result lies longer than its storage term"),
         (case.documents_unknown, "imported from the previous system, whose list of documents is unknown"),
+        (case.annulled, "annulled as entered by mistake"),
         (case.acceptance_refused, "the office refused to accept the application"),
     ] {
         if set {
@@ -104,6 +118,7 @@ fn show(case: &Case, served_by: u64) -> String {
         ("state", enum_name(case.state().as_str_name(), "CASE_STATE_")),
         ("next steps", case.next_steps.join(", ")),
         ("applicants", applicants.join("; ")),
+        ("parties", parties.join("; ")),
         ("fee", case.fee.as_ref().map(case_fee::line).unwrap_or_default()),
         ("due", case.deadline.as_ref().map(format_deadline).unwrap_or_default()),
         ("authority due", case.authority_deadline.as_ref().map(format_deadline).unwrap_or_default()),

@@ -108,6 +108,9 @@ enum StepCommand {
         /// Name of the person who received the result
         #[arg(long)]
         to: String,
+        /// Hand out only the copy of the party with this id, which `case show` lists
+        #[arg(long, value_name = "ID")]
+        party: Option<u32>,
         /// The result is issued as a paper copy of an electronic original
         #[arg(long)]
         paper_copy: bool,
@@ -250,7 +253,9 @@ fn step(command: StepCommand) -> Step {
             })
         }
         StepCommand::MakeReady { note } => Step::MakeReady(MakeReadyStep { note }),
-        StepCommand::Issue { to, paper_copy } => Step::Issue(IssueStep { received_by: to, paper_copy }),
+        StepCommand::Issue { to, party, paper_copy } => {
+            Step::Issue(IssueStep { received_by: to, paper_copy, party_id: party.unwrap_or(0) })
+        }
         StepCommand::Withdraw { reason } => Step::Withdraw(WithdrawStep { reason }),
         StepCommand::MarkUnclaimed => Step::MarkUnclaimed(MarkUnclaimedStep {}),
         StepCommand::Archive => Step::Archive(ArchiveStep {}),

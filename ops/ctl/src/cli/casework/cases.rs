@@ -226,6 +226,15 @@ pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, 
         }
         found => found?,
     };
+    // A corrected row of an import has the old number of the annulled case that it replaces.
+    for case_id in Vec::from_iter(found.cases.iter().map(|one| one.case_id.clone())) {
+        let request = okno_client::v1::GetCaseRequest { read: session.read(), case_id: case_id.clone() };
+        if found.cases.len() > 1
+            && session.call(request).await.is_ok_and(|got| got.case.is_some_and(|case| case.annulled))
+        {
+            found.cases.retain(|one| one.case_id != case_id);
+        }
+    }
     if found.cases.len() > 1 {
         let all: Vec<_> =
             found.cases.iter().map(|one| format!("{} (office {})", one.case_id, one.office)).collect();

@@ -33,6 +33,9 @@ pub enum NotifyCommand {
         /// Make voice calls to this Russian number
         #[arg(long, group = "where")]
         call: Option<String>,
+        /// Set only the addresses of the party with this id, which `case show` lists
+        #[arg(long, value_name = "ID")]
+        party: Option<u32>,
         /// Send no notices
         #[arg(long, group = "where", conflicts_with_all = ["email", "phone", "call"])]
         none: bool,
@@ -59,7 +62,7 @@ pub enum NotifyCommand {
 
 pub async fn run(session: &Session, command: NotifyCommand) -> Result<(), Failure> {
     match command {
-        NotifyCommand::Choose { case, email, phone, call, none } => {
+        NotifyCommand::Choose { case, email, phone, call, party, none } => {
             let case_id = cases::resolve_case_id(session, case).await?;
             let (email, phone) = (email.unwrap_or_default(), phone.unwrap_or_default());
             let response = session
@@ -69,6 +72,7 @@ pub async fn run(session: &Session, command: NotifyCommand) -> Result<(), Failur
                     email,
                     phone,
                     call: call.unwrap_or_default(),
+                    party_id: party.unwrap_or(0),
                 })
                 .await?;
             let message = if none { "nothing more will be sent" } else { "the choice is kept" };
@@ -126,16 +130,18 @@ fn load_summary(response: &LoadNoticeRulesResponse, dry_run: bool) -> String {
 }
 
 fn notices_text(response: &ListCaseNoticesResponse) -> String {
-    let choice = match &response.choice {
-        None => "the applicant has not chosen".to_owned(),
-        Some(choice) => {
-            let mut to: Vec<_> =
-                [&choice.email, &choice.phone].into_iter().filter(|to| !to.is_empty()).cloned().collect();
-            to.extend((!choice.call.is_empty()).then(|| format!("calls to {}", choice.call)));
-            let to = if to.is_empty() { "none".to_owned() } else { to.join(", ") };
-            format!("chosen: {to} ({}, {})", timestamp(choice.chosen_at.as_ref()), choice.chosen_by)
-        }
-    };
+    let chosen = response.choice.iter().chain(response.choices.iter().skip(1)).map(|choice| {
+        let mut to: Vec<_> =
+            [&choice.email, &choice.phone].into_iter().filter(|to| !to.is_empty()).cloned().collect();
+        to.extend((!choice.call.is_empty()).then(|| format!("calls to {}", choice.call)));
+        let to = if to.is_empty() { "none".to_owned() } else { to.join(", ") };
+        let party =
+            if choice.party_id == 0 { String::new() } else { format!(" for party {}", choice.party_id) };
+        format!("chosen{party}: {to} ({}, {})", timestamp(choice.chosen_at.as_ref()), choice.chosen_by)
+    });
+    let choice = chosen
+        .reduce(|all, next| format!("{all}\n{next}"))
+        .unwrap_or_else(|| "the applicant has not chosen".to_owned());
     let rows = response.notices.iter().map(|one| {
         let until = one.waits_until.as_ref().map(|until| format!("until {}", timestamp(Some(until))));
         let why = [until.unwrap_or_default(), one.why.clone(), one.detail.clone()];

@@ -141,7 +141,12 @@ fn lines(entry: &Entry) -> [String; 4] {
         what.push(event.text.clone());
         what.extend(event.details.iter().map(|(name, value)| format!("  {name}: {value}")));
     }
-    what.extend(entry.stored.is_none().then(|| "(erased: only the author and time are proved)".to_owned()));
+    what.extend(
+        entry
+            .stored
+            .is_none()
+            .then(|| "(erased or internal: only the author and time are proved)".to_owned()),
+    );
     [row.index.to_string(), row.time.to_string(), by, what.join("\n")]
 }
 

@@ -113,6 +113,7 @@ const LINES: &[(&str, &str)] = &[
     ),
     ("CorrespondenceService/RecordAnswer", "request answer CASE 1 --answer Да --by fax"),
     ("CorrectionService/RevokeStep", "case revoke CASE --reason Ошибка"),
+    ("CorrectionService/AnnulCase", "case annul CASE --reason Ошибка"),
     ("CorrectionService/ExtendTerm", "case extend CASE --days 5 --ground Письмо"),
     ("CorrectionService/CorrectDocument", "case correct-document CASE 1 --sheets 2 --reason Ошибка"),
     ("CorrectionService/StrikeDocument", "case strike-document CASE 1 --reason Ошибка"),

@@ -66,7 +66,9 @@ async fn finish_cases(cluster: &Cluster, visitors: std::ops::Range<u32>, page: &
             Step::ReceiveResult(Default::default()),
             Step::MakeReady(Default::default()),
             Step::Issue(proto::IssueStep {
-                received_by: "Посетителев Пример".into(), paper_copy: false
+                received_by: "Посетителев Пример".into(),
+                paper_copy: false,
+                party_id: 0,
             }),
         ] {
             officer.step(&case, step).await.expect("a step");

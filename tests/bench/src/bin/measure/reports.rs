@@ -39,9 +39,11 @@ impl Worker for Officer {
             5 => Step::SendToAuthority(proto::SendToAuthorityStep { register_number: "1".into() }),
             6 => Step::ReceiveResult(proto::ReceiveResultStep { reference: "1".into(), note: String::new() }),
             7 => Step::MakeReady(proto::MakeReadyStep::default()),
-            _ => {
-                Step::Issue(proto::IssueStep { received_by: "Заявитель".into(), paper_copy: false })
-            }
+            _ => Step::Issue(proto::IssueStep {
+                received_by: "Заявитель".into(),
+                paper_copy: false,
+                party_id: 0,
+            }),
         };
         self.desk.step(&self.case, step).await.expect("the step is taken");
     }

@@ -41,8 +41,11 @@ async fn case(officer: &Desk, office: &str, n: u32) {
         ..Default::default()
     });
     let ready = || Step::MakeReady(proto::MakeReadyStep::default());
-    let issue =
-        || Step::Issue(proto::IssueStep { received_by: "Посетителев".into(), paper_copy: false });
+    let issue = || {
+        Step::Issue(proto::IssueStep {
+            received_by: "Посетителев".into(), paper_copy: false, party_id: 0
+        })
+    };
     let withdraw = || Step::Withdraw(proto::WithdrawStep { reason: "Передумал".into() });
     let steps = match n % 6 {
         0 => vec![withdraw()],

@@ -38,10 +38,11 @@ const LEGEND: &str = "\
 # office (without a pass), peer, auditor and admin. The portal opened the own case, and the connector serves it.
 ";
 /// These methods end the fixture's objects or stop its channel, so they are called after all others.
-const LAST: [&str; 8] = [
+const LAST: [&str; 9] = [
     "CancelTransfer",
     "ReviewApplication",
     "AdvanceCase",
+    "AnnulCase",
     "CloseDay",
     "PauseChannel",
     "DrainChannel",

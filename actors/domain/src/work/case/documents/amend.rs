@@ -39,6 +39,8 @@ pub enum Action {
     StrikeDocument { document: u32 },
     /// Corrects the given details of the result or refusal. The reply is [`Reply::None`].
     CorrectResult { reference: Option<String>, text: Option<String> },
+    /// Annuls the case. The reply is [`Reply::Advanced`].
+    Annul,
 }
 
 /// How far a term is extended.
@@ -127,6 +129,7 @@ impl Case {
         expect_text(field, label, reason, check::LINE_MAX)?;
         match &request.action {
             Action::Revoke { step } => self.revoke(*step, reason, context),
+            Action::Annul => self.annul(reason, context),
             Action::Extend(length) => self.extend_term(*length, reason, context),
             Action::CorrectDocument { document, edit } => {
                 self.correct_document(*document, edit, reason, context)
@@ -242,12 +245,13 @@ impl Case {
         if step == before.step {
             return Err(unchanged());
         }
-        let sends = self.correct_entries(&before.step, &step, context);
-        let after = Arc::new(StepRecord { step, ..StepRecord::clone(before) });
-        Ok(Decision {
-            sends,
-            ..amended(Change::Result { before: Arc::clone(before), after }, reason, Reply::None)
-        })
+        // The record names whoever wrote its present text, and the history keeps the first author.
+        let stamp = crate::case::Stamp {
+            at_ms: before.stamp.at_ms,
+            ..crate::access::stamp(self.acting_office(context), context)
+        };
+        let after = Arc::new(StepRecord { step, stamp, ..StepRecord::clone(before) });
+        Ok(amended(Change::Result { before: Arc::clone(before), after }, reason, Reply::None))
     }
 
     pub(crate) fn apply_amendment(&mut self, amended: &Amended) {

@@ -41,22 +41,17 @@ impl Case {
 
     /// Refuses a form that would confirm an event that has not happened.
     pub fn expect_happened(&self, event: Confirms<'_>) -> Result<(), Refusal> {
-        let has_step = |kind| self.steps().any(|record| record.step.kind() == kind);
+        let has_step = |kind| self.history().any(|record| record.step.kind() == kind);
         // The centre may refuse only while it has not accepted the case, which is when the case has no deadline.
-        let is_refusable = || {
-            self.steps().any(|record| record.to == State::Refused)
-                || self.head().due.is_none()
-                || self
-                    .imported()
-                    .is_some_and(|imported| imported.outcome() == Some(crate::case::Outcome::Refusal))
-        };
+        let is_refusable =
+            || self.history().any(|record| record.to == State::Refused) || self.head().due.is_none();
         match event {
+            _ if self.is_annulled() => Err(not_due("Дело аннулировано", "a case that is not annulled")),
             Confirms::Registration if has_step(StepKind::RegisterResult) => Ok(()),
-            Confirms::Acceptance | Confirms::Registration if self.imported.is_some() => Ok(()),
             Confirms::Acceptance | Confirms::Registration if !has_step(StepKind::Accept) => {
                 Err(not_due("Документы по этому делу ещё не приняты", "a case that was accepted"))
             }
-            Confirms::HandOut if !has_step(StepKind::Issue) => {
+            Confirms::HandOut if !has_step(StepKind::Issue) && !has_step(StepKind::HandOut) => {
                 Err(not_due("По этому делу ещё ничего не выдано", "a case that was handed out"))
             }
             Confirms::Refusal { .. } if !is_refusable() => {
@@ -80,29 +75,26 @@ impl Case {
             FeeStatus::Paid | FeeStatus::Unchecked => {
                 not_due("Оплата уже записана в деле", "a fee that is not paid")
             }
-            FeeStatus::Due if self.state() == State::Withdrawn => {
+            FeeStatus::Due | FeeStatus::Unknown if self.state() == State::Withdrawn => {
                 not_due("Дело прекращено, платить не нужно", "a case that is not withdrawn")
             }
-            FeeStatus::Due if listed.payee.is_none() => not_due(
+            FeeStatus::Due | FeeStatus::Unknown if listed.payee.is_none() => not_due(
                 "У услуги не указаны банковские реквизиты, поэтому квитанцию напечатать нельзя. Сообщите методологу",
                 "a service whose fee has bank details",
             ),
-            FeeStatus::Due => return Ok(()),
+            FeeStatus::Due | FeeStatus::Unknown => return Ok(()),
         })
     }
 
     /// Returns the reason given with the case's latest outcome. It is empty if that outcome is a result, or if there is none.
     fn refusal_reason(&self) -> &str {
-        let imported = self.imported().map_or("", |imported| imported.refusal_reason());
-        self.steps().fold(imported, |latest, record| match &record.step {
+        self.history().fold("", |latest, record| match &record.step {
             Step::ReceiveRefusal { reason, .. } | Step::RefuseApplication { reason } => reason,
             Step::ReceiveResult { .. } => "",
             _ => latest,
         })
     }
-}
 
-impl Case {
     /// Returns a document's Russian name. If the case's service does not list its kind, the officer's note is
     /// used.
     pub fn document_name(&self, document: &Document, catalogue: &Catalogue) -> String {

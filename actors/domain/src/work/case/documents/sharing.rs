@@ -31,22 +31,17 @@ impl Case {
 
     /// Shares all files if a decision sends or brings the paper to another office, and otherwise the files that it
     /// adds while the paper is away.
-    pub(crate) fn with_shared_files(
-        &self,
-        mut decision: Decision<Self>,
-        context: &Context<'_>,
-    ) -> Decision<Self> {
+    pub(crate) fn share_files(&self, decision: &mut Decision<Self>, context: &Context<'_>) {
         // An arrival repeats the sharing, because an offline office may have synced files since the case was packed.
         let mut moves = decision.events.iter().filter_map(Event::located);
         if moves.any(|to| to.change != LocationChange::Chosen && to.office != self.root.office) {
-            self.share(self.held_files().collect(), &mut decision, context);
+            self.share(self.held_files().collect(), decision, context);
         } else if self.other_holder().is_some() || self.office_placement().is_some() {
             let held = Message::FileHeld { office: self.root.office.clone() };
             let added = decision.sends.iter().filter(|send| send.message == held);
             let added = added.filter_map(|send| FileId::parse(&send.target.id)).collect();
-            self.share(added, &mut decision, context);
+            self.share(added, decision, context);
         }
-        decision
     }
 
     /// Decides the timer of a later batch. `range` is the rest of the timer's name.

@@ -14,12 +14,13 @@
 
 use crate::{
     case::{
-        Case, Lifecycle, Outcome, Reply, State, StepKind, check,
+        Case, Lifecycle, Outcome, Reply, State, StepKind, Suspension, check,
         decide::{done, known},
     },
     catalogue::Route,
     entity::{Context, Decision, EntityRef, Refusal, Row, Send, TimerChange, unexpected},
     message::Message,
+    mutants::{self, Fault},
     number::CaseNumber,
     refusal::{CASE_LIMIT, CASE_NOT_WAITING, CASE_WAITING, COMPLEX_REQUEST_IMPOSSIBLE, refuse},
     rows,
@@ -168,7 +169,7 @@ impl Case {
             | Lifecycle::ReadyForIssue { outcome: Outcome::Refusal, .. }
             | Lifecycle::Issued { outcome: Outcome::Refusal, .. }
             | Lifecycle::Unclaimed { outcome: Outcome::Refusal, .. } => Status::Refused,
-            Lifecycle::Archived { .. } if self.steps().any(|record| record.to == State::Refused) => {
+            Lifecycle::Archived { .. } if self.history().any(|record| record.to == State::Refused) => {
                 Status::Refused
             }
             Lifecycle::ResultReceived { .. }
@@ -210,14 +211,8 @@ impl Case {
             "Все услуги комплексного запроса принимает один офис",
             "One office accepts all services of a complex request",
         )?;
-        let is_shared = self.applicants().any(|own| {
-            let identifiers = own.identifiers();
-            first
-                .applicants()
-                .any(|other| own == other || other.identifiers().iter().any(|one| identifiers.contains(one)))
-        });
         require(
-            is_shared,
+            self.shares_party_with(first),
             "В комплексном запросе другой заявитель: примите эту услугу отдельно",
             "The complex request has another applicant",
         )?;
@@ -304,7 +299,7 @@ impl Case {
                 if links.followers.len() > FOLLOWERS_MAX {
                     return Err(refuse(CASE_LIMIT).with("followers", format!("at most {FOLLOWERS_MAX}")));
                 }
-                let sends = vec![ComplexMessage::Progress(self.progress(today)).to(&source.id)];
+                let sends = vec![ComplexMessage::Progress(self.forecast(context)).to(&source.id)];
                 Ok(Decision { sends, ..changed(Change::FollowerAdded, links) })
             }
             Message::Complex(ComplexMessage::Progress(progress)) => {
@@ -332,7 +327,9 @@ impl Case {
         let change = Change::Reported { before: predecessor.progress.status, after: progress.status };
         predecessor.progress = progress;
         if links.waived.is_none() && (self.state() == State::Draft || self.awaits_transfer()) {
-            links.start = links.membership.as_ref().and_then(Membership::last_day);
+            let today =
+                (progress.status == Status::Pending).then(|| check::today(&self.root.office, context));
+            links.start = links.membership.as_ref().and_then(Membership::last_day).max(today);
         }
         self.with_new_start(changed(change, links), context)
     }
@@ -350,29 +347,50 @@ impl Case {
         decision
     }
 
-    /// Arranges a report to the waiting cases if the decision changes this case's progress.
-    pub(crate) fn with_followers(
-        &self,
-        mut decision: Decision<Self>,
-        context: &Context<'_>,
-    ) -> Decision<Self> {
-        if self.links().followers.is_empty() {
-            return decision;
+    /// Returns the progress, with the deadline that the case will have if its suspension lasts as long as planned.
+    fn forecast(&self, context: &Context<'_>) -> Progress {
+        let mut progress = self.progress(check::today(&self.root.office, context));
+        if let (Lifecycle::Suspended(Suspension { until: Some(until), .. }), Some(due)) =
+            (&self.root.life, &self.root.due)
+            && !mutants::is_active(Fault::IgnoreSuspension)
+        {
+            let place = self.term_context(context.catalogue, context.directory).ok();
+            let resumed = place.and_then(|place| self.deadlines(due, Some(*until), &place).ok());
+            progress.day = resumed.map_or(progress.day, |dates| dates.ready.date).max(*until);
         }
-        let (today, after) = (check::today(&self.root.office, context), self.after(&decision, context));
-        let before = self.progress(today);
+        progress
+    }
+
+    /// Starts the term anew if the case still waits for a result that was expected earlier, because waiting is a pause.
+    pub(crate) fn keep_waiting(&self, context: &Context<'_>) -> Option<Decision<Self>> {
+        let start = Some(check::today(&self.root.office, context));
+        let is_late = self.links().start < start
+            && self.predecessors().iter().any(|one| one.progress.status == Status::Pending);
+        let change = Change::Reported { before: Status::Pending, after: Status::Pending };
+        (is_late && self.is_waiting())
+            .then(|| self.with_new_start(changed(change, Links { start, ..self.links().clone() }), context))
+    }
+
+    /// Arranges a report to the waiting cases if the state `after` changes this case's progress.
+    pub(crate) fn tell_followers(&self, after: &Self, decision: &mut Decision<Self>, context: &Context<'_>) {
+        if self.links().followers.is_empty() {
+            return;
+        }
+        let (old, new) = (self.forecast(context), after.forecast(context));
         if after.erased.is_some() {
             // An erased case forgets its followers, so this is its last report. A result that it had stays valid.
-            let last = if before.status == Status::Pending { after.progress(today) } else { before };
-            decision.sends.extend(self.progress_messages(last));
-        } else if after.progress(today) != before {
+            decision.sends.extend(self.progress_messages(if old.status == Status::Pending {
+                new
+            } else {
+                old
+            }));
+        } else if new != old {
             decision.timers.push(TimerChange::Set { name: TIMER.to_owned(), due_ms: context.now_ms });
         }
-        decision
     }
 
     pub(crate) fn report_to_followers(&self, context: &Context<'_>) -> Decision<Self> {
-        let progress = self.progress(check::today(&self.root.office, context));
+        let progress = self.forecast(context);
         Decision { sends: self.progress_messages(progress), ..done(Vec::new(), Reply::None) }
     }
 

@@ -37,6 +37,8 @@ pub enum FeeStatus {
     Paid,
     /// A payment is recorded, but nobody has checked it.
     Unchecked,
+    /// The case was imported, and nothing has been recorded since.
+    Unknown,
 }
 
 /// The state of a case's fee.
@@ -55,7 +57,11 @@ impl Case {
         // A case from below feature level 9 does not owe a fee that was entered after its acceptance.
         let service =
             self.service(catalogue).filter(|_| self.root.edition.is_some() || self.root.due.is_none())?;
+        let is_unknown = |fee: &CaseFee| {
+            fee.status == FeeStatus::Due && self.imported.is_some() && self.root.fee.is_none()
+        };
         self.fee_under(service)
+            .map(|fee| if is_unknown(&fee) { CaseFee { status: FeeStatus::Unknown, ..fee } } else { fee })
     }
 
     fn fee_under(&self, service: &Service) -> Option<CaseFee> {

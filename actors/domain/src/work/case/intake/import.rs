@@ -13,7 +13,7 @@ use crate::{
         Outcome, Reply, Root, Stamp, State, Suspension, check, correspondence::Correspondences,
         deadlines::TermContext, decide::done, listing::listed, part_name, put, routes, timers,
     },
-    catalogue::{CatalogueError, Deadline, Pause, ServiceDeadlines, Term},
+    catalogue::{CatalogueError, Deadline, ServiceDeadlines},
     entity::{Context, Decision, EntityRef, Kind, PartName, Principal, Refusal, Row, Send},
     limits,
     message::Message,
@@ -26,7 +26,7 @@ use crate::{
 };
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 pub use crate::number::number_words;
 
@@ -214,31 +214,6 @@ fn both(deadline: Deadline) -> ServiceDeadlines {
 }
 
 impl Imported {
-    /// Returns the deadlines after `pauses`: the days that remained when a pause began continue from its end.
-    pub(crate) fn deadlines(
-        &self,
-        pauses: &[(&str, Pause)],
-        place: &TermContext<'_>,
-    ) -> Result<ServiceDeadlines, CatalogueError> {
-        let (kind, region) = (place.service.execution.kind, place.office.region.as_str());
-        let mut deadlines = self.due.deadlines.clone();
-        for (_, pause) in pauses.iter().filter(|(_, pause)| pause.resumed > pause.since) {
-            for deadline in [&mut deadlines.execution, &mut deadlines.ready] {
-                if pause.since <= deadline.date {
-                    let days = place.catalogue.days_between(kind, pause.since, deadline.date, region)?;
-                    *deadline = place.catalogue.deadline(&Term { days, kind }, pause.resumed, region)?;
-                }
-            }
-        }
-        Ok(deadlines)
-    }
-
-    /// Returns the reason and the first day of the suspension in which the case was imported.
-    pub(crate) fn suspension(&self) -> Option<(&str, Date)> {
-        let Lifecycle::Suspended(suspension) = &self.life else { return None };
-        Some((&suspension.reason, suspension.since))
-    }
-
     /// Returns the document that the authority had sent before the import.
     pub const fn outcome(&self) -> Option<Outcome> {
         match &self.life {
@@ -333,9 +308,9 @@ impl Case {
 
         let (life, due) = (old.life(&place, now_ms)?, old.due(&place, now_ms)?);
         let mut root = Root { life, due: Some(due.clone()), ..Root::default() };
-        let (passed, coming): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            timers::wanted(&root, &place).into_iter().partition(|(_, due_ms)| *due_ms <= now_ms);
-        for (marker, due_ms) in passed {
+        for (marker, due_ms) in
+            timers::wanted(&root, &place).into_iter().filter(|(_, due_ms)| *due_ms <= now_ms)
+        {
             *root.marks.get_mut(marker) = Some(due_ms);
         }
         // An opener of the kind `operator` would count as the case's officer.
@@ -364,7 +339,7 @@ impl Case {
             ],
             reply: Reply::Opened { state: old.state, warnings },
             sends: vec![Send { target: queue, message: Message::NumberWanted }],
-            timers: timers::changes(&BTreeMap::new(), &coming),
+            timers: Vec::new(),
         })
     }
 
@@ -378,6 +353,16 @@ impl Case {
             put(&mut self.requests, request.number, Arc::new(request));
             self.count_open();
         }
-        self.imported = Some(Arc::clone(imported));
+        (self.prior, self.imported) = (imported.steps().into(), Some(Arc::clone(imported)));
+    }
+
+    /// Returns true if the case was imported from a row like `old`.
+    pub fn is_imported_from(&self, old: &OldCase) -> bool {
+        let is_alike = |own: &Imported| {
+            own.life.state() == old.state
+                && old.deadline.is_none_or(|day| day == own.due.deadlines.ready.date)
+                && (old.state.term_runs() || own.outcome().is_none_or(|outcome| outcome == old.outcome))
+        };
+        self.is_same_application(old) && self.has_applicant_of(old) && self.imported().is_some_and(is_alike)
     }
 }

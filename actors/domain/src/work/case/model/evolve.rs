@@ -55,9 +55,16 @@ impl Case {
             Event::ApplicantsReplaced(replaced) => self.apply_replacement(replaced),
             Event::Restricted(change) => self.apply_restriction(change),
             Event::Imported(imported) => self.apply_import(imported),
-            Event::KeysListed(keys) => self.further_keys.clone_from(keys),
+            Event::KeysListed(keys) => return self.further_keys.clone_from(keys),
             // These leave the time of the last change, from which a draft's retention term runs.
             Event::Work(event) => return self.work.apply(event, meta.time_ms),
+            Event::Identified(parties) => {
+                return parties.iter().for_each(|one| put(&mut self.parties, one.id, Arc::clone(one)));
+            }
+            Event::Copied(recorded) => {
+                self.recorded = Some(Arc::clone(recorded));
+                return;
+            }
             Event::Erased { tombstone, .. } => self.apply_erasure(tombstone),
             Event::Released { parts } => self.apply_release(parts),
         }

@@ -206,6 +206,16 @@ pub enum Step {
     },
     /// The record of an extension of the term.
     Extend(Box<crate::case::extend::Extension>),
+    /// Hands one of several parties its copy.
+    HandOut {
+        party: u32,
+        received_by: String,
+        paper_copy: bool,
+    },
+    /// The record of an annulment.
+    Annul {
+        reason: String,
+    },
 }
 
 /// The kind of a step, without its data.
@@ -231,10 +241,12 @@ pub enum StepKind {
     RefuseAcceptance,
     Revoke,
     Extend,
+    HandOut,
+    Annul,
 }
 
 impl StepKind {
-    /// All step kinds of the transition table, which excludes `Recount`, `Revoke` and `Extend`.
+    /// The step kinds that routes offer. Corrections are not among them, and `HandOut` is a part of `Issue`.
     pub const ALL: [Self; 17] = [
         Self::Accept,
         Self::RequestInteragency,
@@ -265,6 +277,7 @@ impl StepKind {
             | Self::Extend
             | Self::RefuseAcceptance => level::SERVICES,
             Self::Recount => level::CALENDARS,
+            Self::HandOut | Self::Annul => level::PARTIES,
             _ => level::BASE,
         }
     }
@@ -287,11 +300,17 @@ impl StepKind {
             Self::Recount => "recount",
             Self::Revoke => "revoke",
             Self::Extend => "extend",
+            Self::HandOut => "hand-out",
+            Self::Annul => "annul",
             Self::ReturnForCorrection => "return-for-correction",
             Self::CompleteOnTheSpot => "complete-on-the-spot",
             Self::RegisterResult => "register-result",
             Self::RefuseAcceptance => "refuse-acceptance",
         }
+    }
+
+    pub const fn hands_out(self) -> bool {
+        matches!(self, Self::Issue | Self::HandOut)
     }
 }
 
@@ -314,6 +333,8 @@ impl Step {
             Self::Recount { .. } => StepKind::Recount,
             Self::Revoke { .. } => StepKind::Revoke,
             Self::Extend(_) => StepKind::Extend,
+            Self::HandOut { .. } => StepKind::HandOut,
+            Self::Annul { .. } => StepKind::Annul,
             Self::ReturnForCorrection { .. } => StepKind::ReturnForCorrection,
             Self::RegisterResult { .. } => StepKind::RegisterResult,
             Self::CompleteOnTheSpot { .. } => StepKind::CompleteOnTheSpot,

@@ -44,18 +44,28 @@ impl Case {
         if part.starts_with("imported:") {
             return self.imported().map(|imported| imported.row()).into_iter().collect();
         }
+        let opened_ms = self.root.opened.as_ref().map_or(0, |opened| opened.at_ms);
+        if let Some(id) = part.strip_prefix("party:") {
+            return self.party_rows(id.parse().unwrap_or(0), opened_ms);
+        }
+        if part.starts_with("copies:") {
+            return self
+                .recorded
+                .iter()
+                .filter_map(|own| Some(rows::case_by_applicant(&own.payment?, opened_ms)))
+                .collect();
+        }
         if part.starts_with("complex:") {
             return self.complex_rows();
         }
         if part.starts_with("restrictions:") {
             return self.restrictions().row().into_iter().collect();
         }
-        let (true, Some(opened), Some((kind, number))) =
-            (self.listed, &self.root.opened, part.split_once(':'))
+        let (true, Some(_), Some((kind, number))) = (self.listed, &self.root.opened, part.split_once(':'))
         else {
             return Vec::new();
         };
-        let (office, opened_ms) = (&self.root.office, opened.at_ms);
+        let office = &self.root.office;
         match kind {
             "applicant" => {
                 let number: u8 = number.parse().unwrap_or(0);

@@ -44,6 +44,8 @@ pub const fn leads_to(route: Route, from: State, step: StepKind) -> &'static [St
         (_, S::ResultReceived | S::Refused, K::MakeReady) => &[S::ReadyForIssue],
         // The applicant may collect an unclaimed result after all.
         (_, S::ReadyForIssue | S::Unclaimed, K::Issue) => &[S::Issued],
+        (_, S::ReadyForIssue, K::HandOut) => &[S::ReadyForIssue],
+        (_, S::Unclaimed, K::HandOut) => &[S::Unclaimed],
         (_, S::ReadyForIssue, K::MarkUnclaimed) => &[S::Unclaimed],
         (_, S::Issued | S::Withdrawn | S::Unclaimed, K::Archive) => &[S::Archived],
         _ => &[],

@@ -44,11 +44,16 @@ rows! { Command {
     Self::Complex(_) => completes(&[Method::JoinComplexRequest, Method::StopWaiting]).since(level::SERVICES),
     Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
+    Self::Backfill(_) => begins(&[]).since(level::PARTIES),
+    Self::Amend(request) if matches!(request.action, crate::case::amend::Action::Annul) =>
+        completes(&[Method::AnnulCase]).since(level::PARTIES),
     Self::Amend(_) => completes(&[
         Method::RevokeStep, Method::ExtendTerm, Method::CorrectDocument, Method::StrikeDocument, Method::CorrectResult,
     ]).since(level::SERVICES),
     Self::Import(_) => begins(&[Method::ImportCase]).since(level::SERVICES),
     Self::Work(_) => completes(&[Method::AssignCase, Method::AddComment, Method::MarkCommentRead]).since(level::SERVICES),
     Self::ChooseIssuer { .. } => completes(&[Method::ChooseIssuingOffice]).since(level::SERVICES),
+    Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Resume) =>
+        completes(&[Method::HandleAuthoritySet]).since(level::PARTIES),
     Self::Authority(_) => completes(&[Method::HandleAuthoritySet]).since(level::SERVICES),
 } }

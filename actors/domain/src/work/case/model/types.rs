@@ -89,6 +89,13 @@ pub enum Command {
         /// The answers with the corrected details, if any of them repeat those details.
         #[serde(with = "Since::<9>")]
         refilled: Option<Box<crate::case::Refilled>>,
+        /// For each applicant, the id of the party that it corrects, or 0 for a new one. Without ids, the details decide.
+        #[serde(
+            default,
+            with = "crate::since::Since::<10>",
+            skip_serializing_if = "crate::since::Since::<10>::is_absent"
+        )]
+        ids: Vec<u32>,
     },
     /// Recalculates the case's dates under the current production calendars. Issued by nodes.
     Recount,
@@ -146,6 +153,8 @@ pub enum Command {
     Authority(Box<crate::case::authority::AuthorityAction>),
     /// Joins a complex request, or stops waiting in one. The reply is [`Reply::None`].
     Complex(crate::case::complex::Command),
+    /// Adds what the journal says about former parties and copies. Issued by nodes.
+    Backfill(Box<crate::case::copies::Backfill>),
 }
 
 impl Command {
@@ -428,6 +437,9 @@ pub enum Event {
     Imported(Arc<crate::case::import::Imported>),
     Work(crate::case::work::Event),
     Complex(crate::case::complex::Event),
+    /// These members joined, moved or left.
+    Identified(Vec<Arc<crate::privacy::Party>>),
+    Copied(Arc<crate::case::copies::Recorded>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -629,4 +641,7 @@ pub enum Part {
     Work(crate::case::work::Part),
     /// The links to the other cases of a complex request, named `complex:0001`.
     Complex(Arc<crate::case::complex::Links>),
+    /// A member, named e.g. `party:0001` after its id.
+    Party(Arc<crate::privacy::Party>),
+    Copies(Arc<crate::case::copies::Recorded>),
 }

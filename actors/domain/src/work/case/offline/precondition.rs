@@ -10,6 +10,7 @@
 use crate::{
     case::{Case, Command, ExchangeState, Step, scans::Signature, signatures::Subject},
     level,
+    mutants::{self, Fault},
     replay::{Precondition, digest, digest_from},
 };
 
@@ -54,6 +55,7 @@ fn named(command: &mut Command) -> Option<(ItemKind, &mut u32)> {
 impl Case {
     pub(crate) fn precondition_of(&self, command: Option<&Command>) -> Precondition {
         let mut precondition = Precondition { digest: self.content(), ..Precondition::default() };
+        precondition.named = command.and_then(|command| self.basis_of(command)).unwrap_or_default();
         let mut command = command.cloned();
         if let Some((kind, number)) = command.as_mut().and_then(named) {
             let all = self.items(kind);
@@ -165,5 +167,43 @@ impl Case {
         // An office records every payment as unchecked, so the same request may differ in that.
         let fee = root.fee.as_ref().map(|fee| (&fee.exemption, &fee.reference, fee.paid_kopecks));
         digest(&(&content, self.answers().map(|answers| &answers.body), fee))
+    }
+
+    /// Returns a digest of what a command hands out or overwrites.
+    fn basis_of(&self, command: &Command) -> Option<[u8; 8]> {
+        Some(match command {
+            Command::Advance { step } if step.kind().hands_out() => {
+                let steps = self
+                    .history()
+                    .map(|record| &record.step)
+                    .filter(|step| step.result_details().is_some() || step.kind().hands_out());
+                let mut parties = Vec::from_iter(self.parties().iter().map(|party| (party.id, party.name())));
+                parties.sort();
+                digest(&(Vec::from_iter(steps), parties))
+            }
+            Command::RecordFee(_) => {
+                digest(&self.root.fee.as_ref().map(|fee| (&fee.exemption, &fee.reference, fee.paid_kopecks)))
+            }
+            Command::PutAnswers(_) => digest(&self.answers().map(|answers| answers.body.sha256)),
+            Command::CorrectApplicants { .. } => digest(&self.applicants),
+            _ => return None,
+        })
+    }
+
+    /// Returns true if the cluster has changed what an offline command hands out or overwrites. A released office server does not
+    /// say what it saw, so any revoked decision and any checked payment count for it.
+    pub(crate) fn has_other_basis(&self, command: &Command, precondition: &Precondition) -> bool {
+        let Some(own) = self.basis_of(command).filter(|_| !mutants::is_active(Fault::TrustStaleActs)) else {
+            return false;
+        };
+        match command {
+            _ if precondition.named != [0; 8] => precondition.named != own,
+            _ if precondition.digest == self.content() => false,
+            Command::RecordFee(_) => self.root.fee.as_ref().is_some_and(|fee| fee.checked),
+            Command::Advance { .. } => {
+                self.revoked_steps().any(|record| record.step.result_details().is_some())
+            }
+            _ => false,
+        }
     }
 }

@@ -21,7 +21,6 @@ use crate::{
         StepRecord, Stepped, check,
         decide::{done, known},
         officer::is_done,
-        outbound::BODIES_TIMER,
         routes::leads_to,
         scans::Action,
         timers,
@@ -75,6 +74,7 @@ impl Case {
             Some(
                 Command::Erase(_)
                 | Command::Import(_)
+                | Command::Backfill(_)
                 | Command::Complex(_)
                 | Command::Amend(_)
                 | Command::Work(_)
@@ -86,7 +86,7 @@ impl Case {
             _ => known(self).and_then(|()| own_office(&self.root.office, synced.office))?,
         }
         let mut replay = match &done.command {
-            None => self.take_answers(done)?,
+            None => self.take_answers(done, context)?,
             Some(command) => {
                 // An officer may have lost the permission while the office was offline, so their action is
                 // applied with a warning. Any other unauthorised caller is refused.
@@ -101,10 +101,23 @@ impl Case {
                     ..Warning::new(ConflictKind::PersonBarred, true)
                         .with("person", context.origin.principal.id.as_str())
                 });
-                replay.with_warning(self.catalogue_conflict(done, context).or(barred).filter(|_| counts))
+                let stale = self
+                    .has_other_basis(command, &synced.entry.footing)
+                    .then(|| self.moved_warning(true, None));
+                let blocked = self
+                    .expect_unblocked_for(command)
+                    .err()
+                    .map(|refusal| Warning { stands: true, ..Warning::refused(refusal) });
+                replay.with_warning(
+                    blocked
+                        .or(stale)
+                        .or(self.catalogue_conflict(done, context))
+                        .or(barred)
+                        .filter(|_| counts),
+                )
             }
         };
-        replay.decision = self.reconcile(replay.decision, synced, context);
+        replay.decision = self.reconcile(replay.command.as_ref(), replay.decision, synced, context)?;
         Ok(replay)
     }
 
@@ -131,10 +144,12 @@ impl Case {
             // The case already exists. Its id is derived from the opening request, so the cluster has
             // executed that same request.
             Command::Open(_) if self.exists() => nothing(),
-            Command::ChooseNotices(_)
-                if self
-                    .choice()
-                    .is_some_and(|own| own.at_ms > context.now_ms && own.by != context.origin.principal) =>
+            Command::ChooseNotices(to)
+                if self.stored_choices().any(|own| {
+                    (to.party == 0 || [0, to.party].contains(&own.to.party))
+                        && own.at_ms > context.now_ms
+                        && own.by != context.origin.principal
+                }) =>
             {
                 nothing()
             }
@@ -146,6 +161,15 @@ impl Case {
             | Command::Recount
             | Command::NoteCheck(_) => {
                 self.decide_command(command, context).map_or_else(|_| nothing(), Replay::of)
+            }
+            // A checked payment stays, and a head decides about the other record.
+            Command::RecordFee(new)
+                if self.root.fee.as_ref().is_some_and(|own| own.checked)
+                    && self.has_other_basis(command, &synced.entry.footing) =>
+            {
+                let differs =
+                    self.root.fee.as_deref() != Some(&FeeRecord { checked: true, ..FeeRecord::clone(new) });
+                nothing().with_warning(differs.then(|| self.moved_warning(false, None)))
             }
             _ if synced.entry.footing.digest == self.precondition_of(None).digest => {
                 self.adopt(command, done, synced, context)?
@@ -167,6 +191,7 @@ impl Case {
     ) -> Result<Replay<Self>, Refusal> {
         let mut decision = Replay::<Self>::nothing(done.reply.as_ref()).decision;
         decision.events.extend(done.events.iter().filter_map(|event| match event {
+            _ if is_derived(event, context) => None,
             Event::Listed { .. } if self.listed => None,
             Event::Listed { applicants, officer } => Some(Event::Listed {
                 applicants: *applicants,
@@ -187,12 +212,8 @@ impl Case {
         self.expect_valid_events(&decision.events, synced.office, false, context)?;
         decision.sends = synced.entry.sends();
         decision.sends.iter().try_for_each(|send| self.expect_own(send, synced.office, context))?;
-        if steps(done).any(|one| matches!(one.record.to, State::Issued | State::Withdrawn | State::Unclaimed))
-        {
-            // The step ends the case, so set the timer that deletes its bodies in a year. The cluster may
-            // hold inbound messages that the office did not know about.
-            decision.timers.extend(self.ending(context).1);
-        }
+        // The gate derives the register entries from the cluster's own catalogue.
+        decision.sends.retain(|send| send.target.kind != Kind::Entry);
         Ok(Replay { command: Some(command.clone()), ..Replay::of(decision) })
     }
 
@@ -214,6 +235,12 @@ impl Case {
             };
             return nothing().with_warning(Some(self.moved_warning(false, Some(refuse(gone)))));
         };
+        // The office may have given its new parties other ids.
+        if let Command::CorrectApplicants { ids, .. } = &mut command
+            && ids.iter().any(|id| *id > crate::privacy::Party::ORIGINAL_IDS)
+        {
+            ids.clear();
+        }
         // Added pages are appended to whatever the scan has now.
         if let Command::Scan(change) = &mut command
             && matches!(change.act, Action::Add(_))
@@ -296,10 +323,16 @@ impl Case {
         let has_step = |kind| self.steps().any(|own| own.step.kind() == kind);
         // The office's replica was too old to show that the paper had left.
         let lacked_paper = !self.paper_lies_in(synced.office);
+        let mut results =
+            steps(done).map(|one| &one.record.step).filter(|step| step.result_details().is_some());
+        let loses_result = results.any(|result| {
+            (has_step(kind) || has_step(result.kind())) && self.steps().all(|own| own.step != *result)
+        });
         if has_step(kind) {
             let same =
                 if to == State::Issued { self.has_taken(&binding_step.record) } else { !is_done(from) };
-            return Ok(nothing.with_warning(if same && !lacked_paper {
+
+            return Ok(nothing.with_warning(if same && !lacked_paper && !loses_result {
                 self.other_deadline(binding_step)
             } else {
                 Some(self.moved_warning(false, None))
@@ -308,7 +341,7 @@ impl Case {
         let mut decision = nothing.decision;
         // A service that was completed on the spot has several steps. The case gets those that it lacks.
         let (mut number, mut state, mut due, mut forced) =
-            (self.root.steps_last, from, self.root.due.clone(), lacked_paper);
+            (self.root.steps_last, from, self.root.due.clone(), lacked_paper || loses_result);
         for step in steps(done).filter(|step| !has_step(step.record.step.kind())) {
             let edition = step.edition.filter(|_| due.is_none());
             let route =
@@ -332,26 +365,16 @@ impl Case {
         }
         decision.events.extend(self.withdraw_internal(context.now_ms));
         self.expect_valid_events(&decision.events, synced.office, true, context)?;
-        if to == State::Issued {
-            let (sends, timer) = self.ending(context);
-            // Withdraw the open channel requests, unless the case had already ended and withdrew them then.
-            decision.sends = if is_done(from) { Vec::new() } else { sends };
-            decision.timers.extend(timer);
-        } else if is_done(from) {
-            decision.timers.push(TimerChange::Clear { name: BODIES_TIMER.to_owned() });
-        }
-        // The result that the office entered into registers is entered in the cluster too.
-        for send in synced.entry.sends().into_iter().filter(|send| send.target.kind == Kind::Entry) {
-            self.expect_own(&send, synced.office, context)?;
-            decision.sends.push(send);
-        }
-        let decision = self.with_report(self.with_release(decision), context);
+
         Ok(Replay::of(decision).with_warning(forced.then(|| self.moved_warning(true, None))))
     }
 
     /// Replays an answer that the case received from its queue while offline.
-    fn take_answers(&self, done: &CaseAction) -> Result<Replay<Self>, Refusal> {
-        let [event] = &done.events[..] else { return Err(invalid_entry("events")) };
+    fn take_answers(&self, done: &CaseAction, context: &Context<'_>) -> Result<Replay<Self>, Refusal> {
+        let [event] = Vec::from_iter(done.events.iter().filter(|event| !is_derived(event, context)))[..]
+        else {
+            return Err(invalid_entry("events"));
+        };
         let taken = match event {
             Event::NumberGiven(number) => return Ok(self.take_number(*number)),
             Event::TicketAnswered { answer } => {
@@ -443,15 +466,15 @@ impl Case {
     /// Reconciles a replayed decision's markers, timers and messages with state that only the cluster has.
     fn reconcile(
         &self,
+        command: Option<&Command>,
         mut decision: Decision<Self>,
         synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Decision<Self> {
-        // `CaseDone` is still sent: it is safe to repeat, and the office's queue may not have known of the
-        // assignment.
-        decision.sends.retain(|send| send.target.kind != Kind::Queue || send.message == Message::CaseDone);
+    ) -> Result<Decision<Self>, Refusal> {
+        // The gate still sends `CaseDone`: it is safe to repeat, and the office's queue may not have known of the assignment.
+        decision.sends.retain(|send| send.target.kind != Kind::Queue);
         if decision.events.is_empty() {
-            return decision;
+            return Ok(decision);
         }
         // The office may have run out of case numbers, and feeds wait for an accepted case's number.
         if decision.events.iter().any(|event| matches!(event, Event::Stepped(_))) {
@@ -491,14 +514,11 @@ impl Case {
             Marker::ALL.iter().any(|mark| mark.timer() == name)
         };
         decision.timers.retain(|timer| !of_mark(timer));
-        decision.timers.extend(match case.term_context(context.catalogue, context.directory) {
-            Ok(place) => {
-                timers::changes(&timers::wanted(&self.root, &place), &timers::wanted(&case.root, &place))
-            }
-            // The service no longer exists, so use the timers that the office calculated.
-            Err(_) => synced.entry.timers().into_iter().filter(of_mark).collect(),
-        });
-        let mut decision = self.with_followers(self.with_notices(decision, context), context);
+        // If the service no longer exists, the timers are those that the office calculated.
+        if case.term_context(context.catalogue, context.directory).is_err() {
+            decision.timers.extend(synced.entry.timers().into_iter().filter(of_mark));
+        }
+        let mut decision = self.settle(command, decision, context)?;
         let delay_ms = (age_ms / DELAY_DIVISOR).clamp(DELAY_MIN_MS, DELAY_MAX_MS);
         for timer in &mut decision.timers {
             if let TimerChange::Set { due_ms, .. } = timer
@@ -507,10 +527,18 @@ impl Case {
                 *due_ms = synced.now_ms + delay_ms;
             }
         }
-        decision
+        Ok(decision)
     }
 }
 
 fn done_with(event: Option<Event>) -> Decision<Case> {
     done(event.into_iter().collect(), Reply::None)
+}
+
+/// Returns true if the office's gate added the event. The cluster's gate adds its own.
+fn is_derived(event: &Event, context: &Context<'_>) -> bool {
+    let is_successor =
+        |code: &str| context.directory.offices().any(|office| office.details.successor == code);
+    matches!(event, Event::Identified(_) | Event::Copied(_))
+        || event.located().is_some_and(|to| is_successor(&to.office))
 }

@@ -72,7 +72,9 @@ impl Case {
                 self.is_next(record, 1)
                     && !matches!(
                         record.step.kind(),
-                        crate::case::StepKind::Revoke | crate::case::StepKind::Extend
+                        crate::case::StepKind::Revoke
+                            | crate::case::StepKind::Extend
+                            | crate::case::StepKind::Annul
                     )
                     && (stepped.edition.is_none() || root.due.is_none())
                     && (record.from, record.to) == (self.state(), stepped.life.state())
@@ -136,6 +138,8 @@ impl Case {
             | Event::BodiesForgotten { .. }
             | Event::NumberGiven(_)
             | Event::TimersSet
+            | Event::Identified(_)
+            | Event::Copied(_)
             | Event::Amended(_)
             | Event::NoticesChosen(_)
             | Event::Work(_)
@@ -203,6 +207,9 @@ impl Case {
             (Message::Register(RegisterMessage::Enter(entry)), Kind::Entry) => {
                 (entry.office.as_str(), entry.case.as_str()) == (office, &*self.id)
                     && target.id.ends_with(&entry_id("", &self.id))
+            }
+            (Message::Register(RegisterMessage::Correct(_)), Kind::Entry) => {
+                target.id.ends_with(&entry_id("", &self.id))
             }
             (Message::TransferReport(_), Kind::Transfer) => {
                 self.placement().is_some_and(|placement| placement.transfer == target.id)

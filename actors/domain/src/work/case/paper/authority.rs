@@ -8,7 +8,7 @@ use crate::{
         handover::{HandoverEvent, event},
         set::{Medium, Set},
     },
-    catalogue::{Catalogue, Route, Service},
+    catalogue::{Catalogue, Service},
     directory::{Person, Role},
     entity::{Context, Decision, Refusal},
     refusal::{SET_UNKNOWN, refuse},
@@ -29,6 +29,8 @@ pub enum AuthorityAction {
         reason: String,
         reference: String,
     },
+    /// Ends a suspension.
+    Resume,
 }
 
 /// An authority's confirmation that a set has arrived.
@@ -42,11 +44,7 @@ pub struct SetReceipt {
 impl Case {
     /// Returns true if the set is with the person's authority and department. It needs only the case's root.
     pub fn is_with(&self, person: &Person, catalogue: &Catalogue) -> bool {
-        let state = match &self.root.life {
-            Lifecycle::Suspended(suspension) => suspension.from,
-            life => life.state(),
-        };
-        state == State::AtAuthority && self.service(catalogue).is_some_and(|service| person.receives(service))
+        self.is_at_authority() && self.service(catalogue).is_some_and(|service| person.receives(service))
     }
 
     /// Returns the set as the authority has it: the files that a channel delivered, or else the paper with its scans.
@@ -56,7 +54,7 @@ impl Case {
 
     /// Returns the latest step that sent the set to the authority.
     pub fn sending_step(&self) -> Option<&StepRecord> {
-        self.steps().filter(|record| record.step.kind() == StepKind::SendToAuthority).last()
+        self.history().rfind(|record| record.step.kind() == StepKind::SendToAuthority)
     }
 
     /// Returns the authority's confirmation of the latest sending.
@@ -89,13 +87,20 @@ impl Case {
         }
         let step = match action.clone() {
             AuthorityAction::Receive => return Ok(decision),
+            AuthorityAction::Resume => Step::Resume { note: String::new() },
             AuthorityAction::Return { reason } => Step::ReturnForCorrection { reason },
             AuthorityAction::Result { reference } => Step::ReceiveResult { reference, note: String::new() },
             AuthorityAction::Refusal { reason, reference } => Step::ReceiveRefusal { reason, reference },
         };
         self.then_step(&mut decision, &step, context)?;
-        // A register awaits the paper until the office checks it off, unless the authority issues the result itself.
-        let stays = self.route() == Route::IssuedByAuthority && step.kind() != StepKind::ReturnForCorrection;
-        Ok(if stays { self.with_report(decision, context) } else { decision })
+        Ok(decision)
+    }
+
+    /// Returns true if the authority has the set, even if the case is suspended.
+    pub fn is_at_authority(&self) -> bool {
+        match &self.root.life {
+            Lifecycle::Suspended(suspension) => suspension.from == State::AtAuthority,
+            life => life.state() == State::AtAuthority,
+        }
     }
 }

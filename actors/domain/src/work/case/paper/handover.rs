@@ -9,22 +9,24 @@
 
 use crate::{
     case::{
-        Case, Event, GroupState, Lifecycle, Outcome, Reply, RequestBody, State, Step, StepKind,
+        Case, Command, Event, GroupState, Lifecycle, Outcome, Reply, RequestBody, State, Step, StepKind,
         amend::explained,
+        copies::RECORDED_MAX,
         decide::{done, known},
         inbox::Review,
         location::{Located, Location},
         routes::leads_to,
         set::{Gap, Medium, SetDocument},
     },
-    catalogue::{Catalogue, GroupSpec},
+    catalogue::{Catalogue, GroupSpec, Route},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, Refusal, Send, unexpected},
     file::FileId,
     level,
     message::Message,
     refusal::{
-        ASK_OPEN, ASK_UNKNOWN, AUTHORITY_OTHER, CASE_NOT_ON_TRANSFER, CASE_NOT_READY, CASE_ON_TRANSFER,
-        FIELD_INVALID, OFFICE_FOREIGN, PAPER_ELSEWHERE, SET_CHANGED, SET_INCOMPLETE, SET_TAKEN, refuse,
+        ASK_OPEN, ASK_UNKNOWN, AUTHORITY_OTHER, CASE_LIMIT, CASE_NOT_ON_TRANSFER, CASE_NOT_READY,
+        CASE_ON_TRANSFER, FIELD_INVALID, OFFICE_FOREIGN, PAPER_ELSEWHERE, SET_CHANGED, SET_INCOMPLETE,
+        SET_TAKEN, refuse,
     },
     transfer::{self, AuthorityResponse, LineStatus, OrderKind, Purpose, Report},
     validators::expect_line,
@@ -178,7 +180,8 @@ impl Case {
         let returns = self.steps().filter(|record| record.step.kind() == StepKind::ReturnForCorrection);
         let Some(returned) = returns.last() else { return 0 };
         // A request keeps its number when its step is revoked.
-        let earlier = self.all_steps().take_while(|record| record.number < returned.number);
+        let earlier =
+            self.prior.iter().chain(self.all_steps()).take_while(|record| record.number < returned.number);
         earlier.filter(|record| record.step.kind() == StepKind::RequestInteragency).count()
     }
 
@@ -208,7 +211,7 @@ impl Case {
             return Ok(());
         }
         let refusal = match (purpose, self.state()) {
-            (Purpose::Sets, State::AtAuthority) => explained(
+            (Purpose::Sets | Purpose::Office, _) if self.is_at_authority() => explained(
                 CASE_NOT_READY,
                 "Дело уже передано в ведомство",
                 "The case is already with the authority",
@@ -225,7 +228,9 @@ impl Case {
         match (purpose, self.state()) {
             (Purpose::Sets, state) => !leads_to(self.route(), state, StepKind::SendToAuthority).is_empty(),
             (Purpose::Office, state) => {
-                self.root.due.is_some() && !matches!(state, State::Issued | State::Archived)
+                self.root.due.is_some()
+                    && !matches!(state, State::Issued | State::Archived)
+                    && (!self.is_at_authority() || self.is_set_taken())
             }
             (Purpose::Unclaimed, State::Unclaimed) => true,
             (Purpose::Unclaimed, State::ReadyForIssue) => self.root.marks.storage_over_ms.is_some(),
@@ -268,35 +273,45 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<(), Refusal> {
         let case = self.after(decision, context);
-        let next = case.with_upgrade(case.with_release(case.decide_step(step, context)?), context);
+        let next = case.with_upgrade(case.decide_step(step, context)?, context);
         decision.events.extend(next.events);
         decision.sends.extend(next.sends);
-        decision.timers.extend(next.timers);
+
         Ok(())
     }
 
-    /// Notifies the transfer register that holds the case if a decision changes the case's state without that
-    /// register's order. A listed case that no longer suits the register is taken off it. For a case at the
-    /// authority, the arrival of its result or refusal, or its return for correction, is reported. If the
-    /// authority's own staff entered the decision, the paper counts as back once an officer makes it ready.
-    pub(crate) fn with_report(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
-        let Some(placement) = self.placement().filter(|placement| placement.stands.holds()) else {
-            return decision;
+    /// Moves the case's line on its transfer register if the case reaches the state `after` without that register's order.
+    ///
+    /// A listed case that no longer suits the register is taken off it. The authority's answer brings the paper back, and its
+    /// revocation takes it out again. If the authority's own staff enter the answer, the paper counts as back once an officer makes it
+    /// ready, unless the authority issues the result itself.
+    pub(crate) fn line_change(&self, after: &Self, command: Option<&Command>) -> Decision<Self> {
+        let nothing = done(Vec::new(), Reply::None);
+        let Some(placement) = self.placement().filter(|own| after.placement() == Some(own)) else {
+            return nothing;
         };
-        let after = self.after(&decision, context);
+        let paper_follows = matches!(command, Some(Command::Authority(_)))
+            && (self.route() != Route::IssuedByAuthority || after.awaits_transfer());
         let stands = match (placement.stands, after.state()) {
-            (LineStatus::Listed, _) if !after.suits(placement.purpose) => LineStatus::Off,
-            _ if placement.purpose == Purpose::Office => return decision,
+            (LineStatus::Listed, _) if !after.suits(placement.purpose) || after.is_blocked() => {
+                LineStatus::Off
+            }
+            (_, state) if placement.purpose == Purpose::Office || state == self.state() => return nothing,
             (LineStatus::Out, State::ReadyForIssue) => after.outcome_back(),
-            (LineStatus::Out, _) if self.awaits_paper() => return decision,
-            (LineStatus::Out, State::ResultReceived) => LineStatus::ResultBack,
-            (LineStatus::Out, State::Refused) => LineStatus::RefusalBack,
+            (LineStatus::Out, _) if paper_follows || !self.is_at_authority() => return nothing,
+            (LineStatus::Out, State::ResultReceived | State::Refused) => after.outcome_back(),
             (LineStatus::Out, State::Accepted) => LineStatus::PapersBack,
-            _ => return decision,
+            (stands, _) if !stands.holds() && after.is_at_authority() && after.sent_on().is_some() => {
+                LineStatus::Out
+            }
+            _ => return nothing,
         };
-        decision.events.push(event(HandoverEvent::Placed(Placement { stands, ..placement.clone() })));
-        decision.sends.push(report(&placement.transfer, Report { answers: false, stands, declined: None }));
-        decision
+        let sends = vec![report(&placement.transfer, Report { answers: false, stands, declined: None })];
+        Decision {
+            sends,
+            events: vec![event(HandoverEvent::Placed(Placement { stands, ..placement.clone() }))],
+            ..nothing
+        }
     }
 
     /// Decides an order from a transfer register. A declined order is still answered with a report, which
@@ -340,7 +355,11 @@ impl Case {
                 arrived.inspect(|()| previous = LineStatus::Delivered).map(|()| None)
             }
             (OrderKind::Unlist, _) => Ok(None),
-            (OrderKind::HandOver, Some((own, LineStatus::Listed))) => {
+            // A block took the case off the register just as the courier took its paper.
+            (OrderKind::HandOver, Some((own, stands)))
+                if stands == LineStatus::Listed
+                    || stands == LineStatus::Off && self.is_blocked() && self.suits(own.purpose) =>
+            {
                 let reason = self.incomplete_reason(context.catalogue).to_owned();
                 let handed = self.hand_over(own, &mut decision, context);
                 handed.map(|stands| Some(Placement { stands, reason, ..own.clone() }))
@@ -387,6 +406,9 @@ impl Case {
             _ => return Err(refuse(OFFICE_FOREIGN)),
         }
         self.restrictions().expect_unblocked()?;
+        if self.recorded_copies().count() >= RECORDED_MAX {
+            return Err(refuse(CASE_LIMIT).with("transfers", format!("at most {RECORDED_MAX}")));
+        }
         if purpose == Purpose::Office {
             decision.events.push(self.address_to(authority, context)?);
             return Ok(String::new());
@@ -411,7 +433,6 @@ impl Case {
         decision: &mut Decision<Self>,
         context: &Context<'_>,
     ) -> Result<LineStatus, Refusal> {
-        self.restrictions().expect_unblocked()?;
         if placement.purpose == Purpose::Office {
             return Ok(LineStatus::Out);
         }
@@ -451,6 +472,7 @@ impl Case {
         let is_collected_here = self.holding_office() == self.issuing_office();
         // An authority that issues the result itself leaves nothing to prepare.
         if back.ready
+            && !self.is_blocked()
             && is_collected_here
             && !leads_to(self.route(), State::ResultReceived, StepKind::MakeReady).is_empty()
         {
@@ -470,7 +492,7 @@ impl Case {
         if is_set && level::allows(context.level, level::DOCUMENTS) {
             return Err(refuse(FIELD_INVALID).with("code", "no ask of a set: SendDocumentSet sends those"));
         }
-        Ok(self.with_report(self.decide_request_group(code, bodies, context)?, context))
+        self.decide_request_group(code, bodies, context)
     }
 
     pub(crate) fn send_set(
@@ -502,22 +524,11 @@ impl Case {
         Ok(decision)
     }
 
-    /// Moves the case to the authority once the authority's system has accepted the set. If a suspension or
-    /// another request prevents that step, an officer takes it later.
-    pub(crate) fn with_set_taken(
-        &self,
-        mut decision: Decision<Self>,
-        context: &Context<'_>,
-    ) -> Decision<Self> {
-        let Some((sending, GroupState::Open)) = self.sending() else { return decision };
-        if matches!(self.after(&decision, context).sending(), Some((_, GroupState::Satisfied { .. }))) {
-            let by = self.exchanges().find(|exchange| exchange.asking == sending.asking);
-            let register_number = by.map(|exchange| exchange.channel.clone()).unwrap_or_default();
-            let mut moved = decision.clone();
-            if self.then_step(&mut moved, &Step::SendToAuthority { register_number }, context).is_ok() {
-                decision = moved;
-            }
-        }
-        decision
+    /// Returns the step that moves the case to the authority, if the authority's system has accepted the set.
+    pub(crate) fn delivery_step(&self) -> Option<Step> {
+        let (sending, _) =
+            self.sending().filter(|_| self.is_set_taken() && self.state() == State::Accepted)?;
+        let by = self.exchanges().find(|exchange| exchange.asking == sending.asking)?;
+        Some(Step::SendToAuthority { register_number: by.channel.clone() })
     }
 }

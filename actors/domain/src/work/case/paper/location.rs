@@ -20,6 +20,7 @@ use crate::{
         routes::leads_to,
     },
     catalogue::Route,
+    directory::Directory,
     entity::{Context, Decision, PartName, Refusal, Row},
     refusal::{CASE_CLOSED, CASE_LIMIT, PAPER_ELSEWHERE, PAPER_NOT_ARRIVED, PAPER_TRAVELLING, refuse},
     rows,
@@ -56,6 +57,8 @@ pub enum LocationChange {
     Addressed,
     /// The office received the paper.
     Arrived,
+    /// The holder has closed, and its successor has taken over.
+    Inherited,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,6 +80,9 @@ impl Location {
         match event.change {
             LocationChange::Addressed => self.destination = office,
             LocationChange::Chosen => (self.issuer, self.changed_ms) = (office, event.at_ms),
+            LocationChange::Inherited => {
+                (self.holder, self.changed_ms, self.arrivals) = (office, event.at_ms, self.arrivals + 1)
+            }
             LocationChange::Arrived => {
                 (self.holder, self.changed_ms) = (office, event.at_ms);
                 (self.arrivals, self.arrived_after) = (self.arrivals + 1, last_step);
@@ -89,7 +95,7 @@ impl Event {
     /// Returns the office that has become the holder, if the event is an arrival.
     pub fn arrival(&self) -> Option<&str> {
         self.located()
-            .filter(|located| located.change == LocationChange::Arrived)
+            .filter(|located| matches!(located.change, LocationChange::Arrived | LocationChange::Inherited))
             .map(|located| &*located.office)
     }
 
@@ -107,7 +113,9 @@ pub(crate) fn touched() -> Vec<PartName> {
 }
 
 fn located(change: LocationChange, office: &str, context: &Context<'_>) -> Result<Event, Refusal> {
-    let office_name = known_office(office, context)?.name.clone();
+    // Paper that was on its way still reaches a closed office.
+    let arrived = context.directory.office(office).filter(|_| change == LocationChange::Arrived);
+    let office_name = arrived.map_or_else(|| known_office(office, context), Ok)?.name.clone();
     let located = Located { change, office: office.to_owned(), office_name, at_ms: context.now_ms };
     Ok(handover::event(HandoverEvent::Located(located)))
 }
@@ -229,7 +237,11 @@ impl Case {
             // A set that a channel has delivered needs no paper.
             (StepKind::SendToAuthority, _) if self.is_set_taken() => Ok(()),
             (
-                StepKind::SendToAuthority | StepKind::MakeReady | StepKind::Issue | StepKind::MarkUnclaimed,
+                StepKind::SendToAuthority
+                | StepKind::MakeReady
+                | StepKind::Issue
+                | StepKind::MarkUnclaimed
+                | StepKind::HandOut,
                 _,
             ) => self.expect_paper(context),
             _ => Ok(()),
@@ -292,6 +304,28 @@ impl Case {
         let held = self.other_holder().map(|holder| rows::case_held(holder, state, opened.at_ms));
         held.into_iter()
             .chain(must_travel.then(|| rows::case_to_forward(self.holding_office(), opened.at_ms)))
+            .collect()
+    }
+
+    /// Returns the moves by which an open case leaves the offices that have closed.
+    pub(crate) fn moves_due<'a>(
+        &'a self,
+        directory: &'a Directory,
+    ) -> impl Iterator<Item = (LocationChange, &'a str)> {
+        let holder = directory.successor(self.holding_office()).filter(|_| self.in_transit_to().is_none());
+        let moves = [
+            (LocationChange::Chosen, directory.successor(self.issuing_office())),
+            (LocationChange::Inherited, holder),
+        ];
+        moves
+            .into_iter()
+            .filter_map(|(change, to)| Some((change, to?)))
+            .filter(|_| self.root.due.is_some() && !is_done(self.state()))
+    }
+
+    pub(crate) fn relocation(&self, context: &Context<'_>) -> Vec<Event> {
+        self.moves_due(context.directory)
+            .filter_map(|(change, to)| located(change, to, context).ok())
             .collect()
     }
 }

@@ -10,7 +10,8 @@ use crate::{
     entity::{Context, Decision, Refusal},
     level,
     people::Applicant,
-    refusal::{CASE_CLOSED, FIELD_INVALID, SERVICE_UNKNOWN, refuse},
+    privacy::Party,
+    refusal::{CASE_CLOSED, FIELD_INVALID, FIELDS_KEPT, SERVICE_UNKNOWN, refuse},
     validators::expect_len,
 };
 use okno_application::typed::corrected_reference;
@@ -30,6 +31,7 @@ impl Case {
     pub(crate) fn correct(
         &self,
         applicants: &[Arc<Applicant>],
+        ids: &[u32],
         reason: &str,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
@@ -37,6 +39,13 @@ impl Case {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
         expect_len("reason", reason, check::LINE_MAX)?;
+        if !ids.is_empty()
+            && (ids.len() != applicants.len()
+                || (0..ids.len()).any(|at| ids[at] != 0 && ids[..at].contains(&ids[at])))
+        {
+            return Err(refuse(FIELD_INVALID).with("party_ids", "one for each applicant, and none twice"));
+        }
+        ids.iter().filter(|id| **id != 0).try_for_each(|id| self.party(*id).map(drop))?;
         let service = self.service(context.catalogue);
         let alike = self.applicants.iter().zip(applicants).all(|(before, after)| before.is_like(after));
         if applicants.len() != self.applicants.len() || !alike {
@@ -48,7 +57,8 @@ impl Case {
                 format!("{}, of the same kinds in the same order", self.applicants.len()),
             ));
         }
-        let applicants = &self.with_own_roles(applicants);
+        let earlier = self.earlier_of(applicants, ids);
+        let applicants = &with_own_roles(applicants, &earlier);
         let pairs = || self.applicants.iter().zip(applicants);
         let today = check::today(&self.root.office, context);
         let mut warnings = check::corrected(&self.applicants, applicants, today, context.level)?;
@@ -79,8 +89,11 @@ impl Case {
             .collect();
         let mut decision = done(Vec::new(), Reply::Corrected { warnings: warnings.clone() });
         if !changed.is_empty() {
-            let documents =
-                if level::allows(context.level, level::INTAKE) { self.recited(&changed) } else { Vec::new() };
+            let documents = if level::allows(context.level, level::INTAKE) {
+                self.recited(applicants, &earlier)
+            } else {
+                Vec::new()
+            };
             let corrected =
                 Corrected { applicants: changed, reason: reason.trim().to_owned(), warnings, documents };
             decision.events.push(Event::ApplicantsCorrected(Box::new(corrected)));
@@ -90,9 +103,9 @@ impl Case {
     }
 
     /// Returns the rows of the list of documents that cite a corrected document, with their new references.
-    fn recited(&self, changed: &[Correction]) -> Vec<Arc<Document>> {
-        let pairs =
-            changed.iter().flat_map(|one| one.before.citations().into_iter().zip(one.after.citations()));
+    fn recited(&self, applicants: &[Arc<Applicant>], earlier: &[&Applicant]) -> Vec<Arc<Document>> {
+        let pairs = earlier.iter().zip(applicants).filter(|(before, after)| before.is_like(after));
+        let pairs = pairs.flat_map(|(before, after)| before.citations().into_iter().zip(after.citations()));
         let pairs: Vec<_> =
             pairs.filter(|(before, after)| before != after && !after.number.is_empty()).collect();
         let recite = |document: &Document| {
@@ -106,13 +119,49 @@ impl Case {
         self.documents.iter().filter_map(|(_, document)| recite(document)).take(RECITED_MAX).collect()
     }
 
-    /// Keeps the parties' roles if a correction gives none, because released clients do not know them.
-    fn with_own_roles(&self, applicants: &[Arc<Applicant>]) -> Vec<Arc<Applicant>> {
-        if applicants.iter().any(|applicant| !applicant.role().is_empty()) {
-            return applicants.to_vec();
+    /// Returns for each applicant of a correction the position of the same party in the case, from 0.
+    fn positions_of(&self, applicants: &[Arc<Applicant>], ids: &[u32]) -> Vec<Option<usize>> {
+        let (known, after) =
+            (self.parties(), Party::follow(&self.members(), applicants.iter().map(Arc::as_ref), ids));
+        after
+            .iter()
+            .filter(|one| one.is_applicant())
+            .map(|one| known.iter().position(|old| old.id == one.id))
+            .collect()
+    }
+
+    /// Returns for each applicant the stored one that it corrects or replaces. There must be as many of both.
+    fn earlier_of(&self, applicants: &[Arc<Applicant>], ids: &[u32]) -> Vec<&Applicant> {
+        let positions = self.positions_of(applicants, ids);
+        let mut vacated = (0..positions.len()).filter(|at| !positions.contains(&Some(*at)));
+        positions.iter().filter_map(|at| self.applicants().nth(at.or_else(|| vacated.next())?)).collect()
+    }
+
+    /// Completes a correction that has no field of feature level 9, because its client may not know them. Returns a warning
+    /// for each applicant who keeps something. A new party inherits nothing.
+    pub fn complete_correction(&self, applicants: &mut [Arc<Applicant>], ids: &[u32]) -> Vec<String> {
+        if applicants.len() > crate::case::APPLICANTS_MAX
+            || applicants.iter().any(|applicant| applicant.has_later_fields())
+        {
+            return Vec::new();
         }
-        let pairs = self.applicants.iter().zip(applicants);
-        pairs.map(|(before, after)| Arc::new(Applicant::clone(after).with_role(before.role()))).collect()
+        let mut warnings = Vec::new();
+        for (n, at) in self.positions_of(applicants, ids).into_iter().enumerate() {
+            let Some(at) = at else { continue };
+            let given = applicants[n].fields();
+            Arc::make_mut(&mut applicants[n]).restore_later_fields(&self.applicants[at]);
+            let kept: Vec<_> = applicants[n]
+                .fields()
+                .into_iter()
+                .filter(|field| !given.contains(field))
+                .map(|(path, _)| path)
+                .collect();
+            warnings.extend(
+                (!kept.is_empty())
+                    .then(|| format!("{} applicants[{n}]: {}", FIELDS_KEPT.code, kept.join(", "))),
+            );
+        }
+        warnings
     }
 
     /// Decides a draft's new list of applicants, which is validated as at the opening.
@@ -160,4 +209,16 @@ impl Case {
         // correction's.
         self.root.warnings.clone_from(&corrected.warnings);
     }
+}
+
+/// Keeps the parties' roles if a correction gives none, because released clients do not know them.
+fn with_own_roles(applicants: &[Arc<Applicant>], earlier: &[&Applicant]) -> Vec<Arc<Applicant>> {
+    if applicants.iter().any(|applicant| !applicant.role().is_empty()) {
+        return applicants.to_vec();
+    }
+    earlier
+        .iter()
+        .zip(applicants)
+        .map(|(before, after)| Arc::new(Applicant::clone(after).with_role(before.role())))
+        .collect()
 }

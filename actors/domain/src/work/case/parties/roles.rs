@@ -96,11 +96,6 @@ pub(crate) fn key_parts() -> Vec<PartName> {
 }
 
 impl Case {
-    /// Returns the name by which a caller who gave this number is checked.
-    pub fn caller_name(&self, _number: &str) -> String {
-        self.applicants().next().map(Applicant::display_name).unwrap_or_default()
-    }
-
     /// Returns the event that indexes the further keys of these applicants, if they differ from the case's.
     pub(crate) fn list_keys(&self, applicants: &[Arc<Applicant>], context: &Context<'_>) -> Option<Event> {
         let keys = level::allows(context.level, level::SERVICES).then(|| further_keys(applicants))?;

@@ -5,7 +5,7 @@
 
 use crate::{
     case::{
-        Case, Event, Marker, Reply, Root, Step,
+        Case, Event, Marker, Reply, Root,
         decide::{done, known},
         exchanges::Traffic,
         notices, outbound, part_name, roles,
@@ -14,13 +14,11 @@ use crate::{
     entity::{BodyWrite, Context, Decision, Entity, EntityRef, Kind, PartName, Refusal, Send, TimerChange},
     erasure::{self, Category, Notice, Order, Summary, Tombstone},
     exchange::BodyRef,
-    feed_source,
     file::FileId,
     message::{Message, MessageRole},
     mutants::{self, Fault},
     refusal::{CASE_UNKNOWN, refuse},
     replay::{OfflineAction, Replay, SyncedEntry, invalid_entry},
-    transfer,
 };
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -58,7 +56,9 @@ impl Case {
             // A repeated erasure must destroy no more than the first one did.
             let ground = order.earlier.as_ref().map_or(order.ground, |earlier| earlier.ground);
             let notice = Notice { case: self.id.to_string(), ground, ticket };
-            decision.sends.extend(self.sharers().iter().map(|(kind, id)| notice.to(*kind, id)));
+            // An entry is a record with its own term, hold and tombstone.
+            let holders = self.copies().holders.into_iter().filter(|holder| holder.kind != Kind::Entry);
+            decision.sends.extend(holders.map(|holder| notice.to(holder.kind, &holder.id)));
         }
         self.release_batch(&mut decision, context);
         Ok(decision)
@@ -90,32 +90,6 @@ impl Case {
         }
     }
 
-    /// Returns the other entities that may hold something of the case.
-    fn sharers(&self) -> BTreeSet<(Kind, String)> {
-        let office = &self.root.office;
-        let mut found = BTreeSet::from([(Kind::Queue, office.clone()), (Kind::Outpost, office.clone())]);
-        if self.root.due.is_some() {
-            found.insert((Kind::Mark, self.id.to_string()));
-            found.insert((Kind::Feed, feed_source::Source::Statuses.entity().id));
-        }
-        let channels = self.exchanges().map(|exchange| &exchange.channel);
-        let channels = channels.chain(self.inbound_messages().map(|letter| &letter.channel));
-        let channels = channels.chain(self.notices().map(|notice| &notice.channel));
-        found.extend(channels.filter(|code| !code.is_empty()).map(|code| (Kind::Channel, code.clone())));
-        found.extend(self.placement().map(|placement| (Kind::Transfer, placement.transfer.clone())));
-        let registers = self.location().into_iter().flat_map(|location| &location.registers);
-        found.extend(registers.map(|id| (Kind::Transfer, id.clone())));
-        // The applicant may have booked a visit there.
-        found.insert((Kind::Queue, self.issuing_office().to_owned()));
-        // The case knows its earlier registers only by their printed numbers, `n` or `n/generation`.
-        let earlier = self.steps().filter_map(|record| match &record.step {
-            Step::SendToAuthority { register_number } => register_number.split('/').next()?.parse().ok(),
-            _ => None,
-        });
-        found.extend(earlier.map(|n| (Kind::Transfer, transfer::transfer_id(office, n))));
-        found
-    }
-
     /// Returns the names of the parts that hold no file or body.
     fn plain_parts(&self) -> Vec<PartName> {
         let mut parts: Vec<_> = (1..).zip(&self.applicants).map(|(n, _)| part_name("applicant", n)).collect();
@@ -124,7 +98,9 @@ impl Case {
         parts.extend(self.all_steps().map(|step| part_name("step", step.number)));
         parts.extend(self.request_groups().map(|group| part_name("asking", group.number)));
         parts.extend(self.work.part_names());
-        let single = ["officer", "handover", "choice", "complex", "restrictions", "imported"]
+        parts.extend(self.parties.iter().map(|(id, _)| part_name("party", *id)));
+        parts.extend(self.stored_choices().map(|choice| part_name("choice", choice.slot())));
+        let single = ["officer", "handover", "copies", "complex", "restrictions", "imported"]
             .map(|kind| part_name(kind, 1));
         parts.extend(single.into_iter().chain(roles::key_parts()).filter(|name| self.part(name).is_some()));
         parts
@@ -236,7 +212,8 @@ impl Case {
             return Self::empty(&self.id).replay_entry(synced, context);
         }
         let OfflineAction::Case(action) = &synced.entry.deed else { return Err(invalid_entry("deed")) };
-        let mut replay = Replay::nothing(action.reply.as_ref());
+        let mut replay = Replay::<Self>::nothing(action.reply.as_ref());
+        replay.decision.reply.redact();
         replay.decision.sends.push(self.late_notice(tombstone).to(Kind::Outpost, synced.office));
         Ok(replay)
     }
@@ -301,4 +278,20 @@ fn forget<'a>(bodies: impl IntoIterator<Item = &'a BodyRef>) -> impl Iterator<It
 /// Returns the parts that [`Event::Erased`] touches.
 pub(crate) fn touched(parts: &[PartName]) -> Vec<PartName> {
     parts.iter().cloned().chain([erasure::PART.to_owned()]).collect()
+}
+
+impl Reply {
+    /// Removes the free text from a reply that is remembered for retries.
+    pub(crate) fn redact(&mut self) {
+        match self {
+            Self::Printed(print) => {
+                let print = Arc::make_mut(print);
+                (print.sheet.applicants, print.signed) = Default::default();
+                print.sheet.file.name.clear();
+            }
+            Self::FeeRecorded(fee) => (fee.exemption, fee.reference) = Default::default(),
+            Self::DocumentDoubted { warnings, .. } => warnings.clear(),
+            _ => {}
+        }
+    }
 }

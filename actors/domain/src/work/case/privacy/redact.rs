@@ -94,6 +94,10 @@ fn step(step: &Step) -> Step {
         Step::ReceiveRefusal { .. } => Step::ReceiveRefusal { reason: none(), reference: none() },
         Step::MakeReady { .. } => Step::MakeReady { note: none() },
         Step::Issue { paper_copy, .. } => Step::Issue { received_by: none(), paper_copy: *paper_copy },
+        Step::HandOut { party, paper_copy, .. } => {
+            Step::HandOut { party: *party, received_by: none(), paper_copy: *paper_copy }
+        }
+        Step::Annul { .. } => Step::Annul { reason: none() },
         Step::Withdraw { .. } => Step::Withdraw { reason: none() },
         Step::RefuseApplication { .. } => Step::RefuseApplication { reason: none() },
         Step::ReturnForCorrection { .. } => Step::ReturnForCorrection { reason: none() },

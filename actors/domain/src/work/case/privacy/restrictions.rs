@@ -4,7 +4,7 @@
 //! still stores the answers that arrive (R-I2), and its deadlines run on.
 
 use crate::{
-    case::{Case, Command, Event, Reply, State, Step, decide::known, notices},
+    case::{Case, Command, Event, Reply, State, Step, decide::known},
     entity::{Context, Decision, EntityRef, Refusal, decision_of},
     privacy::{Age, HoldChange, PrivacyMessage, RecordClass, Restriction, Restrictions},
 };
@@ -37,17 +37,17 @@ impl Case {
             | Command::GiveUpAsk { .. }
             // A new comment is refused where it is decided.
             | Command::Work(_)
+            | Command::Backfill(_)
             | Command::BringUpToDate
             | Command::Recount
             | Command::NoteCheck(_) => Ok(()),
+            Command::Amend(request) if request.action == crate::case::amend::Action::Annul => Ok(()),
             _ => self.restrictions().expect_unblocked(),
         }
     }
 
-    /// Returns true if no notice may go to the addresses that the applicant chose at `chosen_ms`.
-    pub(crate) fn is_silenced(&self, chosen_ms: i64) -> bool {
-        let restrictions = self.restrictions();
-        restrictions.is_blocked() || restrictions.consent_withdrawn_ms.is_some_and(|at_ms| chosen_ms <= at_ms)
+    pub fn is_blocked(&self) -> bool {
+        self.restrictions().is_blocked()
     }
 
     pub(crate) fn change_hold(
@@ -66,15 +66,7 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
-        let mut decision: Decision<Self> =
-            self.restrictions().receive((source, message), context.now_ms, restricted)?;
-        if !decision.events.is_empty() && self.choice().is_some() {
-            decision.timers.push(notices::wake(context.now_ms));
-        }
-        if message == PrivacyMessage::Block && !self.restrictions().is_blocked() && !self.state().is_over() {
-            decision.sends.extend(self.withdrawals());
-        }
-        Ok(decision)
+        self.restrictions().receive((source, message), context.now_ms, restricted)
     }
 
     pub(crate) fn apply_restriction(&mut self, change: &Restriction) {

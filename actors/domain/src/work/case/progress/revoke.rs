@@ -18,19 +18,18 @@ use crate::{
         deadlines::TermContext,
         decide::done,
         get,
-        handover::{self, HandoverEvent, Placement},
+        handover::Placement,
         inbox::ReviewResult,
-        officer::is_done,
-        outbound::BODIES_TIMER,
         put,
         sequences::AUTOMATIC_NOTE,
         signatures::Subject,
         timers,
     },
-    entity::{Context, Decision, Refusal, TimerChange},
+    entity::{Context, Decision, Refusal},
     exchange,
+    mutants::{self, Fault},
     refusal::{CASE_LIMIT, HEAD_REQUIRED, PAPER_LEFT, STEP_IRREVOCABLE, STEP_NOT_LAST, refuse},
-    transfer::{LineStatus, Purpose, Report},
+    transfer::{LineStatus, Purpose},
 };
 use std::sync::Arc;
 
@@ -72,10 +71,22 @@ impl Case {
         let Some(last) = self.last_taken() else {
             return barred("В деле нет шага, который можно отменить", "The case has no step to revoke");
         };
-        if last.from == State::Draft && self.root.due.is_some() || last.step.kind() == StepKind::Accept {
+        if last.step.kind() == StepKind::Accept {
             return barred(
                 "Приём документов отменить нельзя: у заявителя расписка. Если дело не нужно, оформите отзыв заявления",
                 "An acceptance cannot be revoked, because the applicant has a receipt: withdraw the case instead",
+            );
+        }
+        if last.from == State::Draft && self.root.due.is_some() {
+            return barred(
+                "Приём документов отменить нельзя: у заявителя расписка. Если дело заведено по ошибке, руководитель может его аннулировать",
+                "An acceptance cannot be revoked, because the applicant has a receipt: a head can annul a case that was entered by mistake",
+            );
+        }
+        if last.step.kind() == StepKind::Annul {
+            return barred(
+                "Аннулирование отменить нельзя: заведите дело заново",
+                "An annulment cannot be revoked: enter the case again",
             );
         }
         self.expect_paper_stayed(last)?;
@@ -140,6 +151,15 @@ impl Case {
         if kind == StepKind::SendToAuthority && is_received() {
             return left("ведомство уже получило комплект", "the authority has received the set");
         }
+        let is_back = self.sent_on().is_some_and(|own| own.stands == LineStatus::PapersBack);
+        let was_out = self
+            .steps()
+            .filter(|one| one.number < last.number && one.to != State::Suspended)
+            .last()
+            .is_some_and(|one| one.to == State::AtAuthority);
+        if kind == StepKind::Withdraw && is_back && was_out {
+            return left("ведомство уже вернуло документы", "the authority has returned the documents");
+        }
         if self.paper_moved_since(last.number) {
             return left(
                 "документы уже отправлены в другой офис",
@@ -148,7 +168,7 @@ impl Case {
         }
         let is_signed_for =
             self.prints().any(|print| print.stamp.at_ms >= last.stamp.at_ms && !print.signed.is_empty());
-        if kind == StepKind::Issue && is_signed_for {
+        if kind.hands_out() && is_signed_for {
             return left(
                 "получатель уже расписался за документы",
                 "the recipient has signed for the documents",
@@ -158,7 +178,7 @@ impl Case {
     }
 
     /// Returns the place on the register that took the documents to the authority the last time, if one did.
-    fn sent_on(&self) -> Option<&Placement> {
+    pub(crate) fn sent_on(&self) -> Option<&Placement> {
         let sent = self.steps.iter().rev().find_map(|(_, record)| match &record.step {
             Step::SendToAuthority { register_number } => Some(register_number),
             _ => None,
@@ -171,11 +191,15 @@ impl Case {
     }
 
     /// Returns the request that a step made or answered. Each request has one step, in the order of their numbers.
-    fn request_of_step(&self, record: &StepRecord) -> Option<&InteragencyRequest> {
+    pub(crate) fn request_of_step(&self, record: &StepRecord) -> Option<&InteragencyRequest> {
         match record.step {
             Step::InteragencyAnswered { request, .. } => get(&self.requests, request).map(Arc::as_ref),
             Step::RequestInteragency { .. } => {
-                let mut made = self.all_steps().filter(|one| one.step.kind() == StepKind::RequestInteragency);
+                let mut made = self
+                    .prior
+                    .iter()
+                    .chain(self.all_steps())
+                    .filter(|one| one.step.kind() == StepKind::RequestInteragency);
                 self.requests().nth(made.position(|one| one.number == record.number)?)
             }
             _ => None,
@@ -210,21 +234,25 @@ impl Case {
         self.expect_meant(step)?;
         let last = self.revocable()?;
         let of = last.step.kind();
-        if of == StepKind::Issue {
+        if of.hands_out() {
             self.expect_head_for(("Документы уже выданы. Отменить выдачу", "revoke a hand-out"), context)?;
             self.expect_paper(context)?;
         }
-        let request =
-            self.request_of_step(last).map(|request| Arc::new(reverted(request, of, context.now_ms)));
+        let request = self
+            .request_of_step(last)
+            .filter(|_| !mutants::is_active(Fault::KeepRevokedRequest))
+            .map(|request| Arc::new(reverted(request, of, context.now_ms)));
         let mut earlier = self.clone();
         earlier.steps.retain(|(number, _)| *number < last.number);
-        if let Some(request) = &request {
+        let reopened = self.withdrawn_with(last);
+        for request in request.iter().chain(&reopened) {
             put(&mut earlier.requests, request.number, Arc::clone(request));
         }
         let place = self.term_context(context.catalogue, context.directory)?;
-        let life = earlier.rebuilt_life(last.from, &place).ok_or_else(|| refuse(STEP_IRREVOCABLE))?;
-        let state = life.state();
-        earlier.root.life = life;
+        if of != StepKind::HandOut {
+            earlier.root.life =
+                earlier.rebuilt_life(last.from, &place).ok_or_else(|| refuse(STEP_IRREVOCABLE))?;
+        }
         if let (Step::Extend(extension), Some(due)) = (&last.step, &mut earlier.root.due) {
             due.deadlines = extension.before.clone();
         }
@@ -236,30 +264,13 @@ impl Case {
         }
         let revocation = Step::Revoke { step: last.number, of, reason: reason.to_owned() };
         let mut decision = self.corrective_step(earlier, revocation, request, context)?;
-        if self.state().is_over() && !state.is_over() {
-            decision.timers.push(TimerChange::Clear { name: BODIES_TIMER.to_owned() });
+        if !reopened.is_empty() {
+            decision.events.push(Event::Exchanged(Box::new(crate::case::ExchangeUpdate {
+                requests: reopened,
+                ..Default::default()
+            })));
         }
-        if is_done(self.state()) && !is_done(state) {
-            decision.sends.extend(self.retake_officer());
-        }
-        if of == StepKind::ReceiveResult {
-            decision.sends.extend(self.revoke_entries(context));
-        }
-        // The register that took the documents out awaits the authority's answer again.
-        let was_answer =
-            matches!(of, StepKind::ReceiveResult | StepKind::ReceiveRefusal | StepKind::ReturnForCorrection);
-        let is_out = was_answer && !self.after(&decision, context).awaits_transfer();
-        if let Some(placement) = self.sent_on().filter(|_| is_out) {
-            let stands = LineStatus::Out;
-            decision
-                .events
-                .push(handover::event(HandoverEvent::Placed(Placement { stands, ..placement.clone() })));
-            decision.sends.push(handover::report(
-                &placement.transfer,
-                Report { answers: false, stands, declined: None },
-            ));
-        }
-        Ok(self.with_report(decision, context))
+        Ok(decision)
     }
 
     /// Rebuilds the data of `state` from the step in force that led to it.
@@ -279,14 +290,7 @@ impl Case {
         let entry =
             entries.clone().find(|(_, record)| record.step.kind() != StepKind::Resume).or(entries.next());
         let Some((_, entry)) = entry else { return imported.filter(|life| life.state() == state) };
-        let is_refusal = self.steps().any(|record| [record.from, record.to].contains(&State::Refused))
-            || matches!(
-                imported,
-                Some(
-                    Lifecycle::ReadyForIssue { outcome: Outcome::Refusal, .. }
-                        | Lifecycle::Unclaimed { outcome: Outcome::Refusal, .. }
-                )
-            );
+        let is_refusal = self.history().any(|record| record.to == State::Refused);
         let (since_ms, outcome) =
             (entry.stamp.at_ms, if is_refusal { Outcome::Refusal } else { Outcome::Result });
         let since = place.date(since_ms);
@@ -316,7 +320,7 @@ impl Case {
         request: Option<Arc<InteragencyRequest>>,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        if self.root.steps_last >= STEPS_MAX {
+        if self.root.steps_last >= STEPS_MAX && crate::case::size::is_repeatable(step.kind()) {
             return Err(refuse(CASE_LIMIT).with("steps", format!("at most {STEPS_MAX}")));
         }
         let place = self.term_context(context.catalogue, context.directory)?;
@@ -339,7 +343,7 @@ impl Case {
         if record.to.term_runs() && after.marks.storage_over_ms.take().is_some() {
             cleared.push(Marker::StorageOver);
         }
-        let timers = timers::changes(&timers::wanted(&self.root, &place), &timers::wanted(&after, &place));
+
         let reply = Reply::Advanced(Advanced {
             step: record.number,
             state: record.to,
@@ -349,7 +353,18 @@ impl Case {
             warnings: Vec::new(),
         });
         let stepped = Stepped { record, life: after.life, due: after.due, request, cleared, edition: None };
-        Ok(Decision { timers, ..done(vec![Event::Stepped(Box::new(stepped))], reply) })
+        Ok(done(vec![Event::Stepped(Box::new(stepped))], reply))
+    }
+
+    /// Returns the internal requests that were withdrawn because of a step, as they were before.
+    fn withdrawn_with(&self, step: &StepRecord) -> Vec<Arc<InteragencyRequest>> {
+        let ends = matches!(step.to, State::Withdrawn | State::Refused);
+        let own = self.requests().filter(|one| {
+            ends && one.internal.is_some()
+                && one.answered_ms == Some(step.stamp.at_ms)
+                && one.answer == exchange::Outcome::Withdrawn.name()
+        });
+        own.map(|one| Arc::new(reverted(one, StepKind::InteragencyAnswered, 0))).collect()
     }
 }
 

@@ -22,8 +22,7 @@ impl Case {
         for step in steps {
             let next = self.after(decision, context).decide_step(step, context)?;
             decision.events.extend(next.events);
-            decision.sends.extend(next.sends);
-            decision.timers.extend(next.timers);
+
             if let Reply::Advanced(mut reply) = next.reply {
                 reply.warnings.splice(..0, last.take().into_iter().flat_map(|earlier| earlier.warnings));
                 last = Some(reply);
@@ -55,33 +54,18 @@ impl Case {
         Ok(decision)
     }
 
-    /// Makes the result of an automatic service ready once the decision leaves all its mandatory requests
-    /// satisfied and nothing else open. If the service has no such requests, or one fails, an officer decides.
-    pub(crate) fn with_automatic_result(
-        &self,
-        decision: Decision<Self>,
-        context: &Context<'_>,
-    ) -> Decision<Self> {
-        if self.route() != Route::Automatic
-            || !context.catalogue.request_groups_of(&self.root.service).any(|group| group.mandatory)
-        {
-            return decision;
+    /// Returns the steps that make an automatic service's result ready, once all its mandatory requests are satisfied and nothing
+    /// else is open. If the service has no such requests, or one fails, an officer decides.
+    pub(crate) fn automatic_result(&self, context: &Context<'_>) -> Vec<Step> {
+        let is_due = (self.route(), self.state()) == (Route::Automatic, State::Accepted)
+            && context.catalogue.request_groups_of(&self.root.service).any(|group| group.mandatory)
+            && self.expect_satisfied(context).is_ok();
+        if !is_due {
+            return Vec::new();
         }
-        let after = self.after(&decision, context);
-        if after.state() != State::Accepted || after.expect_satisfied(context).is_err() {
-            return decision;
-        }
-        let steps = [
+        vec![
             Step::ReceiveResult { reference: String::new(), note: AUTOMATIC_NOTE.to_owned() },
             Step::MakeReady { note: String::new() },
-        ];
-        let mut ready = decision.clone();
-        if self.then_steps(&mut ready, &steps, context).is_err() {
-            return decision;
-        }
-        if let Reply::Advanced(Advanced { state, .. }) | Reply::Asked { state, .. } = &mut ready.reply {
-            *state = State::ReadyForIssue;
-        }
-        ready
+        ]
     }
 }

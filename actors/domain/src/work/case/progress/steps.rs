@@ -1,5 +1,4 @@
-//! Decides the steps of a case's life cycle: whether a step is allowed, what it changes, and which timers and
-//! messages follow.
+//! Decides the steps of a case's life cycle: whether a step is allowed, and what it changes.
 
 use crate::{
     access::stamp,
@@ -17,8 +16,8 @@ use crate::{
     entity::{Context, Decision, Refusal},
     level,
     refusal::{
-        CASE_LIMIT, CASE_STEP_IMPOSSIBLE, FIELD_INVALID, REQUEST_ANSWERED, REQUEST_UNKNOWN,
-        REQUEST_WITH_CHANNEL, ROUTE_BYPASSED, STORAGE_NOT_OVER, refuse,
+        CASE_LIMIT, CASE_STEP_IMPOSSIBLE, COPIES_ISSUED_TOGETHER, FIELD_INVALID, REQUEST_ANSWERED,
+        REQUEST_UNKNOWN, REQUEST_WITH_CHANNEL, ROUTE_BYPASSED, SERVICE_INACTIVE, STORAGE_NOT_OVER, refuse,
     },
     validators::expect_len,
 };
@@ -42,6 +41,9 @@ impl Case {
         let from = self.state();
         if step.level() >= level::SERVICES {
             context.require_level(step.level())?;
+        }
+        if let Some(closing) = self.closing_step(step)? {
+            return self.decide_step(&closing, context);
         }
         // A draft ends under the edition in force, and follows that edition's route.
         let in_force = self.service_due(context).filter(|_| from == State::Draft);
@@ -82,7 +84,6 @@ impl Case {
         let mut after =
             Root { life: life.clone(), due: due.clone(), marks: self.root.marks.clone(), ..Root::default() };
         let cleared = timers::clear_outdated(&mut after, context.now_ms, &place);
-        let timers = timers::changes(&timers::wanted(&self.root, &place), &timers::wanted(&after, &place));
 
         let number = self.root.steps_last + 1;
         let reply = Advanced {
@@ -105,16 +106,11 @@ impl Case {
         let stepped =
             Stepped { record: Arc::new(record), life, due, request: request.map(Arc::new), cleared, edition };
         let mut decision = done(vec![Event::Stepped(Box::new(stepped))], Reply::Advanced(reply));
-        decision.timers = timers;
+
         if matches!(to, State::Withdrawn | State::Refused) {
             decision.events.extend(self.withdraw_internal(context.now_ms));
         }
-        if matches!(to, State::Issued | State::Withdrawn | State::Unclaimed) {
-            let (sends, timer) = self.ending(context);
-            decision.sends = sends;
-            decision.timers.extend(timer);
-        }
-        decision.sends.extend(self.feed(step, context));
+
         Ok(decision)
     }
 
@@ -204,7 +200,19 @@ impl Case {
                     outcome: self.outcome(),
                     received_by: received_by.clone(),
                 };
-                Change { warnings: check::recipient(&self.applicants, received_by, today), ..keep(life) }
+                let mut warnings = check::recipient(&self.applicants, received_by, today);
+                let is_collected = !matches!(self.route(), Route::IssuedByAuthority | Route::OnTheSpot);
+                if is_collected && level::allows(context.level, level::PARTIES) && self.owed().len() > 1 {
+                    warnings.push(COPIES_ISSUED_TOGETHER.code.to_owned());
+                }
+                Change { warnings, ..keep(life) }
+            }
+            Step::HandOut { received_by, .. } => {
+                check::required("received_by", received_by, check::LINE_MAX)?;
+                Change {
+                    warnings: check::recipient(&self.applicants, received_by, today),
+                    ..keep(self.root.life.clone())
+                }
             }
             Step::Withdraw { reason } => {
                 expect_len("reason", reason, check::TEXT_MAX)?;
@@ -233,10 +241,12 @@ impl Case {
                 keep(Lifecycle::Unclaimed { since_ms: now_ms, outcome: self.outcome() })
             }
             Step::Archive => keep(Lifecycle::Archived { after: self.state() }),
-            // Unreachable: the transition table never allows the first three, and the last is taken as four steps.
-            Step::Recount { .. } | Step::Revoke { .. } | Step::Extend(_) | Step::CompleteOnTheSpot { .. } => {
-                keep(self.root.life.clone())
-            }
+            // Unreachable: the transition table never allows the first four, and the last is taken as four steps.
+            Step::Recount { .. }
+            | Step::Revoke { .. }
+            | Step::Extend(_)
+            | Step::Annul { .. }
+            | Step::CompleteOnTheSpot { .. } => keep(self.root.life.clone()),
         })
     }
 
@@ -307,6 +317,8 @@ impl Case {
         warnings.extend(roles::minor_warnings(&self.applicants, today, context));
         warnings.extend(check::expired_documents(&self.applicants, today));
         warnings.extend(self.fee_warning(place.service));
+        let is_offered = place.service.active && place.service.is_offered_in(&self.root.office);
+        warnings.extend((!is_offered).then(|| SERVICE_INACTIVE.code.to_owned()));
         let due = DueDates {
             accepted_ms: context.now_ms,
             accepted_on: today,
@@ -364,14 +376,9 @@ impl Case {
     fn life_resumed(&self, now_ms: i64) -> Lifecycle {
         let Lifecycle::Suspended(suspension) = &self.root.life else { return self.root.life.clone() };
         match suspension.from {
-            State::AtAuthority => {
-                let sent = self
-                    .steps
-                    .iter()
-                    .rev()
-                    .find(|(_, step)| matches!(step.step, Step::SendToAuthority { .. }));
-                Lifecycle::AtAuthority { since_ms: sent.map_or(now_ms, |(_, step)| step.stamp.at_ms) }
-            }
+            State::AtAuthority => Lifecycle::AtAuthority {
+                since_ms: self.sending_step().map_or(now_ms, |step| step.stamp.at_ms),
+            },
             State::Interagency if self.blocking() > 0 => Lifecycle::Interagency,
             _ => Lifecycle::Accepted,
         }

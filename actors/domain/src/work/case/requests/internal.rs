@@ -71,6 +71,11 @@ impl InteragencyRequest {
     pub fn open_internal(&self) -> Option<&InternalRequest> {
         self.internal.as_deref().filter(|_| self.answered_ms.is_none())
     }
+
+    /// Returns true if only staff may read the request's texts.
+    pub fn is_for_staff(&self) -> bool {
+        self.internal.as_ref().is_some_and(|internal| internal.addressee != Addressee::Applicant)
+    }
 }
 
 impl Case {
@@ -89,5 +94,10 @@ impl Case {
         });
         let update = ExchangeUpdate { requests: withdrawn.collect(), ..ExchangeUpdate::default() };
         (!update.requests.is_empty()).then(|| Event::Exchanged(Box::new(update)))
+    }
+
+    /// Returns true if a step made or answered a request that only staff may read.
+    pub fn is_for_staff(&self, record: &crate::case::StepRecord) -> bool {
+        self.request_of_step(record).is_some_and(InteragencyRequest::is_for_staff)
     }
 }

@@ -88,6 +88,6 @@ impl Case {
             expires_ms: None,
         };
         let spans: Vec<_> = kinds.iter().map(|(_, kind)| kind.expires_ms).collect();
-        Ok(self.with_report(self.create_group(&ask, &request.bodies, &spans, context)?, context))
+        self.create_group(&ask, &request.bodies, &spans, context)
     }
 }

@@ -369,11 +369,44 @@ impl Case {
         Ok(decision)
     }
 
-    /// Returns the effects of a step that ends the case for the applicant: withdrawals of the open requests,
-    /// and the timer for the one-year retention of bodies.
-    pub(crate) fn ending(&self, context: &Context<'_>) -> (Vec<Send>, Option<TimerChange>) {
+    /// Returns the timer for the one-year retention of the bodies of a case that ends now.
+    pub(crate) fn retention_timer(&self, context: &Context<'_>) -> Option<TimerChange> {
         let kept = !self.exchange_list().is_empty() || !self.inbound_list().is_empty();
-        (self.withdrawals(), kept.then(|| self.forget_at(context.now_ms, context)))
+        kept.then(|| self.forget_at(context.now_ms, context))
+    }
+
+    /// Returns the event that makes the requests among these withheld messages wait.
+    pub(crate) fn plan_again(&self, withheld: &[Send]) -> Option<Event> {
+        let is_withheld = |own: &&Exchange| {
+            withheld
+                .iter()
+                .any(|send| matches!(&send.message, Message::ChannelRequest(request) if request.id == own.id))
+        };
+        let exchanges: Vec<_> = self
+            .exchanges()
+            .filter(is_withheld)
+            .map(|own| Arc::new(Exchange { state: ExchangeState::Planned, ..own.clone() }))
+            .collect();
+        (!exchanges.is_empty())
+            .then(|| Event::Exchanged(Box::new(ExchangeUpdate { exchanges, ..Default::default() })))
+    }
+
+    /// Sends the requests that [`Self::plan_again`] made wait.
+    pub(crate) fn send_waiting(&self, context: &Context<'_>) -> Decision<Self> {
+        let mut builder = UpdateBuilder::of(self, context);
+        for group in self.request_groups().filter(|group| group.state == GroupState::Open) {
+            let open = self.exchanges().filter(|own| {
+                own.asking == group.number && !matches!(own.state, ExchangeState::Closed { .. })
+            });
+            let due = open.take(if group.order == SendOrder::Parallel { usize::MAX } else { 1 });
+            for exchange in due.filter(|own| own.state == ExchangeState::Planned) {
+                builder.send(
+                    exchange.clone(),
+                    get(&self.requests, exchange.number).map_or("", |request| &request.subject),
+                );
+            }
+        }
+        if builder.sends.is_empty() { done(Vec::new(), Reply::None) } else { builder.finish(Reply::None) }
     }
 
     /// Returns the messages that withdraw the open requests from their channels.
@@ -388,10 +421,7 @@ impl Case {
         if !body || !self.state().is_over() {
             return None;
         }
-        let over = |step: &StepRecord| {
-            matches!(step.to, State::Issued | State::Withdrawn | State::Unclaimed).then_some(step.stamp.at_ms)
-        };
-        let ended_ms = self.steps.iter().rev().find_map(|(_, step)| over(step))?;
+        let ended_ms = self.ended_ms()?;
         let TimerChange::Set { name, due_ms } = self.forget_at(ended_ms, context) else { return None };
         if due_ms > context.now_ms {
             return Some(TimerChange::Set { name, due_ms });

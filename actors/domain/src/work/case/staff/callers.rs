@@ -128,7 +128,7 @@ impl Case {
             | StepKind::Resume
             | StepKind::ReturnForCorrection => true,
             StepKind::ReceiveResult | StepKind::ReceiveRefusal => {
-                !centre_decides(self.route()) || self.steps().any(|record| record.to == State::AtAuthority)
+                !centre_decides(self.route()) || self.history().any(|record| record.to == State::AtAuthority)
             }
             _ => false,
         }
@@ -153,7 +153,10 @@ impl Case {
         // Officers may do everything. Systems acting for an applicant or an authority may do only what is
         // listed here.
         match (context.origin.principal.kind.as_str(), command) {
-            ("node", Command::BringUpToDate | Command::Recount | Command::NoteCheck(_)) => Ok(()),
+            (
+                "node",
+                Command::BringUpToDate | Command::Backfill(_) | Command::Recount | Command::NoteCheck(_),
+            ) => Ok(()),
             ("operator", _) => access::officer_of(context, office),
             ("connector" | "portal", Command::Open(_) | Command::AddDocument { .. }) => Ok(()),
             ("connector", Command::Advance { step }) if self.is_authoritys(step) => Ok(()),

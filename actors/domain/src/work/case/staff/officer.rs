@@ -6,7 +6,8 @@
 
 use crate::{
     case::{Assignment, Case, Event, Reply, State, check, decide::done},
-    entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
+    directory::Person,
+    entity::{Context, Decision, Entity, EntityRef, Kind, Refusal, Send},
     level,
     message::Message,
     refusal::{ASSIGNMENT_CHANGED, CASE_CLOSED, OFFICER_ABSENT, refuse},
@@ -110,24 +111,30 @@ impl Case {
         Ok(decision)
     }
 
-    /// Returns the message that adds a reopened case to its officer's workload again, if the queue counted it before.
-    pub(crate) fn retake_officer(&self) -> Option<Send> {
-        let own = self.officer.as_deref().filter(|own| !own.officer.is_empty() && !self.is_openers(own))?;
-        Some(self.to_queue(Message::OfficerTook { officer: own.officer.clone() }))
-    }
-
-    /// Notifies the queue when a decision finishes the case, so that the officer's workload decreases.
-    pub(crate) fn with_release(&self, mut decision: Decision<Self>) -> Decision<Self> {
-        let ends = decision.events.iter().any(|event| match event {
-            Event::Stepped(stepped) => is_done(stepped.life.state()),
-            _ => false,
-        });
-        // Notify the queue even if its choice of officer has not arrived yet. Messages are delivered in
-        // order, so it makes the assignment first and then releases it.
-        let known = self.officer.as_deref().is_some_and(|own| !self.is_openers(own)) || self.wanted_officer();
-        if ends && known && !is_done(self.state()) {
-            decision.sends.push(self.to_queue(Message::CaseDone));
-        }
+    /// Makes the assignment and the officer's workload follow the case into its state `after`. An officer who can no longer open
+    /// the case, because its paper has moved on, loses it.
+    pub(crate) fn workload_change(&self, after: &Self, context: &Context<'_>) -> Decision<Self> {
+        let mut decision = done(Vec::new(), Reply::None);
+        let counted = self.officer.as_deref().filter(|own| !self.is_openers(own));
+        let reaches =
+            |person: &Person| after.working_offices().any(|office| person.works_on_cases_in(office));
+        let has_moved = self.exists() && self.holding_office() != after.holding_office();
+        let is_lost = has_moved
+            && !after.officer_id().is_empty()
+            && !context.directory.person(after.officer_id()).is_some_and(reaches);
+        decision
+            .events
+            .extend(is_lost.then(|| Event::OfficerSet(Arc::new(Assignment::own("", context.now_ms)))));
+        let message = match (is_done(self.state()), is_done(after.state()) || is_lost) {
+            // The queue is told even if its choice of officer has not arrived yet. Messages are delivered in order, so it makes the
+            // assignment first and then releases it.
+            (false, true) => (counted.is_some() || self.wanted_officer()).then_some(Message::CaseDone),
+            (true, false) => counted
+                .filter(|own| !own.officer.is_empty())
+                .map(|own| Message::OfficerTook { officer: own.officer.clone() }),
+            _ => None,
+        };
+        decision.sends.extend(message.map(|message| self.to_queue(message)));
         decision
     }
 

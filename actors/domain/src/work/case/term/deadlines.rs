@@ -14,11 +14,11 @@ use crate::{
         timers,
     },
     catalogue::{
-        Catalogue, CatalogueError, DayKind, Pause, Route, Service, ServiceDeadlines, ServiceTerms,
-        SuspensionReason, Term,
+        Catalogue, CatalogueError, DayKind, Pause, Route, Service, ServiceDeadlines, SuspensionReason, Term,
     },
     directory::{Directory, Office},
     entity::{Context, Decision, Entity, EventMeta, Refusal, TimerChange},
+    mutants::{self, Fault},
     refusal::{
         FIELD_INVALID, OFFICE_UNKNOWN, SERVICE_UNKNOWN, SUSPENSION_REASON_UNKNOWN, SUSPENSION_TOO_LONG,
         refuse,
@@ -34,6 +34,15 @@ pub(crate) struct TermContext<'a> {
     pub catalogue: &'a Catalogue,
     pub office: &'a Office,
     pub service: &'a Service,
+}
+
+/// What a term is counted from.
+enum Start<'a> {
+    On(Date),
+    /// The dates that an imported case's applicant was told.
+    Given(&'a ServiceDeadlines),
+    /// The case was accepted before acceptances recorded the service's terms.
+    Unrecorded,
 }
 
 impl TermContext<'_> {
@@ -53,6 +62,22 @@ impl TermContext<'_> {
         let term =
             details.transfer.filter(|_| matches!(details.route, Route::Authority | Route::IssuedByAuthority));
         term.map(|term| self.last_day(&term, start)).transpose()
+    }
+
+    /// Moves given dates by a pause: the days that remained when it began continue from its end.
+    fn after_pause(
+        &self,
+        mut dates: ServiceDeadlines,
+        pause: &Pause,
+    ) -> Result<ServiceDeadlines, CatalogueError> {
+        let (kind, region) = (self.service.execution.kind, &self.office.region);
+        for deadline in [&mut dates.execution, &mut dates.ready] {
+            if pause.resumed > pause.since && pause.since <= deadline.date {
+                let days = self.catalogue.days_between(kind, pause.since, deadline.date, region)?;
+                *deadline = self.catalogue.deadline(&Term { days, kind }, pause.resumed, region)?;
+            }
+        }
+        Ok(dates)
     }
 }
 
@@ -89,8 +114,8 @@ impl Case {
     /// Returns the finished suspensions with their reasons. If `today` is given, the current suspension is
     /// included as ending then.
     fn pauses(&self, today: Option<Date>, term_context: &TermContext<'_>) -> Vec<(&str, Pause)> {
-        let (mut pauses, mut open) = (Vec::new(), self.imported().and_then(|imported| imported.suspension()));
-        for (_, record) in &self.steps {
+        let (mut pauses, mut open) = (Vec::new(), None);
+        for record in self.history() {
             let day = term_context.date(record.stamp.at_ms);
             if let Step::Suspend { reason, .. } = &record.step {
                 open = Some((reason.as_str(), day));
@@ -103,52 +128,72 @@ impl Case {
         pauses
     }
 
-    /// Calculates the deadlines under the current calendars. If `today` is given, the current suspension ends
-    /// then.
+    /// Calculates the deadlines under the current calendars. If `today` is given, the current suspension ends then.
+    ///
+    /// The acceptance or the import starts the term and fixes the days for delivery. An extension starts it anew. Suspensions and
+    /// the wait for another case are pauses, whose overlaps count once.
     pub(crate) fn deadlines(
         &self,
         due: &DueDates,
         today: Option<Date>,
-        term_context: &TermContext<'_>,
+        place: &TermContext<'_>,
     ) -> Result<ServiceDeadlines, CatalogueError> {
-        let pauses = self.pauses(today, term_context).into_iter().map(|(_, pause)| pause);
-        if let Some(extended) = self.extended_deadlines(pauses, term_context)? {
-            return Ok(extended);
-        }
-        if let Some(imported) = self.imported() {
-            return imported.deadlines(&self.pauses(today, term_context), term_context);
-        }
-        let TermContext { catalogue, office, service } = term_context;
-        let region = office.region.as_str();
-        let count = |terms: &ServiceTerms, today| {
-            // A suspension does not count while the case waits for another case.
-            let start = self.term_start(due.accepted_on);
-            let counted = |(_, pause): (&str, Pause)| Pause { since: pause.since.max(start), ..pause };
-            let pauses: Vec<_> = self.pauses(today, term_context).into_iter().map(counted).collect();
-            catalogue.paused_deadlines(terms, start, &pauses, region)
-        };
-        let accepted_for = self.steps.iter().find_map(|(_, record)| match &record.step {
-            Step::AcceptFor(terms) => Some(terms),
-            _ => None,
-        });
-        if let Some(terms) = accepted_for {
-            return count(terms, today);
-        }
-        // The case was accepted before acceptances recorded the service's terms. Use the catalogue's current
-        // terms if they reproduce the stored deadlines, or if a calendar change explains the difference.
-        // Otherwise the terms have changed since acceptance, so start from the stored deadlines.
-        let (terms, stored) = (service.terms(), &due.deadlines);
-        let now = count(&terms, None)?;
-        let same = (now.execution.date, now.ready.date) == (stored.execution.date, stored.ready.date);
-        let moved = now.ready.provisional != stored.ready.provisional
-            || !catalogue.is_working_day(stored.execution.date, region)?
-            || !catalogue.is_working_day(stored.ready.date, region)?;
-        match (today, &self.root.life) {
-            _ if same || moved => count(&terms, today),
-            (Some(today), Lifecycle::Suspended(suspension)) => {
-                catalogue.resumed_deadlines(service, stored, suspension.since, today, region)
+        let (catalogue, region, mut terms) = (place.catalogue, &place.office.region, place.service.terms());
+        let mut start = Start::Unrecorded;
+        for record in self.history() {
+            match (&record.step, self.imported()) {
+                (Step::AcceptFor(accepted), _) => (terms, start) = (*accepted, Start::On(due.accepted_on)),
+                (Step::Accept, Some(imported)) => {
+                    let given = &imported.due.deadlines;
+                    // A single date from the other system already includes the delivery.
+                    if given.execution == given.ready && !mutants::is_active(Fault::DeliverTwice) {
+                        terms.delivery.days = 0;
+                    }
+                    start = Start::Given(given);
+                }
+                (Step::Extend(extension), _) => {
+                    let (day, until) = (
+                        place.date(record.stamp.at_ms),
+                        catalogue.next_working_day(extension.until, region)?.date,
+                    );
+                    (terms.execution.days, start) =
+                        (catalogue.days_between(terms.execution.kind, day, until, region)?, Start::On(day));
+                }
+                _ => {}
             }
-            _ => Ok(stored.clone()),
+        }
+        let count = |from: Date, today| {
+            let from = self.term_start(from);
+            let counted = |(_, pause): (&str, Pause)| Pause { since: pause.since.max(from), ..pause };
+            catalogue.paused_deadlines(
+                &terms,
+                from,
+                &Vec::from_iter(self.pauses(today, place).into_iter().map(counted)),
+                region,
+            )
+        };
+        match start {
+            Start::On(day) => count(day, today),
+            Start::Given(given) => self
+                .pauses(today, place)
+                .iter()
+                .try_fold(given.clone(), |dates, (_, pause)| place.after_pause(dates, pause)),
+            // The catalogue's current terms apply if they reproduce the stored deadlines, or if a calendar change explains the difference.
+            // Otherwise the terms have changed since the acceptance, so the count starts from the stored deadlines.
+            Start::Unrecorded => {
+                let (now, stored) = (count(due.accepted_on, None)?, &due.deadlines);
+                let same = (now.execution.date, now.ready.date) == (stored.execution.date, stored.ready.date);
+                let moved = now.ready.provisional != stored.ready.provisional
+                    || !catalogue.is_working_day(stored.execution.date, region)?
+                    || !catalogue.is_working_day(stored.ready.date, region)?;
+                match (today, &self.root.life) {
+                    _ if same || moved => count(due.accepted_on, today),
+                    (Some(today), Lifecycle::Suspended(suspension)) => {
+                        catalogue.resumed_deadlines(place.service, stored, suspension.since, today, region)
+                    }
+                    _ => Ok(stored.clone()),
+                }
+            }
         }
     }
 
@@ -306,7 +351,8 @@ impl Case {
         // Nothing can be calculated without the office, the service and the year's calendar.
         let Ok(term_context) = self.term_context(catalogue, directory) else { return false };
         let Ok(now) = self.recalculated(&term_context) else { return false };
-        !self.has_same_dates(&now)
+        self.moves_due(directory).next().is_some()
+            || !self.has_same_dates(&now)
             || timers::wanted(&self.root, &term_context)
                 .iter()
                 .any(|(mark, due_ms)| timer(mark.timer()) != Some(*due_ms))

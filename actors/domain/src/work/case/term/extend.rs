@@ -5,9 +5,8 @@ use crate::{
     case::{
         Case, State, Step,
         amend::{Length, explained},
-        deadlines::TermContext,
     },
-    catalogue::{CatalogueError, Pause, ServiceDeadlines, ServiceTerms, Term},
+    catalogue::ServiceDeadlines,
     entity::{Context, Decision, Refusal},
     refusal::CORRECTION_IMPOSSIBLE,
     time::plus_days,
@@ -82,28 +81,5 @@ impl Case {
         let until = place.catalogue.next_working_day(until, &place.office.region)?.date;
         let extension = Extension { until, ground: ground.to_owned(), before: due.deadlines.clone() };
         self.corrective_step(self.clone(), Step::Extend(Box::new(extension)), None, context)
-    }
-
-    /// Returns the deadlines that follow from the latest extension, or `None` if the term was never extended.
-    pub(crate) fn extended_deadlines(
-        &self,
-        pauses: impl Iterator<Item = Pause>,
-        place: &TermContext<'_>,
-    ) -> Result<Option<ServiceDeadlines>, CatalogueError> {
-        let (mut terms, mut latest) = (place.service.terms(), None);
-        for record in self.steps() {
-            match &record.step {
-                Step::AcceptFor(accepted) => terms = *accepted,
-                Step::Extend(extension) => latest = Some((place.date(record.stamp.at_ms), extension.until)),
-                _ => {}
-            }
-        }
-        let Some((start, until)) = latest else { return Ok(None) };
-        let (catalogue, region, kind) = (place.catalogue, &place.office.region, terms.execution.kind);
-        let days =
-            catalogue.days_between(kind, start, catalogue.next_working_day(until, region)?.date, region)?;
-        let later: Vec<_> = pauses.filter(|pause| pause.since >= start).collect();
-        let terms = ServiceTerms { execution: Term { days, kind }, ..terms };
-        catalogue.paused_deadlines(&terms, start, &later, region).map(Some)
     }
 }

@@ -4,7 +4,7 @@
 //! passed, or that its suspension or the storage of its result has run out. A marker that is set needs no
 //! timer.
 //!
-//! The required timers are derived from the case's root alone ([`wanted`]). A step compares them before and
+//! The required timers are derived from the case's root alone ([`wanted`]). The gate compares them before and
 //! after it, and changes only the difference.
 
 use crate::{
@@ -132,6 +132,11 @@ impl Case {
         }
         let marker = Marker::ALL.into_iter().find(|marker| marker.timer() == timer);
         let marker = marker.ok_or_else(|| refuse(TIMER_UNKNOWN).with("timer", timer))?;
+        if matches!(marker, Marker::DeadlineNear | Marker::DeadlinePassed)
+            && let Some(decision) = self.keep_waiting(context)
+        {
+            return Ok(decision);
+        }
         // A step decided just before may have made the timer obsolete.
         let event = watched(&self.root, marker).map(|_| Event::Marked { mark: marker });
         Ok(done(event.into_iter().collect(), Reply::None))

@@ -108,7 +108,11 @@ fn other_people(preview: &v1::PreviewErasureResponse) -> String {
     let kept = preview.kept.iter().map(|one| {
         format!("Complaint {} stays, because it may be another person's: {}\n", one.number, one.record)
     });
-    shared.into_iter().chain(kept).collect()
+    let copies = preview
+        .copies
+        .iter()
+        .map(|copy| format!("{}: {}\n", if copy.kept { "Stays" } else { "Goes with it" }, copy.text));
+    shared.into_iter().chain(kept).chain(copies).collect()
 }
 
 pub async fn erase(session: &Session, args: EraseArgs) -> Result<(), Failure> {

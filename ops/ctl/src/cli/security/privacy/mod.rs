@@ -80,7 +80,10 @@ pub async fn run(session: &Session, command: PrivacyCommand) -> Result<(), Failu
             let response = session.call(v1::FindPersonRecordsRequest { read, person }).await?;
             output::print(format, &response, |r| {
                 let more = if r.partial { "\nthe list is incomplete: search by a number" } else { "" };
-                person_records(&r.records) + more
+                r.copies
+                    .iter()
+                    .fold(person_records(&r.records), |text, copy| format!("{text}\n{}", copy.text))
+                    + more
             });
         }
         PrivacyCommand::Request(command) => requests::run(session, command).await?,

@@ -217,9 +217,10 @@ async fn erase_all(session: &Session, request: String, despite_hold: bool) -> Re
     for record in names {
         // Erasing twice is harmless, so each record's call takes a request id of its own.
         let (meta, reason) = (session.preliminary().meta(), format!("Обращение № {}", request.number));
-        session
+        let erased = session
             .call(v1::EraseRecordRequest { meta, record, reason, confirm_open, confirm_hold: despite_hold })
             .await?;
+        erased.copies.iter().filter(|copy| copy.kept).for_each(|copy| eprintln!("Stays: {}", copy.text));
     }
     output::print(session.format, &session.call(show).await?, |r| {
         records(&r.records.iter().filter_map(|one| one.record.clone()).collect::<Vec<_>>())

@@ -9,14 +9,20 @@ use crate::{
 impl Case {
     /// Inserts the correction among the occasions that apply, latest first, if the last notice that was delivered by
     /// this method reports a revoked step.
-    pub(super) fn insert_correction(&self, method: Method, all: &mut Vec<News>) {
-        let delivered =
-            self.notices().filter(|notice| notice.way == method && notice.fate == NoticeStatus::Sent);
+    pub(super) fn insert_correction(&self, method: Method, to: &str, all: &mut Vec<News>) {
+        let delivered = self
+            .notices()
+            .filter(|notice| notice.way == method && notice.to == to && notice.fate == NoticeStatus::Sent);
         let last = delivered.filter(|notice| notice.occasion != Occasion::Corrected).last();
-        let Some(last) = last.filter(|_| !self.state().is_over()) else { return };
-        let mut records = self.revoked_steps();
-        let found = records
-            .find(|one| matches!(one.step, Step::Revoke { step, .. } if i64::from(step) == last.about));
+        let Some(last) = last else { return };
+        let reported =
+            self.revoked_steps().find(|record| last.reports(record)).filter(|_| !self.state().is_over());
+        let takes_back = |one: &&crate::case::StepRecord| match one.step {
+            Step::Revoke { step, .. } => reported.is_some_and(|record| record.number == step),
+            Step::Annul { .. } => self.is_annulled(),
+            _ => false,
+        };
+        let found = self.all_steps().find(takes_back);
         let Some(revocation) = found else { return };
         let (about, since_ms) = (revocation.number.into(), revocation.stamp.at_ms);
         let newer = all.iter().take_while(|news| (news.since_ms, news.about) > (since_ms, about)).count();

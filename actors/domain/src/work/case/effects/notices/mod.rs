@@ -14,6 +14,7 @@
 
 mod correction;
 mod news;
+mod recipients;
 mod report;
 mod round;
 
@@ -51,6 +52,13 @@ pub struct Addresses {
     /// The number for voice calls. When stored, it is normalised by `crate::notice::callable`.
     #[serde(with = "Since::<7>")]
     pub call: String,
+    /// The id of the party whose addresses these are. With 0, they replace all addresses of the case.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub party: u32,
 }
 
 impl Addresses {
@@ -72,6 +80,13 @@ pub struct Choice {
     pub to: Addresses,
     pub at_ms: i64,
     pub by: crate::entity::Principal,
+    /// The ids of the members to whom the addresses may belong.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub owners: Vec<u32>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -197,23 +212,18 @@ impl Noticed {
 /// A case's choice of addresses and its notices. It exists from the first choice on.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct NoticeState {
-    choice: Option<Arc<Choice>>,
+    choices: Numbered<Choice>,
     notices: Numbered<Notice>,
 }
 
 impl Case {
-    /// Returns the applicant's choice of addresses, if one was made.
-    pub fn choice(&self) -> Option<&Choice> {
-        self.told.as_ref()?.choice.as_deref()
-    }
-
     /// Returns the case's notices, ordered by number.
     pub fn notices(&self) -> impl Iterator<Item = &Notice> {
         self.told.iter().flat_map(|state| &state.notices).map(|(_, notice)| notice.as_ref())
     }
 
     pub(crate) fn put_choice(&mut self, choice: &Arc<Choice>) {
-        self.told.get_or_insert_default().choice = Some(Arc::clone(choice));
+        put(&mut self.told.get_or_insert_default().choices, choice.slot(), Arc::clone(choice));
     }
 
     pub(crate) fn put_notice(&mut self, notice: &Arc<Notice>) {
@@ -223,7 +233,7 @@ impl Case {
     pub(crate) fn notice_part(&self, kind: &str, number: u32) -> Option<Part> {
         let state = self.told.as_ref()?;
         match (kind, number) {
-            ("choice", 1) => state.choice.clone().map(Part::Choice),
+            ("choice", _) => get(&state.choices, number).cloned().map(Part::Choice),
             ("notice", _) => get(&state.notices, number).cloned().map(Part::Notice),
             _ => None,
         }
@@ -254,30 +264,30 @@ impl Case {
         if !invalid.details.is_empty() {
             return Err(invalid);
         }
-        let choice = Choice {
-            number: self.choice().map_or(1, |last| last.number.saturating_add(1)),
+        let mut choice = Choice {
+            number: self.stored_choices().map(|own| own.number).max().unwrap_or(0).saturating_add(1),
             to: Addresses {
                 email: to.email.clone(),
                 phone: phone.flatten().unwrap_or_default(),
                 call: call.flatten().unwrap_or_default(),
+                party: to.party,
             },
             at_ms: context.now_ms,
             by: context.origin.principal.clone(),
+            owners: Vec::new(),
         };
+        if level::allows(context.level, level::PARTIES) {
+            choice.owners = self.owners_of_new(&choice.to)?;
+        }
         let mut decision = done(vec![Event::NoticesChosen(Arc::new(choice))], Reply::None);
         decision.timers.push(wake(context.now_ms));
         Ok(decision)
     }
 
-    /// Sets the notice timer if the decision may change what the applicant must be notified about.
-    pub(crate) fn with_notices(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
-        let wanted = self.choice().is_some_and(|choice| choice.to != Addresses::default());
-        if (wanted || self.notices().next().is_some())
-            && decision.events.iter().any(|event| self.is_news(event))
-        {
-            decision.timers.push(wake(context.now_ms));
-        }
-        decision
+    /// Returns true if the events may change what somebody must be notified about.
+    pub(crate) fn needs_round(&self, events: &[Event]) -> bool {
+        let wanted = self.stored_choices().any(|choice| choice.to.all().next().is_some());
+        (wanted || self.notices().next().is_some()) && events.iter().any(|event| self.is_news(event))
     }
 
     /// Decides a channel's message about a notice. Returns `None` if the message is about something else.

@@ -34,7 +34,7 @@ impl Case {
     /// waiting for the case number.
     pub(super) fn is_news(&self, event: &Event) -> bool {
         match event {
-            Event::Stepped(_) | Event::NumberGiven(_) => true,
+            Event::Stepped(_) | Event::NumberGiven(_) | Event::Restricted(_) | Event::Identified(_) => true,
             Event::Handover(event) => {
                 matches!(**event, HandoverEvent::Reviewed(_)) || self.state() == State::ReadyForIssue
             }
@@ -57,7 +57,7 @@ impl Case {
     }
 
     fn last_step(&self, kind: StepKind) -> Option<&StepRecord> {
-        self.steps.iter().rev().map(|(_, record)| record.as_ref()).find(|record| record.step.kind() == kind)
+        self.history().rfind(|record| record.step.kind() == kind)
     }
 
     /// Returns the occasions that apply, latest first. For each notice method, only the first one that the
@@ -93,7 +93,7 @@ impl Case {
                 // The applicant is invited only to the office that has the paper, and again after each move.
                 let ready = ready.filter(|_| self.paper_lies_in(self.issuing_office())).map(|ready| {
                     self.location().map_or(ready, |location| News {
-                        about: ready.about + (i64::from(location.arrivals) << 32),
+                        about: ready.about + (i64::from(location.arrivals) << ARRIVALS_SHIFT),
                         since_ms: ready.since_ms.max(location.changed_ms),
                         ..ready
                     })
@@ -135,13 +135,14 @@ impl Case {
     /// Returns when the case ended for the applicant, if it has.
     pub(crate) fn ended_ms(&self) -> Option<i64> {
         let ends = |to: State| matches!(to, State::Issued | State::Withdrawn | State::Unclaimed);
-        self.steps.iter().rev().find(|(_, step)| ends(step.to)).map(|(_, step)| step.stamp.at_ms)
+        self.history().rfind(|step| ends(step.to)).map(|step| step.stamp.at_ms)
     }
 
     /// Returns all values that templates for this notice method may use.
     pub(super) fn facts(
         &self,
         method: Method,
+        name: &str,
         place: &TermContext<'_>,
         office: &Office,
     ) -> BTreeMap<&'static str, String> {
@@ -171,7 +172,7 @@ impl Case {
             ("address", office.address.clone()),
             ("deadline", day(self.root.deadline().map(|deadline| deadline.date))),
             ("until", day(until)),
-            ("name", self.applicants().next().map(|first| first.display_name()).unwrap_or_default()),
+            ("name", name.to_owned()),
             ("service", place.service.name.ru.clone()),
             ("reason", reason),
             ("refusal", if refused { "да".to_owned() } else { String::new() }),
@@ -185,5 +186,18 @@ fn cut(text: String) -> String {
     match text.char_indices().nth(FACT_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
+    }
+}
+
+/// The bit of [`News::about`] from which an invitation counts the paper's arrivals.
+const ARRIVALS_SHIFT: u32 = 32;
+
+impl super::Notice {
+    /// Returns true if the notice tells of this step.
+    pub(super) fn reports(&self, record: &StepRecord) -> bool {
+        match self.occasion {
+            Occasion::PapersWanted => self.about == record.stamp.at_ms,
+            _ => self.about % (1 << ARRIVALS_SHIFT) == i64::from(record.number),
+        }
     }
 }

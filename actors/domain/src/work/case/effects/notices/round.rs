@@ -2,7 +2,10 @@
 //! apply, drops outdated ones, sends the rest outside quiet hours, asks for delivery reports, and deletes bodies
 //! after their retention year. Each round calculates when the next is due.
 
-use super::{DeliveryReport, DropReason, NOTICES_MAX, Notice, NoticeStatus, Noticed, news::News, wake};
+use super::{
+    DeliveryReport, DropReason, NOTICES_MAX, Notice, NoticeStatus, Noticed, news::News,
+    recipients::Recipient, wake,
+};
 use crate::{
     case::{Case, Event, Reply, deadlines::TermContext, decide::done},
     channel::by_holder,
@@ -10,7 +13,7 @@ use crate::{
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
     exchange::{BodyRef, ChannelRequest, Outcome},
     message::Message,
-    notice::{self, Method, Order, Rules},
+    notice::{self, Method, Occasion, Order, Rules},
     time::{DAY_MS, MINUTE_MS, year_over_ms},
 };
 use std::sync::Arc;
@@ -41,7 +44,7 @@ impl Case {
         let mut round = Round {
             case: self,
             place: self.term_context(context.catalogue, context.directory)?,
-            office: context.directory.office(self.applicant_office()),
+            office: context.directory.serving(self.applicant_office()),
             this: context.this,
             now_ms: context.now_ms,
             noticed: Noticed::default(),
@@ -51,7 +54,12 @@ impl Case {
         if let Some(rules) = context.catalogue.notice_rules() {
             let mut last = self.notices().last().map_or(0, |notice| notice.number);
             for method in Method::ALL {
-                round.reconcile(method, rules, &mut last);
+                let recipients = self.recipients(method);
+                let unwanted = self.notices().filter(|notice| {
+                    notice.way == method && recipients.iter().all(|one| one.to != notice.to)
+                });
+                unwanted.for_each(|notice| round.drop(notice, DropReason::ChoiceChanged));
+                recipients.iter().for_each(|recipient| round.reconcile(method, recipient, rules, &mut last));
             }
         }
         round.ask_for_reports();
@@ -75,45 +83,43 @@ impl Round<'_> {
         self.noticed.notices.push(Arc::new(Notice { fate, since_ms: self.now_ms, ..notice }));
     }
 
-    /// Reconciles the notices of one method with the case's state and the applicant's choice. `last` is the
+    /// Reconciles the notices to one address with the case's state and the applicant's choice. `last` is the
     /// last notice number assigned.
-    fn reconcile(&mut self, method: Method, rules: &Rules, last: &mut u32) {
+    fn reconcile(&mut self, method: Method, recipient: &Recipient<'_>, rules: &Rules, last: &mut u32) {
         let (case, now_ms) = (self.case, self.now_ms);
-        let Some(choice) = case.choice() else { return };
-        let silenced = case.is_silenced(choice.at_ms);
-        let to = choice.to.of(method).filter(|_| !silenced);
+        let Recipient { choice, to, ref name, is_silenced: silenced, has_collected } = *recipient;
         let over = case.news_end_ms(&self.place).is_some_and(|end_ms| end_ms <= now_ms);
         let mut all = case.news(rules, &self.place);
-        case.insert_correction(method, &mut all);
-        all.retain(|news| !over && to.is_some() && rules.of(news.occasion, method).is_some());
+        case.insert_correction(method, to, &mut all);
+        all.retain(|news| !over && !silenced && rules.of(news.occasion, method).is_some());
+        all.retain(|news| !has_collected || matches!(news.occasion, Occasion::Issued | Occasion::Corrected));
         all.iter().filter(|news| news.since_ms > now_ms).for_each(|ahead| self.wake_at(ahead.since_ms));
         let latest = all.into_iter().find(|news| news.since_ms <= now_ms);
         let is_current = |notice: &Notice| {
             latest.is_some_and(|news| (news.occasion, news.about) == (notice.occasion, notice.about))
-                && to == Some(notice.to.as_str())
         };
 
         let mut notified = false;
-        for notice in case.notices().filter(|notice| notice.way == method) {
+        for notice in case.notices().filter(|notice| notice.way == method && notice.to == to) {
             if is_current(notice) {
                 let good = matches!(
                     notice.fate,
                     NoticeStatus::Waiting { .. } | NoticeStatus::Sending | NoticeStatus::Sent
                 );
-                // A notice that a block has stopped is sent again when the block ends.
-                let stopped = matches!(
-                    notice.fate,
-                    NoticeStatus::Recalled(DropReason::Restricted)
-                        | NoticeStatus::Dropped(DropReason::Restricted)
-                );
+                // A notice is sent again when a block ends, and an invitation also when a hand-out is revoked.
+                let stopped = match notice.fate {
+                    NoticeStatus::Recalled(why) | NoticeStatus::Dropped(why) => {
+                        why == DropReason::Restricted
+                            || why == DropReason::Outdated && notice.occasion == Occasion::Ready
+                    }
+                    _ => false,
+                };
                 notified |= good || (notice.choice == choice.number && !stopped);
                 if matches!(notice.fate, NoticeStatus::Waiting { .. }) {
-                    self.send(notice.clone(), rules, false);
+                    self.send(notice.clone(), name, rules, false);
                 }
             } else if silenced {
                 self.drop(notice, DropReason::Restricted);
-            } else if to != Some(notice.to.as_str()) {
-                self.drop(notice, DropReason::ChoiceChanged);
             } else if rules.of(notice.occasion, method).is_none() {
                 self.drop(notice, DropReason::RulesChanged);
             } else {
@@ -121,10 +127,13 @@ impl Round<'_> {
             }
         }
 
-        let (Some(News { occasion, about, since_ms }), Some(to)) = (latest, to) else { return };
+        let Some(News { occasion, about, since_ms }) = latest else { return };
         // A region that enables notices must not report what happened weeks ago, but a newly given address
         // does get the current status.
         let fresh = now_ms < since_ms.max(choice.at_ms) + i64::from(rules.try_days) * DAY_MS;
+        // An invitation or its correction still matters after a long block or a late sync.
+        let fresh =
+            fresh || matches!(occasion, Occasion::Ready | Occasion::StorageEnding | Occasion::Corrected);
         if notified || !fresh || *last >= NOTICES_MAX {
             return;
         }
@@ -147,7 +156,7 @@ impl Round<'_> {
             forgotten: false,
             report: DeliveryReport::Untracked,
         };
-        self.send(notice, rules, true);
+        self.send(notice, name, rules, true);
     }
 
     fn drop(&mut self, notice: &Notice, why: DropReason) {
@@ -169,7 +178,7 @@ impl Round<'_> {
     }
 
     /// Sends a notice that still applies to its channel, or schedules it for later.
-    fn send(&mut self, mut notice: Notice, rules: &Rules, new: bool) {
+    fn send(&mut self, mut notice: Notice, name: &str, rules: &Rules, new: bool) {
         let Some((route, template)) = rules.of(notice.occasion, notice.way) else { return };
         let (root, now_ms, offset) = (&self.case.root, self.now_ms, self.place.office.utc_offset_minutes);
         let last_ms = notice.made_ms + i64::from(rules.try_days) * DAY_MS;
@@ -193,7 +202,12 @@ impl Round<'_> {
                 occasion: notice.occasion.name(),
                 subject: &template.subject,
                 text: &template.text,
-                facts: self.case.facts(notice.way, &self.place, self.office.unwrap_or(self.place.office)),
+                facts: self.case.facts(
+                    notice.way,
+                    name,
+                    &self.place,
+                    self.office.unwrap_or(self.place.office),
+                ),
             };
             let (number, content) = (FIRST_ORDER + u64::from(notice.number), order.content());
             let body = BodyRef::of(self.this, number, &content);
@@ -227,10 +241,14 @@ impl Round<'_> {
     /// so none is sent for a case that may send no notices.
     fn ask_for_reports(&mut self) {
         let case = self.case;
-        let silenced = case.choice().is_some_and(|choice| case.is_silenced(choice.at_ms));
+        let is_allowed =
+            |notice: &Notice| match case.recipients(notice.way).iter().find(|one| one.to == notice.to) {
+                Some(recipient) => !recipient.is_silenced,
+                None => !case.is_blocked() && case.restrictions().last_withdrawal_ms() < Some(notice.made_ms),
+            };
         for notice in case.notices() {
             let Some(next) = notice.advance_report(&case.id, self.now_ms) else { continue };
-            if let Some(query) = next.query.filter(|_| !silenced) {
+            if let Some(query) = next.query.filter(|_| is_allowed(notice)) {
                 let message = Message::ChannelRequest(Box::new(query));
                 self.sends.push(Send { target: channel(&notice.channel), message });
             }

@@ -1,0 +1,118 @@
+//! Whose the addresses for notices are.
+//!
+//! A choice may name its party. Otherwise an address belongs to the members who have it among their contacts, and if nobody has,
+//! it may be anybody's. Notices stop when somebody to whom the address may belong leaves the case or withdraws their consent.
+
+use super::{Addresses, Choice};
+use crate::{case::Case, notice::Method, privacy::Party, refusal::Refusal, typed::phone_key};
+
+/// One address that gets notices.
+pub(super) struct Recipient<'a> {
+    pub choice: &'a Choice,
+    pub to: &'a str,
+    /// The name of the party that the notices are for.
+    pub name: String,
+    /// True if the case is blocked, or a consent has been withdrawn since the choice.
+    pub is_silenced: bool,
+    pub has_collected: bool,
+}
+
+impl Addresses {
+    pub fn all(&self) -> impl Iterator<Item = &str> {
+        Method::ALL.into_iter().filter_map(|method| self.of(method))
+    }
+}
+
+impl Choice {
+    /// Returns the number of the part that stores the choice.
+    pub(crate) const fn slot(&self) -> u32 {
+        self.to.party + 1
+    }
+}
+
+/// Returns those of the members to whom one of the addresses may belong.
+fn holders<'a>(members: &[Party], addresses: impl IntoIterator<Item = &'a str>) -> Vec<Party> {
+    let has = |member: &Party, to: &str| match to.contains('@') {
+        true => member.field("contact.email").eq_ignore_ascii_case(to),
+        false => phone_key(member.field("contact.phone")) == phone_key(to),
+    };
+    let addresses = Vec::from_iter(addresses);
+    let may_own = |member: &&Party| {
+        addresses.iter().any(|to| has(member, to) || !members.iter().any(|other| has(other, to)))
+    };
+    members.iter().filter(may_own).cloned().collect()
+}
+
+impl Case {
+    pub fn stored_choices(&self) -> impl Iterator<Item = &Choice> {
+        self.told.iter().flat_map(|state| &state.choices).map(|(_, choice)| choice.as_ref())
+    }
+
+    pub(super) fn owners_of_new(&self, to: &Addresses) -> Result<Vec<u32>, Refusal> {
+        let (mut members, named) =
+            (self.members(), (to.party != 0).then(|| self.party(to.party)).transpose()?);
+        members.retain(|member| {
+            !member.is_former() && named.as_ref().is_none_or(|party| party.position == member.position)
+        });
+        Ok(holders(&members, to.all()).iter().map(|member| member.id).collect())
+    }
+
+    /// Returns the members to whom a choice's addresses may belong.
+    pub fn owners_of(&self, choice: &Choice) -> Vec<Party> {
+        let mut members = self.members();
+        members.retain(|one| {
+            choice.owners.contains(&one.id) || choice.owners.is_empty() && one.id <= Party::ORIGINAL_IDS
+        });
+        holders(&members, choice.to.all())
+    }
+
+    /// Returns the choices in force. The one that names no party comes first.
+    pub fn choices(&self) -> Vec<&Choice> {
+        let since =
+            self.stored_choices().find(|choice| choice.to.party == 0).map_or(0, |common| common.number);
+        let recent = || self.stored_choices().filter(|choice| choice.number >= since);
+        let has_own = |owner: &Party| {
+            recent().any(|own| self.party(own.to.party).is_ok_and(|party| party.position == owner.position))
+        };
+        let is_in_force = |choice: &&Choice| {
+            let owners = self.owners_of(choice);
+            let is_replaced = if choice.to.party == 0 {
+                !owners.is_empty() && owners.iter().all(has_own)
+            } else {
+                self.party(choice.to.party).is_err()
+            };
+            !is_replaced && !owners.iter().any(Party::is_former)
+        };
+        recent().filter(is_in_force).collect()
+    }
+
+    /// Returns the first choice in force.
+    pub fn choice(&self) -> Option<&Choice> {
+        self.choices().first().copied()
+    }
+
+    /// Returns the addresses of a method, each of them once.
+    pub(super) fn recipients(&self, method: Method) -> Vec<Recipient<'_>> {
+        let mut all = Vec::new();
+        for (choice, to) in
+            self.choices().into_iter().filter_map(|choice| Some((choice, choice.to.of(method)?)))
+        {
+            let (owners, mut parties) = (holders(&self.owners_of(choice), [to]), self.parties());
+            parties.retain(|party| owners.iter().any(|owner| owner.position == party.position));
+            let objects =
+                owners.iter().chain(&parties).any(|one| self.consent_withdrawn_ms(one) >= Some(choice.at_ms));
+            let name = parties.iter().min_by_key(|party| party.id).map(Party::name).unwrap_or_default();
+            let has_collected = parties.iter().all(|party| self.hand_out_to(party.id).is_some());
+            all.push(Recipient {
+                choice,
+                to,
+                name,
+                is_silenced: objects || self.is_blocked(),
+                has_collected,
+            });
+        }
+        all.sort_by_key(|one| (one.to, one.is_silenced, one.has_collected));
+        all.dedup_by_key(|one| one.to);
+        all
+    }
+}

@@ -1,0 +1,42 @@
+//! Tells an officer what else a saved change has caused.
+
+use crate::{
+    ui::{Language, page, parts::note},
+    visit::SignedIn,
+};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::html;
+
+fn wording(l: Language, warning: &str) -> Option<&'static str> {
+    Some(match warning {
+        "PAYMENT_REUSED" => l.t(
+            "Этот платёж уже записан в другом деле. Проверьте, что его хватает на оба.",
+            "Another case has this payment too. Check that it covers both.",
+        ),
+        "EXEMPTION_REMOVED" => l.t(
+            "Плательщик сменился, поэтому льгота снята.",
+            "The payer has changed, so the exemption was removed.",
+        ),
+        "PARTY_REPLACED" => l.t(
+            "Участник сменился. Проверьте, что паспорт и телефон прежнего не остались у нового, и выберите уведомления заново.",
+            "A party has changed. Check that the new one has not kept the old one's details, and choose the notices again.",
+        ),
+        _ => return None,
+    })
+}
+
+/// Leads to `next`, through a page with the warnings if there are any.
+pub fn then(signed: &SignedIn, warnings: &[String], next: &str) -> Response {
+    let l = signed.l;
+    let texts: Vec<_> = warnings.iter().filter_map(|warning| wording(l, warning)).collect();
+    if texts.is_empty() {
+        return Redirect::to(next).into_response();
+    }
+    let title = l.t("Сохранено", "Saved");
+    let content = html! {
+        h1 { (title) }
+        @for text in texts { (note(l, false, text)) }
+        p { a.button href=(next) autofocus { (l.t("Вернуться к делу", "Return to the case")) } }
+    };
+    page::full(signed, title, content).into_response()
+}
