@@ -160,9 +160,9 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
         serde_json::from_str::<serde_json::Value>(&report).unwrap()["new"].as_u64().unwrap()
     };
     let day = jiff::Zoned::now().date() - jiff::Span::new().days(3);
-    let row = |number: &str, office: &str| {
+    let row = |number: &str, office: &str, name: &str| {
         let header = "Номер дела;Офис;Услуга;Дата приёма;Состояние;Заявитель";
-        import("cases", format!("{header}\n{number};{office};{SERVICE};{day};готово к выдаче;Пробный Пётр"))
+        import("cases", format!("{header}\n{number};{office};{SERVICE};{day};готово к выдаче;Пробный {name}"))
     };
     let id_of = |number| {
         let shown = oknoctl(cluster, "-o json case show", &[number]).unwrap();
@@ -171,7 +171,7 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
             .unwrap()
             .to_owned()
     };
-    assert_eq!([row("А-1", QUIET_OFFICE), row("А-1", QUIET_OFFICE)], [1, 0]);
+    assert_eq!(["Пётр", "Пётр"].map(|name| row("А-1", QUIET_OFFICE, name)), [1, 0]);
     let annul = v1::AnnulCaseRequest { meta: None, case_id: id_of("А-1"), reason: "ошибка".into() };
     assert_eq!(why(cluster.officer().call(annul.clone()).await), "HEAD_REQUIRED");
     let head = people::writer(1);
@@ -184,11 +184,12 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
         ..Default::default()
     };
     assert!(cluster.officer().call(receipt).await.is_err());
-    assert_eq!([row("А-1", QUIET_OFFICE), row("А-1", QUIET_OFFICE)], [1, 0]);
+    // The wrong row stays annulled, and the corrected one is imported once.
+    assert_eq!(["Пётр", "Павел", "Павел"].map(|name| row("А-1", QUIET_OFFICE, name)), [0, 1, 0]);
     assert_ne!(id_of("А-1"), annul.case_id);
 
     import("offices", "Название;Код;Часовой пояс\nСтарый офис;old;МСК+4".into());
-    row("Б-1", "old");
+    row("Б-1", "old", "Пётр");
     let visit = day + jiff::Span::new().days(10);
     import("bookings", format!("Офис;Дата;Время;Код записи\nold;{visit};10:00;123456"));
     assert!(oknoctl(cluster, "--yes directory office remove old", &[]).unwrap_err().contains("successor"));

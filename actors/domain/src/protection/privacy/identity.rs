@@ -80,7 +80,7 @@ impl Party {
     pub fn is_same(&self, other: &Self) -> bool {
         self.shares_number(other)
             || self.fields == other.fields
-            || self.shares_name(other) && self.shares(other, "birth_date")
+            || self.shares_name(other) && self.shares(other, "birth_date") && !self.differs_from(other)
     }
 
     /// Returns true if `new` may be this member's corrected details. If both name and numbers differ, it is somebody else.
@@ -107,7 +107,10 @@ impl Party {
             &|old, new| given(new) == Some(old.id),
             &|old, new| old.shares_name(new) && old.is_same(new) && !old.differs_from(new),
             &|old, new| given(new).is_none() && old.shares_number(new),
-            &|old, new| given(new).is_none() && old.is_same(new),
+            &|old, new| {
+                given(new).is_none()
+                    && (old.is_same(new) || old.shares_name(new) && old.shares(new, "birth_date"))
+            },
             &|old, new| given(new).is_none() && old.position == new.position && old.resembles(new),
         ];
         let (mut left, mut members) = (known.to_vec(), Self::members(applicants));
