@@ -198,7 +198,9 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
     assert_eq!(why(heir.call(desk::open("old", 7)).await), "OFFICE_CLOSED");
     let booking = Some(v1::BookingRef { day: visit.to_string(), code: "123456".into() });
     heir.call(v1::CancelBookingRequest { meta: None, office: "old".into(), booking }).await.unwrap();
-    assert_eq!(heir.step(&id_of("Б-1"), issue(0)).await.unwrap().state(), v1::CaseState::Issued);
+    let filter = Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number("Б-1".into())) });
+    let found = heir.call(v1::ListCasesRequest { filter, ..Default::default() }).await.unwrap().cases;
+    assert_eq!(heir.step(&found[0].case_id, issue(0)).await.unwrap().state(), v1::CaseState::Issued);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
