@@ -202,6 +202,7 @@ impl Cluster {
         let mut file: DevFile = serde_json::from_slice(&text).expect("dev.json is as documented");
         assert_eq!(file.nodes.len(), plan.nodes);
         plan::rehome(&mut file, plan);
+        file.nodes.iter().for_each(super::members::reserve_ports);
         let founders: Vec<String> = file.nodes.iter().map(|n| format!("{}={}", n.id, n.peers)).collect();
         let mut cluster = Self {
             file,

@@ -285,10 +285,18 @@ pub fn members(status: &proto::GetStatusResponse) -> BTreeSet<(u64, bool)> {
     status.members.iter().map(|m| (m.node_id, m.learner)).collect()
 }
 
-/// Binds a free port that this process has not used before. An earlier port may only look free because its
-/// node is down.
+/// The ports that this process has given out. Such a port may only look free because its node is down.
+static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+
+/// Keeps [`free_port`] from giving out a founder's ports, which `okno dev --prepare` has chosen.
+pub(super) fn reserve_ports(founder: &NodeEntry) {
+    let pages = founder.pages.rsplit(':').next().and_then(|port| port.parse().ok());
+    let ports = [founder.clients, founder.peers, founder.health].map(|address| address.port());
+    GIVEN.lock().expect("never poisoned").extend(ports.into_iter().chain(pages));
+}
+
+/// Binds a free port that this process has not used before.
 pub(super) fn free_port() -> TcpListener {
-    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     // Hundreds of consecutive failures indicate some other problem.
     (0..1_000)
         .map(|_| rand::thread_rng().gen_range(super::slots::ports()))
