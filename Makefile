@@ -69,8 +69,9 @@ WORKSPACE := --locked --workspace $(FEATURES)
 only = --locked $(addprefix -p ,okno-features $(1)) $(FEATURES)
 DOCTESTS := okno-settings okno-domain
 UNOPTIMISED_TESTS := env RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh
-# End-to-end tests mostly wait, so more of them run than the host has cores (.config/nextest.toml).
-E2E_THREADS := --test-threads 6
+# End-to-end tests mostly wait, so more of them run than the host has cores (.config/nextest.toml). They run at the
+# priority of a node's background threads, which other tests would otherwise starve.
+E2E := nice -n 10 $(NEXTEST) nextest run --test-threads 6
 STAGE := bash scripts/stage.sh
 # Cargo enables the features that dev-dependencies need only if a test or an example is among the targets. This tiny
 # example makes a build of programs use the same dependencies as a build of tests.
@@ -139,7 +140,7 @@ check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check CR
 e2e test chromium firefox: export OKNO_AXE := $(AXE)
 e2e test: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
 e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
-	$(NEXTEST) nextest run $(WORKSPACE) --test e2e $(E2E_THREADS) $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
+	$(E2E) $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
 
 # End-to-end tests sometimes leave the processors idle, so the other tests are compiled beside them at the lowest priority.
 # nextest gets a list of binaries, because it would otherwise wait for cargo's lock. A failed stage does not stop the others.
@@ -147,8 +148,8 @@ test: setup-test $(NEXTEST) $(AXE) ## all tests, a minute of new simulator seeds
 	$(STAGE) programs cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
 	@failed=; stage() { $(STAGE) "$$@" || failed="$$failed $$1"; }; \
-	$(STAGE) test-binaries $(UNOPTIMISED_TESTS) nice -n 19 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
-	stage end-to-end $(NEXTEST) nextest run --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json $(E2E_THREADS); \
+	$(STAGE) test-binaries $(UNOPTIMISED_TESTS) chrt --idle 0 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
+	stage end-to-end $(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json; \
 	wait; \
 	stage other-tests $(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'; \
 	stage doctests cargo test $(call only,$(DOCTESTS)) --doc; \
@@ -162,7 +163,7 @@ test-extended: chromium firefox check-bucket check-vips check-asterisk check-pac
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
 
 chromium: setup-test build $(NEXTEST) $(AXE) ## the browser tests in the whole Chromium instead of its headless shell
-	OKNO_BROWSER=chromium $(NEXTEST) nextest run $(WORKSPACE) --test e2e $(E2E_THREADS) -E 'test(/^browser::/)'
+	OKNO_BROWSER=chromium $(E2E) $(WORKSPACE) --test e2e -E 'test(/^browser::/)'
 
 firefox: setup-test build $(NEXTEST) $(AXE) $(FIREFOX_VERSIONS:%=$(TOOLS)/firefox-%/installed) ## the main browser tests in old versions of Firefox (needs micromamba)
 	@sh scripts/setup.sh firefox
