@@ -15,7 +15,7 @@ use crate::{
     engine::{Batch, BatchOp, Cf, Read},
     error::StorageError,
     hash::sha256,
-    keys,
+    keys, level,
     log::{self, EntryKind, LogEntry},
     mutants::{self, Mutant},
     rows::{self, Head, JournalRow},
@@ -348,8 +348,12 @@ impl<'a> Step<'a> {
                 _ => self.read.get(Cf::Journal, &key)?,
             };
             let row = stored.map(|bytes| rows::parse_journal(*index, &bytes)).transpose()?;
-            let Some(row) = row.filter(|row| row.redacted || !row.events.is_empty()) else { continue };
-            self.batch.put(Cf::Journal, key.to_vec(), rows::redacted_journal(&row, events)?);
+            let Some(row) = row else { continue };
+            if row.redacted || !row.events.is_empty() {
+                self.batch.put(Cf::Journal, key.to_vec(), rows::redacted_journal(&row, events)?);
+            } else if self.at.level < level::REPLIES_REDACTED {
+                continue;
+            }
             let (Some(reply), Some(id)) = (reply, row.request) else { continue };
             let request = RequestKey { id, principal: row.principal };
             if let Some(known) = self.request(&request)?.filter(|known| known.index == *index) {

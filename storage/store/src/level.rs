@@ -24,6 +24,9 @@ pub const MOVES: u32 = 5;
 /// The feature level from which the journal stores a commit's request id and its own timestamp.
 pub const REQUESTS_IN_JOURNAL: u32 = 8;
 
+/// The feature level from which a redaction also reaches the remembered reply of a commit without events.
+pub const REPLIES_REDACTED: u32 = 10;
+
 /// The format version of all commits except notes.
 pub(crate) const COMMIT_VERSION: u16 = 1;
 /// The format version of commits that carry a `SystemOp::Note`. Their layout is the same as in

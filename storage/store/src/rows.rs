@@ -129,7 +129,10 @@ pub(crate) fn journal(facts: &JournalRow<'_>) -> Result<Vec<u8>, StorageError> {
     let mut out = codec::open_frame(256 + facts.section.len());
     let length_at = out.len();
     out.extend_from_slice(&[0; 4]);
-    let second = !facts.section.is_empty() && facts.level >= level::REQUESTS_IN_JOURNAL;
+    // A redaction finds a remembered reply by its request id, also if the commit had no events.
+    let is_remembered =
+        facts.level >= level::REPLIES_REDACTED && origin.is_some_and(|origin| origin.request.is_some());
+    let second = is_remembered || !facts.section.is_empty() && facts.level >= level::REQUESTS_IN_JOURNAL;
     if second {
         let v2 = JournalV2 {
             earlier_ms: facts.commit.map_or(0, |commit| facts.time_ms.saturating_sub(commit.time_ms)),

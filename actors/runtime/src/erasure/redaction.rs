@@ -146,7 +146,8 @@ impl Builder<'_> {
                 break;
             }
             for row in page.iter().take_while(|row| row.index <= through) {
-                if !self.add(row, redact::is_shared)? {
+                // A commit without events is in no record's history, but its reply is remembered.
+                if !self.add(row, |kind| redact::is_shared(kind) || row.events.is_empty())? {
                     return Ok(());
                 }
                 self.progress.shared = row.index;
@@ -156,7 +157,7 @@ impl Builder<'_> {
     }
 
     /// Adds a row's redaction if its kind is `wanted` and something changes. Returns false if there is no room.
-    fn add(&mut self, row: &JournalEntry, wanted: fn(Kind) -> bool) -> Result<bool, StorageError> {
+    fn add(&mut self, row: &JournalEntry, wanted: impl Fn(Kind) -> bool) -> Result<bool, StorageError> {
         self.scanned += 1;
         if self.scanned > SCANNED_MAX {
             return Ok(false);

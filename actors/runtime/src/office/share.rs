@@ -397,7 +397,7 @@ impl Source<'_> {
         builder: &mut FrameBuilder,
     ) -> Result<(), StorageError> {
         let is_sent = super::SYNCED_KINDS.contains(&kind) && !mutants::is(Mutant::FrameWithoutRequests);
-        if let Some(id) = row.request.filter(|_| is_sent) {
+        if let Some(id) = row.request.filter(|_| is_sent && (row.redacted || !row.events.is_empty())) {
             let key = RequestKey { id, principal: row.principal.clone() };
             if let Some(known) = self.view().request(&key)? {
                 builder.bytes += 64 + known.reply.body.len();

@@ -2,6 +2,7 @@
 
 use super::{
     Channel, Event, InboundState, MessageState, Move, Outgoing, Reply,
+    redact::outgoing,
     turn::{FILE_BYTES, FRAME_BYTES, Turn},
 };
 use crate::{
@@ -24,15 +25,14 @@ impl Channel {
                 break;
             }
             match message.state {
-                MessageState::Out { .. } | MessageState::Asking if message.withdrawn => {}
                 MessageState::Out { .. } | MessageState::Asking => {
-                    let open = message.subs.iter().filter(|sub| sub.answer.is_none());
-                    turn.sends.extend(open.map(|sub| notice.to(Kind::Channel, &sub.channel)));
-                    let (subject, failure) = Default::default();
-                    turn.put(
-                        Outgoing { withdrawn: true, subject, failure, ..message.clone() },
-                        Move::Withdrawn,
-                    );
+                    let key = message.key.clone();
+                    let erased = Outgoing { withdrawn: true, key, ..Outgoing::clone(&outgoing(message)) };
+                    if erased != *message {
+                        let open = message.subs.iter().filter(|sub| sub.answer.is_none());
+                        turn.sends.extend(open.map(|sub| notice.to(Kind::Channel, &sub.channel)));
+                        turn.put(erased, Move::Withdrawn);
+                    }
                 }
                 MessageState::Ready
                 | MessageState::Delayed { .. }
