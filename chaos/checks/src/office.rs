@@ -186,6 +186,8 @@ pub struct Ledger {
     fenced: BTreeSet<u64>,
     impatient: bool,
     clock_wrong: bool,
+    /// The marks of the tickets that the cluster has moved back from a day that had not begun.
+    redated: BTreeSet<String>,
     facts: Counts,
     breaches: Breaches,
 }
@@ -304,6 +306,18 @@ impl Ledger {
     /// Records that a cluster commit ended this ticket's visit at a window.
     pub fn served(&mut self, ticket: &str) {
         *self.served.entry(ended_mark(ticket)).or_default() += 1;
+    }
+
+    /// Records the ticket that a request has issued or finished in the cluster. If the office's clock gave it a later day,
+    /// the request now refers to this ticket.
+    pub fn stored_ticket(&mut self, id: RequestId, ticket: &str) {
+        let Some(request) = self.requests.get_mut(&id) else { return };
+        let stored = if request.trace == Trace::Visit { ended_mark(ticket) } else { ticket.to_owned() };
+        let number = |mark: &str| mark.split_once(' ').map(|(_day, number)| number.to_owned());
+        if request.mark > stored && number(&request.mark) == number(&stored) && self.clock_wrong {
+            request.mark = stored;
+            self.redated.insert(ticket.to_owned());
+        }
     }
 
     /// Records that a conflict task was opened for a request's journal entry. `applies` is true if the request
@@ -506,18 +520,9 @@ impl Ledger {
     fn hall(&self, held: &FinalState, found: &mut Breaches) {
         let done = || self.done.iter().filter_map(|id| self.requests.get(id));
         let mut given = BTreeSet::new();
-        // A ticket that a wrong clock dated on another day ends up in a task, and that day issues the same
-        // number again.
-        let misdated = |id: &&RequestId| self.clock_wrong && self.tasks.get(id) == Some(&false);
-        let misdated: BTreeSet<_> = self
-            .done
-            .iter()
-            .filter(misdated)
-            .filter_map(|id| self.requests.get(id))
-            .map(|request| &request.mark)
-            .collect();
+        // A false day begins its numbers again, so a ticket that was moved back from it may repeat one of today.
         for request in done().filter(|request| request.trace == Trace::Ticket && !self.is_void(request)) {
-            if !given.insert(request.mark.as_str()) && !misdated.contains(&request.mark) {
+            if !given.insert(request.mark.as_str()) && !self.redated.contains(&request.mark) {
                 found.add(Invariant::NumbersUnique, format!("two visitors hold {}", request.mark));
             }
         }
@@ -535,7 +540,8 @@ impl Ledger {
             found.add(Invariant::OfficeKept, format!("nobody holds {unowned:?}"));
         }
         for (_, visit) in self.in_force().filter(|(_, request)| request.trace == Trace::Visit) {
-            if self.served.get(&visit.mark).is_some_and(|times| *times > 1) && !self.is_twice(visit) {
+            let holders = 1 + self.redated.iter().filter(|mark| ended_mark(mark) == visit.mark).count();
+            if self.served.get(&visit.mark).is_some_and(|times| *times > holders) && !self.is_twice(visit) {
                 found.add(Invariant::TicketOnce, format!("recorded twice: {visit:?}"));
             }
         }
@@ -547,7 +553,7 @@ impl Ledger {
             let ended = |(_, request): (RequestId, &Request)| {
                 request.trace == Trace::Visit && request.mark == ended_mark(&ticket.mark)
             };
-            if self.in_force().any(ended) {
+            if self.in_force().any(ended) && !self.redated.contains(&ticket.mark) {
                 found.add(Invariant::TicketOnce, format!("{ticket:?} was served, and is in the hall"));
             }
         }

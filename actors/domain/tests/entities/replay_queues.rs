@@ -315,7 +315,7 @@ fn a_code_that_was_given_twice_keeps_both_slots() {
 }
 
 #[test]
-fn a_ticket_of_another_office_of_tomorrow_or_without_a_name_is_not_taken() {
+fn a_ticket_of_another_office_or_without_a_name_is_not_taken() {
     let mut apart = Partition::of(hall(false));
     take(&mut apart.office);
     let entry = apart.journal().remove(0);
@@ -328,7 +328,6 @@ fn a_ticket_of_another_office_of_tomorrow_or_without_a_name_is_not_taken() {
     };
     for (office, entry) in [
         ("dalnyaya", entry.clone()),
-        with(|ticket| ticket.ticket.day = ticket.ticket.day.tomorrow().unwrap()),
         with(|ticket| ticket.ticket.number = "П".repeat(300)),
         with(|ticket| ticket.wait_from_ms = i64::MIN),
         with(|ticket| ticket.service = "\0".into()),
@@ -336,6 +335,34 @@ fn a_ticket_of_another_office_of_tomorrow_or_without_a_name_is_not_taken() {
         assert!(apart.cluster.replay(office, &entry, false).is_some_and(|doubt| !doubt.stands), "{entry:?}");
     }
     assert!(apart.cluster.queue_events.is_empty());
+}
+
+#[test]
+fn a_ticket_that_a_wrong_clock_dated_later_is_called_today() {
+    let mut apart = Partition::of(hall(false));
+    let first = take(&mut apart.office);
+    serve(&mut apart.office);
+    apart.office.now_ms += 3 * DAY_MS;
+    take(&mut apart.office);
+    for mut entry in apart.journal() {
+        // The sync never dates an entry later than the cluster's clock.
+        entry.at_ms = entry.at_ms.min(apart.cluster.now_ms);
+        assert_eq!(apart.cluster.replay(OFFICE, &entry, false), None);
+    }
+    let called = call(&mut apart.cluster);
+    assert_eq!((called.day, counted(&apart.cluster).served), (first.day, 1));
+}
+
+#[test]
+fn a_misdated_ticket_opens_a_task_if_its_number_still_waits_in_the_cluster() {
+    let mut apart = Partition::of(hall(false));
+    take(&mut apart.cluster);
+    apart.office.now_ms += 3 * DAY_MS;
+    take(&mut apart.office);
+    let mut entry = apart.journal().pop().unwrap();
+    entry.at_ms = apart.cluster.now_ms;
+    let warning = apart.cluster.replay(OFFICE, &entry, false).unwrap();
+    assert_eq!((warning.why, warning.stands), (ConflictKind::NameTwice, true));
 }
 
 #[test]

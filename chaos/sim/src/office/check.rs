@@ -132,6 +132,12 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
         return Ok(());
     };
     let (kind, records, mut markers) = (this.kind, commit.events.as_slice(), Vec::new());
+    let request = commit.origin.as_ref().and_then(|origin| origin.request.as_ref());
+    let stored = |ledger: &mut Ledger, moved: &queue::Moved| {
+        if let Some(request) = request {
+            ledger.stored_ticket(request.key.id.as_u128(), &ticket_marker(&moved.ticket.ticket));
+        }
+    };
     match kind {
         Kind::Case => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             case::Event::Opened(_) => Some(OPENED.to_owned()),
@@ -141,11 +147,12 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
         })),
         Kind::Queue => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             queue::Event::Moved(moved) if moved.what == Move::Taken => {
+                stored(ledger, &moved);
                 Some(ticket_marker(&moved.ticket.ticket))
             }
-            // A visit that is synced after the cluster has closed that day is no longer applied.
             queue::Event::Moved(moved) if matches!(moved.what, Move::Finished | Move::DayOver) => {
                 if moved.what == Move::Finished {
+                    stored(ledger, &moved);
                     ledger.served(&ticket_marker(&moved.ticket.ticket));
                 }
                 Some(ended_mark(&ticket_marker(&moved.ticket.ticket)))

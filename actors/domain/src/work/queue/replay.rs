@@ -49,6 +49,7 @@ struct Replayer<'a> {
     repeated: bool,
     /// The office's date according to the cluster's clock.
     today: Date,
+    now_ms: i64,
     warning: Option<Warning>,
 }
 
@@ -71,8 +72,13 @@ impl Queue {
                 queue.to_mut().evolve(taken, &meta);
             }
             folded = replay.decision.events.len();
-            let mut replayer =
-                Replayer { draft: queue.draft(&at), repeated: synced.repeated, today, warning: None };
+            let mut replayer = Replayer {
+                draft: queue.draft(&at),
+                repeated: synced.repeated,
+                today,
+                now_ms: synced.now_ms,
+                warning: None,
+            };
             replayer.take(event)?;
             replay.decision.events.append(&mut replayer.draft.events);
             replay = replay.with_warning(replayer.warning);
@@ -145,13 +151,17 @@ impl Replayer<'_> {
 
     fn take_move(&mut self, moved: &Moved) -> Result<(), Refusal> {
         expect(is_valid(&moved.ticket) && is_name(&moved.window), "ticket")?;
-        let (queue, synced) = (self.draft.queue, &*moved.ticket);
+        let (queue, synced) = (self.draft.queue, &self.redated(&moved.ticket));
         let corrects =
             moved.what != Move::CaseLinked && level::allows(self.draft.at.context.level, level::PARTIES);
         if moved.what == Move::Taken {
             expect(self.is_day(synced.ticket.day) && synced.state == TicketState::Waiting, "ticket")?;
+            let earlier = queue.ticket(&synced.ticket).filter(|_| synced.ticket != moved.ticket.ticket);
             self.take_ticket(synced);
-
+            // The office's false day began its numbers again. That matters only if the earlier holder is still here.
+            if let Some(earlier) = earlier {
+                self.warning = (!earlier.state.is_final()).then(|| name_twice(earlier));
+            }
             return Ok(());
         }
         let mut ticket = synced.clone();
@@ -261,10 +271,7 @@ impl Replayer<'_> {
                 TicketState::InService { .. } | TicketState::Finished { begun_ms: Some(_), .. }
             );
             if served || !own.cases.is_empty() || own.outside.is_some() {
-                let warning =
-                    Warning::new(ConflictKind::NameTwice, true).with("ticket", own.ticket.number.as_str());
-                self.warning =
-                    Some(warning.with("state", own.state.name()).with("by", own.taken_by.as_str()));
+                self.warning = Some(name_twice(own));
             }
             revision = own.state.occupies().map_or(own.revision, |window| self.send_back(own, window));
         }
@@ -279,6 +286,31 @@ impl Replayer<'_> {
         self.draft.events.extend(
             counted.map(|counted| Event::Uncounted { ticket: closed.ticket, counted: Box::new(counted) }),
         );
+    }
+
+    /// Moves a ticket to today if the office's clock dated it later. Its visitor is in the hall, and must be called.
+    fn redated(&self, ticket: &Ticket) -> Ticket {
+        let mut ticket = ticket.clone();
+        if ticket.ticket.day <= self.today {
+            return ticket;
+        }
+        let ahead_ms = self.today.duration_until(ticket.ticket.day).as_secs() * 1_000;
+        ticket.ticket.day = self.today;
+        let of_state = match &mut ticket.state {
+            TicketState::Waiting => Vec::new(),
+            TicketState::Called { called_ms: at_ms, .. }
+            | TicketState::PutOff { until_ms: at_ms }
+            | TicketState::Closed { closed_ms: at_ms, .. } => vec![at_ms],
+            TicketState::InService { called_ms, begun_ms, .. } => vec![called_ms, begun_ms],
+            TicketState::Finished { called_ms, begun_ms, finished_ms, .. } => {
+                [called_ms, finished_ms].into_iter().chain(begun_ms).collect()
+            }
+        };
+        let times = [&mut ticket.taken_ms, &mut ticket.wait_from_ms, &mut ticket.rank_ms]
+            .into_iter()
+            .chain(&mut ticket.called_first_ms);
+        times.chain(of_state).for_each(|at_ms| *at_ms = (*at_ms - ahead_ms).clamp(0, self.now_ms));
+        ticket
     }
 
     fn give(&mut self, ticket: Ticket, revision: u32) -> Arc<Ticket> {
@@ -415,6 +447,13 @@ impl Replayer<'_> {
         self.draft.events.push(Event::Consulted { tallies: queue.tallies_of(&consultation), consultation });
         Ok(())
     }
+}
+
+fn name_twice(earlier: &Ticket) -> Warning {
+    Warning::new(ConflictKind::NameTwice, true)
+        .with("ticket", earlier.ticket.number.as_str())
+        .with("state", earlier.state.name())
+        .with("by", earlier.taken_by.as_str())
 }
 
 /// Returns true if both tickets were issued for the same request of a visitor.
