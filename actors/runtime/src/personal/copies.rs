@@ -118,9 +118,11 @@ impl Personal<'_> {
         let hash = |one: &Party| Some(directory.key()?.visitor_hash(&mobile(one.field("contact.phone"))?));
         for office in directory.offices().map(|office| office.code.as_str()) {
             for (draft, text) in self.snapshot.drafts_of(office)? {
-                // Only the pages know a draft's format, so each of its quoted strings is compared.
+                // The pages store a URL-encoded form. A value may be JSON, and so may another client's whole draft.
+                let fields: Vec<(String, String)> = serde_urlencoded::from_str(&text).unwrap_or_default();
+                let values = fields.iter().flat_map(|(name, value)| [name, value]);
                 found.extend(PersonalCopy::new(draft, office).about(
-                    &Vec::from_iter(text.split('"')),
+                    &Vec::from_iter(values.flat_map(|value| value.split('"'))),
                     people,
                     |_| case.is_some_and(|id| text.contains(id)),
                 ));

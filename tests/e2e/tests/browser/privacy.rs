@@ -1,8 +1,12 @@
 //! A security officer answers a person's requests, prints the act and sets a retention term. Every page passes `axe-core`.
 
-use super::{centre_with, home};
+use super::{centre_with, home, officer, reception::find_service};
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use okno_e2e::{accounts, browser::Browser, people, queue};
+use okno_e2e::{
+    accounts,
+    browser::{Browser, key},
+    eventually, people, queue,
+};
 
 const SECURITY: &str = "dubov";
 
@@ -28,6 +32,19 @@ async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
     desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
 
     let (home, browser) = (home(&cluster, 1), Browser::open().await);
+    // The same person has begun another reception.
+    let clerk = officer(&cluster, 1, 1).await;
+    clerk.go(&format!("{home}/reception")).await;
+    find_service(&clerk, "Государственная регистрация прав", people::SERVICE).await;
+    clerk.fill("last_name", "Посетителев").await;
+    clerk.fill("snils", &people::snils(1)).await;
+    clerk.keys(key::CTRL_ENTER).await;
+    eventually("the draft is found", std::time::Duration::from_secs(30), async || {
+        let find = proto::FindPersonRecordsRequest { read: None, person: people::snils(1) };
+        let copies = cluster.admin().call(find).await.expect("a search").copies;
+        if copies.iter().any(|copy| copy.kind == "draft" && !copy.kept) { Ok(()) } else { Err(copies) }
+    })
+    .await;
     let print = async |wanted: &str| {
         let script =
             "return document.querySelector('iframe.sheet')?.dataset.sheet.includes(arguments[0]) === true";
@@ -75,6 +92,8 @@ async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
     browser.click("#confirm").await;
     browser.click("#erase button").await;
     browser.see("#records", "уничтожено").await;
+    clerk.go(&format!("{home}/reception")).await;
+    clerk.see_not("[name=snils]").await;
     browser.click("#act").await;
     print("Дубов Олег Примерович").await;
     print("ГАУ «МФЦ Примера»").await;

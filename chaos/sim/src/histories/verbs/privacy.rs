@@ -100,8 +100,9 @@ fn save_draft(w: &mut World) -> Option<()> {
     let person = if w.pick(2) == 0 { w.party()? } else { Resident::NAMESAKE };
     w.visitors.insert(person);
     let (office, name) = (w.one_of([HOME, HOME, OFFICES[1]])?, person.name());
+    let (last, first, snils, passport) = (name.last_name, name.first_name, person.snils(), person.passport());
     let text = Content(
-        format!("{:?}", [name.last_name, name.first_name, person.snils(), person.passport()]).into_bytes(),
+        format!("document=0000 {passport}&first_name={first}&last_name={last}&snils={snils}").into_bytes(),
     );
     w.send::<Draft>(
         &w.head_of(office),
