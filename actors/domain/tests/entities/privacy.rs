@@ -305,6 +305,14 @@ fn each_party_has_only_their_own_fields() {
             && own.is_named_in("образцов петр")
             && !own.is_named_in("Образцов Иван")
     );
+    for text in ["Образцов Пётр Примерович", "Пётр Образцов с женой", "Образцов П.", "Образцов Пётр, паспорт"]
+    {
+        assert!(own.is_named_in(text), "{text}");
+    }
+    for relative in ["Образцов Пётр Петрович", "Пётр Ильич Образцов", "Образцов П. И.", "Образцов И.П."]
+    {
+        assert!(!own.is_named_in(relative), "{relative}");
+    }
 }
 
 #[test]

@@ -98,19 +98,27 @@ impl Party {
         })
     }
 
-    /// Returns true if the text has the person's last name, and their first name or its initial, in any order.
+    /// Returns true if the text has the person's last name, and their first name or its initial, in any order. Another
+    /// patronymic after the first name means a relative.
     pub fn is_named_in(&self, text: &str) -> bool {
-        let words: Vec<_> =
-            text.split(|letter: char| letter.is_whitespace() || letter == '.').map(name_key).collect();
+        let words = text.split(|letter: char| letter.is_whitespace() || letter == '.').map(name_key);
+        let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
         let mut parts =
             self.name_parts().map(|part| name_key(part.split_whitespace().next().unwrap_or_default()));
-        let (last, first) = (parts.next().filter(|last| !last.is_empty()), parts.next());
-        last.is_some_and(|last| words.contains(&last))
-            && first.is_none_or(|first| {
-                words
-                    .iter()
-                    .any(|word| *word == first || (word.chars().count() == 1 && first.starts_with(word)))
+        let Some(last) = parts.next().filter(|last| words.contains(last)) else { return false };
+        let (Some(first), middle) = (parts.next(), parts.next()) else { return true };
+        let is_initial = |word: &str| word.chars().count() == 1;
+        let fits = |word: &str, name: &str| word == name || is_initial(word) && name.starts_with(word);
+        let is_relative = |at: usize| {
+            words.get(at + 1).zip(middle.as_ref()).is_some_and(|(next, middle)| {
+                let is_patronymic = ["ич", "вна", "чна"].iter().any(|end| next.ends_with(&name_key(end)));
+                (is_patronymic && *next != last || is_initial(&words[at]) && is_initial(next))
+                    && !fits(next, middle)
             })
+        };
+        // The second of two initials is not a first name.
+        let is_second = |at: usize| at > 0 && is_initial(&words[at - 1]) && is_initial(&words[at]);
+        (0..words.len()).any(|at| fits(&words[at], &first) && !is_second(at) && !is_relative(at))
     }
 
     /// Returns true if a list of typed values is about the person. A name alone does not say so.
