@@ -219,6 +219,7 @@ fn cases_go_out_on_a_register_and_are_checked_off_against_it() {
 fn a_case_is_on_one_register_at_most_and_a_sheet_is_outdated_when_one_leaves() {
     let mut desk = Desk::new();
     let [stays, moves, withdraws]: [String; 3] = std::array::from_fn(|_| desk.accepted(COMPLETE));
+    desk.world.level = level::LIFE_CYCLE;
     desk.open(ONE, Purpose::Sets);
     desk.open(TWO, Purpose::Sets);
     let again = Command::Open { authority: "bureau".into(), purpose: Purpose::Sets };
@@ -232,6 +233,8 @@ fn a_case_is_on_one_register_at_most_and_a_sheet_is_outdated_when_one_leaves() {
     desk.print(ONE).unwrap();
     desk.print(ONE).unwrap();
     assert_eq!((desk.references(1), desk.references(2)), (0, 1), "the last sheet counts");
+    let outdated = desk.world.held::<File>(&FileId([1; 32]).to_string()).state.head();
+    assert_eq!((&outdated.kept, outdated.until_ms), (&None, None), "no erasure would find it later");
     assert_eq!(desk.add(ONE, &moves, ""), no("CASE_ON_TRANSFER"));
     assert!(desk.register(ONE).print().is_some(), "what was declined changes no sheet");
     desk.step(&withdraws, Step::Withdraw { reason: String::new() });

@@ -56,7 +56,7 @@ impl Transfer {
             _ if !self.exists() => Err(refuse(TRANSFER_UNKNOWN).with("transfer", self.id())),
             Command::Add { case, reason } => self.add(case, reason, context),
             Command::Remove { case } => self.remove(case, context),
-            Command::KeepPrint { revision, file } => self.store_print(*revision, file),
+            Command::KeepPrint { revision, file } => self.store_print(*revision, file, context),
             Command::HandOver { given_by, taken_by } => self.hand_over(given_by, taken_by, context),
             Command::AttachScan { file } => self.attach(file),
             Command::CheckOff { case, back } => self.check_off(case, back, context),
@@ -171,7 +171,7 @@ impl Transfer {
         print.chain(&self.root.scans).any(|own| own.id == file.id)
     }
 
-    fn store_print(&self, revision: u32, file: &FileRef) -> Decided {
+    fn store_print(&self, revision: u32, file: &FileRef, context: &Context<'_>) -> Decided {
         // Never replace the printed sheet after the handover, because it is signed. Until then a new print
         // replaces it, since a document may have arrived or a name been corrected.
         if self.print().is_some_and(|print| self.root.handed.is_some() || print.file.id == file.id) {
@@ -184,8 +184,12 @@ impl Transfer {
         let mut sends = Vec::new();
         if !self.holds(file) {
             sends.push(file::held(file.id, self.office()));
-            // The outdated sheet was never signed, so release it.
-            sends.extend(self.root.print.iter().map(|old| file::released(old.file.id)));
+            // The outdated sheet was never signed. It goes at once, because no later erasure could find it.
+            if level::allows(context.level, level::LIFE_CYCLE) {
+                sends.extend(self.sheet_erasures());
+            } else {
+                sends.extend(self.root.print.iter().map(|old| file::released(old.file.id)));
+            }
         }
         Ok((vec![Event::Printed(Print { revision, file: file.clone() })], sends))
     }
