@@ -45,12 +45,13 @@ impl Snapshot {
             let office = if attempt == 0 { office.to_owned() } else { format!("{office}\0{attempt}") };
             EntityRef { kind: Kind::Case, id: key.imported_case_id(&office, &old.old_number) }
         };
-        // A corrected row takes the next id, but only after an annulment.
+        // A corrected row takes the next id, but only after an annulment. The new case would escape a block.
+        let gives_way = |case: &Case| case.is_annulled() && !case.is_blocked();
         let (mut attempt, mut earlier) = (0, None);
         let this = loop {
             let this = id_of(&old.office, attempt);
             match self.entity::<Case>(&this.id)?.map(|read| read.value) {
-                Some(case) if !case.is_annulled() => {
+                Some(case) if !gives_way(&case) => {
                     return Ok(Some(ImportTarget::Known(this, Box::new(case))));
                 }
                 Some(case) => {
@@ -86,7 +87,7 @@ impl Snapshot {
         }
         let twin = alike
             .into_iter()
-            .find(|case| !case.is_annulled() && case.is_same_application(old) && case.has_applicant_of(old));
+            .find(|case| !gives_way(case) && case.is_same_application(old) && case.has_applicant_of(old));
         Ok(Some(twin.map_or(ImportTarget::New(this), |case| ImportTarget::Twin(Box::new(case)))))
     }
 

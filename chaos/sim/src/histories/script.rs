@@ -78,19 +78,19 @@ impl FromStr for Script {
         ))?;
         let action = |line: &str| {
             let mut words = line.split_whitespace().peekable();
-            let (offline, name) = (words.next_if_eq(&"offline").is_some(), words.next()?);
-            let verb = verbs::all().find(|verb| verb.name == name)?;
-            let (case, choice) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
-            (case < CASES && words.next().is_none()).then_some(Action {
-                verb,
-                case,
-                choice,
-                offline,
-                note: String::new(),
-            })
+            let (offline, name) = (words.next_if_eq(&"offline").is_some(), words.next().unwrap_or_default());
+            let verb = verbs::all().find(|verb| verb.name == name).ok_or_else(|| {
+                let known = Vec::from_iter(verbs::all().map(|verb| verb.name));
+                format!("`{line}` has an unknown verb; the verbs are {}", known.join(", "))
+            })?;
+            match Vec::from_iter(words.map(str::parse::<usize>))[..] {
+                [Ok(case), Ok(choice)] if case < CASES => {
+                    Ok(Action { verb, case, choice, offline, note: String::new() })
+                }
+                _ => Err(format!("`{line}` is not `[offline] VERB CASE CHOICE`, with a CASE below {CASES}")),
+            }
         };
-        let actions = lines
-            .map(|line| action(line).ok_or_else(|| format!("`{line}` is not `[offline] VERB CASE CHOICE`")));
+        let actions = lines.map(action);
         Ok(Self { level, actions: actions.collect::<Result<_, _>>()? })
     }
 }

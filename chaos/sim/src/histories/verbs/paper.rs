@@ -79,7 +79,21 @@ fn carry(w: &mut World) -> Option<()> {
     if register.state() != transfer::State::Open {
         let refusal = (register.destination().is_none() && w.pick(4) == 3).then(|| w.text());
         let back = AuthorityResponse { refusal, reference: w.text(), ready: w.pick(2) == 0 };
-        return send(w, &register, Command::CheckOff { case: case.id().into(), back });
+        let world = w.cluster.world();
+        let serving = |office| world.directory.serving(office).map(|office| &office.code);
+        let is_collected_here = register.destination().and_then(serving) == serving(case.issuing_office());
+        let gets_ready = back.ready
+            && is_collected_here
+            && case.state() == case::State::ResultReceived
+            && !case.is_blocked();
+        send(w, &register, Command::CheckOff { case: case.id().into(), back })?;
+        if gets_ready && w.lag == 0 {
+            w.cluster.pass(0);
+            let state = w.cluster.read::<Case>(case.id())?.state();
+            let clause = "a result that arrives is not made ready";
+            w.expect(state == case::State::ReadyForIssue, Invariant::Effects, clause, &state);
+        }
+        return Some(());
     }
     send(w, &register, Command::KeepPrint { revision: register.head().revision, file: w.file(Media::Html) })?;
     send(w, &register, Command::HandOver { given_by: "Служащий".into(), taken_by: "Курьер".into() })?;

@@ -121,17 +121,19 @@ fn export_row(w: &mut World) -> Option<()> {
     Some(())
 }
 
-/// Imports an erased case's row again, perhaps under another office.
+/// Imports the row of an erased or blocked case again, with another office or deadline.
 fn import_again(w: &mut World) -> Option<()> {
-    let mut row = w.tracked().row.clone().filter(|_| w.tracked().is_erased)?;
-    row.office = w.one_of(OFFICES)?.into();
+    let is_blocked = w.case().is_some_and(|case| case.is_blocked() && case.imported().is_some());
+    let mut row = w.tracked().row.clone().filter(|_| w.tracked().is_erased || is_blocked)?;
+    let (invariant, clause) = if is_blocked {
+        row.deadline = Some(plus_days(w.today(), 30));
+        (Invariant::Blocked, "an import copies a blocked case")
+    } else {
+        row.office = w.one_of(OFFICES)?.into();
+        (Invariant::Erased, "an import revives an erased case")
+    };
     let target = w.cluster.snapshot().import_target(&w.cluster.world().directory, &row).expect(IN_MEMORY)?;
-    w.expect(
-        !matches!(target, ImportTarget::New(_)),
-        Invariant::Erased,
-        "an import revives an erased case",
-        &row.old_number,
-    );
+    w.expect(!matches!(target, ImportTarget::New(_)), invariant, clause, &row.old_number);
     Some(())
 }
 

@@ -283,12 +283,14 @@ impl Case {
         decision: &mut Decision<Self>,
         context: &Context<'_>,
     ) -> Result<(), Refusal> {
-        let office = self.in_transit_to().unwrap_or_default();
+        // Either office may have closed while the paper was on its way.
+        let serving = |office| context.directory.successor(office).unwrap_or(office);
+        let office = serving(self.in_transit_to().unwrap_or_default());
         let delivered = Placement { stands: LineStatus::Delivered, ..placement.clone() };
         decision.events.push(handover::event(HandoverEvent::Placed(delivered)));
         decision.events.push(located(LocationChange::Arrived, office, context)?);
         let is_due = !leads_to(self.route(), self.state(), StepKind::MakeReady).is_empty();
-        if ready && is_due && office == self.issuing_office() && !self.restrictions().is_blocked() {
+        if ready && is_due && office == serving(self.issuing_office()) && !self.restrictions().is_blocked() {
             self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;
         }
         Ok(())
