@@ -10,7 +10,7 @@ use crate::entities::{
 };
 use okno_domain::{
     case::{
-        Addressee, Command, Opening, Step, inbox,
+        Addressee, Case, Command, Opening, Step, inbox,
         notices::{Addresses, DeliveryReport, NOTICES_MAX, Notice, NoticeStatus},
     },
     catalogue::{self, SourceFile},
@@ -476,8 +476,14 @@ fn a_block_puts_notices_off_and_a_withdrawn_consent_ends_them() {
     privacy::register(&mut scene.world, "withdrawal", RequestKind::ConsentWithdrawal, case);
     scene.make_ready();
     assert_eq!(scene.statuses(), ["accepted mail dropped restricted", "accepted mail sent"]);
+    let silenced = |scene: &mut Scene| {
+        let case = &scene.world.held::<Case>(&scene.case).state;
+        case.silenced(case.choice().unwrap()).contains(EMAIL)
+    };
+    assert!(silenced(&mut scene));
     scene.at("2026-03-02T13:00");
     scene.choose(EMAIL, "");
+    assert!(!silenced(&mut scene));
     scene.work("mail", sent()).expect("the applicant has asked again");
 }
 

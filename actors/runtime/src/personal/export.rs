@@ -12,7 +12,7 @@ use crate::world::World;
 use jiff::civil::Date;
 use okno_application::{Answers, Form};
 use okno_domain::{
-    case::{Case, copies::Audience},
+    case::{Case, State, copies::Audience},
     complaint::Complaint,
     entry::Entry,
     people::{field_label, field_value},
@@ -129,7 +129,11 @@ impl Writer<'_> {
             "Дата обращения",
             &head.opened.as_ref().map(|one| self.day(one.at_ms)).unwrap_or_default(),
         );
-        self.fact("state", "Состояние", case.state().text_ru());
+        let state = |state: State| match state {
+            State::Withdrawn if case.is_annulled() => "аннулировано как заведённое по ошибке",
+            other => other.text_ru(),
+        };
+        self.fact("state", "Состояние", state(case.state()));
         if let Some(imported) = case.imported() {
             self.fact("old_number", "Номер в прежней системе", &imported.old_number);
         }
@@ -178,7 +182,7 @@ impl Writer<'_> {
         }
         self.section("steps", "Ход дела");
         for step in case.steps().filter(|step| step.from != step.to) {
-            self.fact(&format!("steps.{}", step.number), &self.day(step.stamp.at_ms), step.to.text_ru());
+            self.fact(&format!("steps.{}", step.number), &self.day(step.stamp.at_ms), state(step.to));
         }
         if let Some(own) = case.hand_out_to(party.id).filter(|own| own.from == own.to) {
             self.fact(&format!("steps.{}", own.number), &self.day(own.stamp.at_ms), "Выдан ваш экземпляр");

@@ -94,6 +94,11 @@ pub fn case(l: Language, state: CaseState) -> &'static str {
     }
 }
 
+/// Returns the label of a listed case's state. An annulled case has the state of a withdrawn one.
+pub fn listed(l: Language, case: &okno_client::v1::CaseSummary) -> &'static str {
+    if case.annulled { l.t("Аннулировано", "Annulled") } else { self::case(l, case.state()) }
+}
+
 /// Formats kopecks as the value of an input: `350` or `350,50`.
 pub fn typed_sum(kopecks: u64) -> String {
     match kopecks % 100 {

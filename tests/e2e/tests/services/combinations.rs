@@ -61,9 +61,12 @@ async fn an_overtyped_person_is_still_found(cluster: &Cluster) {
     });
     let kind = Some(Kind::Person(v1::Person { name, snils: people::snils(9), ..old.clone() }));
     let applicants = vec![v1::Applicant { kind, role: String::new() }];
-    let corrected =
-        officer.call(v1::CorrectApplicantsRequest { case_id, applicants, ..Default::default() }).await;
-    assert!(corrected.unwrap().warnings.contains(&"PARTY_REPLACED".to_owned()));
+    let correction =
+        v1::CorrectApplicantsRequest { case_id: case_id.clone(), applicants, ..Default::default() };
+    let warnings = officer.call(correction).await.unwrap().warnings;
+    assert!(warnings.contains(&"PARTY_REPLACED".to_owned()));
+    let inherited = warnings.iter().find(|one| one.starts_with("DETAILS_INHERITED applicants[0]"));
+    assert!(inherited.is_some_and(|one| one.contains("identity.number")), "{warnings:?}");
     oknoctl(cluster, "privacy request add consent-withdrawal --reference 1 --person", &[&old.snils]).unwrap();
     for (person, expected) in [(old.snils, (0, true)), (people::snils(9), (1, false))] {
         let found = cluster
@@ -75,6 +78,12 @@ async fn an_overtyped_person_is_still_found(cluster: &Cluster) {
             .remove(0);
         assert_eq!((found.party, found.record.unwrap().consent_withdrawn), expected);
     }
+    let replace = "--as operator case correct --replace --person";
+    oknoctl(cluster, replace, &["Третья Тая", "--snils", &people::snils(10), &case_id]).unwrap();
+    let request = v1::GetCaseRequest { read: None, case_id };
+    let stored = officer.call(request).await.unwrap().case.unwrap().applicants.remove(0).kind;
+    let Some(Kind::Person(new)) = stored else { panic!("{stored:?}") };
+    assert_eq!((new.snils, new.identity, new.birth_date), (people::snils(10), None, String::new()));
 }
 
 async fn a_reused_payment_warns(cluster: &Cluster) {
@@ -187,6 +196,10 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
     // The wrong row stays annulled, and the corrected one is imported once.
     assert_eq!(["Пётр", "Павел", "Павел"].map(|name| row("А-1", QUIET_OFFICE, name)), [0, 1, 0]);
     assert_ne!(id_of("А-1"), annul.case_id);
+    let by_old = Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number("А-1".into())) });
+    let listed = cluster.officer().call(v1::ListCasesRequest { filter: by_old, ..Default::default() }).await;
+    let annulled = listed.unwrap().cases.into_iter().filter(|case| case.annulled).map(|case| case.case_id);
+    assert_eq!(Vec::from_iter(annulled), [annul.case_id.clone()]);
 
     import("offices", "Название;Код;Часовой пояс\nСтарый офис;old;МСК+4".into());
     row("Б-1", "old", "Пётр");
@@ -196,6 +209,10 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
     oknoctl(cluster, "--yes directory office remove old --successor", &[BUSY_OFFICE]).unwrap();
     let heir = cluster.desk("operator", &people::writer(0));
     assert_eq!(why(heir.call(desk::open("old", 7)).await), "OFFICE_CLOSED");
+    let subject =
+        v1::AppointmentSubject { office: "old".into(), service: SERVICE.into(), ..Default::default() };
+    let times = v1::ListAppointmentTimesRequest { subject: Some(subject), ..Default::default() };
+    assert_eq!(cluster.desk("web", "pages").call(times).await.unwrap().office.unwrap().code, BUSY_OFFICE);
     let booking = Some(v1::BookingRef { day: visit.to_string(), code: "123456".into() });
     heir.call(v1::CancelBookingRequest { meta: None, office: "old".into(), booking }).await.unwrap();
     let filter = Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number("Б-1".into())) });

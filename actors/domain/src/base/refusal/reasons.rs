@@ -259,8 +259,8 @@ reasons! {
         "Комплект неполон: дополните его или укажите причину"
         "The set lacks what the catalogue asks for, and no reason is given; details name each kind of document and what it lacks";
     SET_UNKNOWN NotFound
-        "Такого комплекта у вашего ведомства нет: возможно, коллега уже внёс решение или заявитель отозвал заявление"
-        "Your authority has no such set: a colleague may have entered the decision, or the applicant may have withdrawn";
+        "Такого комплекта у вашего ведомства нет: возможно, коллега уже внёс решение, заявитель отозвал заявление или МФЦ закрыл доступ к делу"
+        "Your authority has no such set: a colleague may have entered the decision, the applicant may have withdrawn, or the centre may have restricted the case";
     SET_TAKEN FailedPrecondition
         "Ведомство уже приняло комплект в электронном виде: отметьте передачу на странице дела"
         "The authority has already accepted the document set through a channel: only the transfer step remains to be recorded";
@@ -623,6 +623,8 @@ reasons! {
         "Не указанные в исправлении сведения сохранены" "Fields that the correction omitted were kept. This is only a warning";
     PARTY_REPLACED FailedPrecondition
         "Прежний участник выбыл: его уведомления прекращены" "A person has left the case, and gets no more notices. This is only a warning";
+    DETAILS_INHERITED FailedPrecondition
+        "У нового участника остались сведения прежнего" "A new party has details of the person whom it replaced. This is only a warning";
     EXEMPTION_REMOVED FailedPrecondition
         "Плательщик сменился, льгота снята" "The payer has changed, so the exemption was removed. This is only a warning";
     PAYMENT_REUSED FailedPrecondition

@@ -72,6 +72,12 @@ impl Party {
         !self.field(path).is_empty() && name_key(self.field(path)) == name_key(other.field(path))
     }
 
+    /// Returns the paths of the details that two people are unlikely to have in common, and yet have.
+    pub fn details_shared_with(&self, other: &Self) -> Vec<&'static str> {
+        let own = ["snils", "inn", "identity.number", "birth_date", "contact.phone", "contact.email"];
+        own.into_iter().filter(|path| self.shares(other, path)).collect()
+    }
+
     fn shares_name(&self, other: &Self) -> bool {
         name_key(&self.name()) == name_key(&other.name())
     }

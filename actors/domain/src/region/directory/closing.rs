@@ -60,7 +60,11 @@ impl Directory {
     pub(super) fn close_office(&self, code: &str, successor: &str) -> Result<Vec<Event>, Refusal> {
         self.known_office(code).and(self.known_office(successor)).and(self.expect_open(successor))?;
         if code == successor {
-            return Err(refuse(FIELD_INVALID).with("successor", "another office"));
+            return Err(Refusal {
+                text_ru: "Офис не может быть своим преемником".into(),
+                text_en: "An office cannot be its own successor".into(),
+                ..refuse(FIELD_INVALID).with("successor", code)
+            });
         }
         let mut successions = self.successions();
         if successions.insert(code, successor).is_none() {

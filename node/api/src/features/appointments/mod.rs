@@ -143,7 +143,10 @@ impl Backend {
     fn office_to_book(&self, typed: &str) -> Result<String, Failure> {
         short("office", required("office", typed)?)?;
         let world = self.query.world();
-        let office = world.directory.office_typed(typed).map(|office| office.code.clone());
+        // An old link to a closed office leads to its successor.
+        let office =
+            world.directory.office_typed(typed).and_then(|office| world.directory.serving(&office.code));
+        let office = office.map(|office| office.code.clone());
         office.ok_or_else(|| office_unknown(&world.directory, typed))
     }
 

@@ -251,6 +251,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
     let root = case.head();
     v1::CaseSummary {
         location: super::convert::location(case),
+        annulled: case.is_annulled(),
         case_id: case.id().to_owned(),
         office: root.office.clone(),
         service: root.service.clone(),

@@ -56,5 +56,9 @@ pub(crate) async fn id_by_old_number(
     let scope = backend.scope(context)?;
     cases.extend(by_own_number(backend, text)?);
     cases.retain(|case| scope.covers_case(case));
+    // A corrected row of an import has the old number of the annulled case that it replaces.
+    if cases.len() > 1 {
+        cases.retain(|case| !case.is_annulled());
+    }
     Ok(if let [only] = &cases[..] { Some(only.id().to_owned()) } else { None })
 }

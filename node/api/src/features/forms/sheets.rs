@@ -15,13 +15,13 @@ use okno_templates::data::{self, Operator};
 const RESULT: &str = "result";
 
 /// Returns an office's name and address. An office that is no longer in the directory is shown by its code.
-/// A closed office has its successor's address and telephone.
+/// A closed office is shown as its successor.
 pub fn office(directory: &Directory, code: &str) -> data::Office {
-    match directory.office(code).zip(directory.serving(code)) {
-        Some((office, serving)) => data::Office {
+    match directory.serving(code) {
+        Some(office) => data::Office {
             name: office.name.clone(),
-            address: serving.address.clone(),
-            phone: serving.details.phone.clone(),
+            address: office.address.clone(),
+            phone: office.details.phone.clone(),
             legal_name: office.details.legal_name.clone(),
             inn: office.details.inn.clone(),
             ogrn: office.details.ogrn.clone(),

@@ -56,12 +56,13 @@ pub fn contact_methods(rules: Option<&Rules>) -> Vec<String> {
     rules.into_iter().flat_map(Rules::methods).map(|way| way.name().to_owned()).collect()
 }
 
-pub fn choice(choice: &Choice) -> v1::NoticeChoice {
+pub fn choice(case: &okno_domain::case::Case, choice: &Choice) -> v1::NoticeChoice {
     v1::NoticeChoice {
         email: choice.to.email.clone(),
         phone: choice.to.phone.clone(),
         call: choice.to.call.clone(),
         party_id: choice.to.party,
+        silenced: case.silenced(choice).into_iter().map(str::to_owned).collect(),
         chosen_at: timestamp(choice.at_ms),
         chosen_by: format!("{}/{}", choice.by.kind, choice.by.id),
     }

@@ -88,8 +88,8 @@ async fn list_case_notices(
     let notices = case.notices().map(|notice| Ok(convert::notice(&id, notice, backend.sent_text(notice)?)));
     Ok(v1::ListCaseNoticesResponse {
         meta: backend.read_meta_at(read.applied_index),
-        choice: case.choice().map(convert::choice),
-        choices: case.choices().into_iter().map(convert::choice).collect(),
+        choice: case.choice().map(|choice| convert::choice(case, choice)),
+        choices: case.choices().into_iter().map(|choice| convert::choice(case, choice)).collect(),
         notices: notices.collect::<Result<_, Failure>>()?,
         ways: convert::contact_methods(backend.query.world().catalogue.notice_rules()),
         full: case.notices().any(|notice| notice.number >= NOTICES_MAX),

@@ -8,7 +8,11 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::html;
 
 fn wording(l: Language, warning: &str) -> Option<&'static str> {
-    Some(match warning {
+    Some(match warning.split(' ').next()? {
+        "DETAILS_INHERITED" => l.t(
+            "У нового участника остались документ, дата рождения или контакты прежнего. Исправьте их, если они не его.",
+            "The new party has the old one's document, date of birth or contacts. Correct them unless they are its own.",
+        ),
         "PAYMENT_REUSED" => l.t(
             "Этот платёж уже записан в другом деле. Проверьте, что его хватает на оба.",
             "Another case has this payment too. Check that it covers both.",
@@ -18,8 +22,8 @@ fn wording(l: Language, warning: &str) -> Option<&'static str> {
             "The payer has changed, so the exemption was removed.",
         ),
         "PARTY_REPLACED" => l.t(
-            "Участник сменился. Проверьте, что паспорт и телефон прежнего не остались у нового, и выберите уведомления заново.",
-            "A party has changed. Check that the new one has not kept the old one's details, and choose the notices again.",
+            "Участник сменился. Выберите уведомления заново.",
+            "A party has changed. Choose the notices again.",
         ),
         _ => return None,
     })

@@ -166,6 +166,7 @@ pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesRespon
                     @if !choice.phone.is_empty() { span { (l.t("СМС: ", "Text messages: ")) strong { (choice.phone) } } }
                     @if !choice.call.is_empty() { span { (l.t("Звонки: ", "Calls: ")) strong { (choice.call) } } }
                     @if !choice.email.is_empty() { span { (l.t("Письма: ", "Mail: ")) strong { (choice.email) } } }
+                    @if !choice.silenced.is_empty() { span { (l.t("Не отправляются из-за отзыва согласия или блокирования: ", "Stopped by a withdrawn consent or a block: ")) strong { (choice.silenced.join(", ")) } } }
                 } }
                 @if listing.full { (note(l, false, l.t("По этому делу уведомлений слишком много: новые не отправляются", "This case has had too many notices: no more are sent"))) }
                 @if !listing.notices.is_empty() {

@@ -69,7 +69,7 @@ async fn results(signed: &SignedIn, typed: &str) -> PageResult<Markup> {
                         th scope="row" { a href=(format!("{}/cases/{}", if is_own { "" } else { "/region" }, case.case_id)) { (case.applicant) } }
                         td.phone { (labels::number(&case.number)) @if !case.old_number.is_empty() { br; small { (case.old_number) } } }
                         td { (titles.service(&case.service)) }
-                        td { (labels::case(l, case.state())) }
+                        td { (labels::listed(l, case)) }
                         td { (paper::place(l, case.state(), &location, &names)) }
                     }
                 } }

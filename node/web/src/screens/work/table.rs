@@ -62,7 +62,7 @@ impl CaseTable<'_> {
             }
             td { (case.applicant) }
             td { (named(self.services, &case.service)) }
-            td { (labels::case(l, case.state())) }
+            td { (labels::listed(l, case)) }
             td {
                 @match self.people.get(&case.officer) {
                     Some(name) => (name),

@@ -144,6 +144,9 @@ pub struct CorrectArgs {
     person: Option<String>,
     #[command(flatten)]
     known: PersonArgs,
+    /// Put another citizen in the applicant's place, with only the details given here
+    #[arg(long, requires = "person")]
+    replace: bool,
     /// Code of the applicant's role; without it, the role stays
     #[arg(long)]
     role: Option<String>,
@@ -209,8 +212,10 @@ pub fn person(mut before: Person, name: Option<&str>, args: PersonArgs) -> Resul
 /// [`CorrectArgs::case`].
 pub async fn correct(session: &Session, case_id: String, args: CorrectArgs) -> Result<(), Failure> {
     let request = GetCaseRequest { read: session.read(), case_id: case_id.clone() };
-    let mut applicants = session.call(request).await?.case.unwrap_or_default().applicants;
-    let number = args.number;
+    let case = session.call(request).await?.case.unwrap_or_default();
+    let (mut applicants, number) = (case.applicants, args.number);
+    let ids = (1..).zip(&case.parties).map(|(at, party)| if at == number { 0 } else { party.party_id });
+    let party_ids = ids.filter(|_| args.replace).collect();
     let none = || Failure::Usage(format!("--number {number}: the case has no such applicant"));
     let one = applicants.get_mut(number as usize - 1).ok_or_else(none)?;
     let corrected = match (args.applicant, one.kind.take()) {
@@ -220,7 +225,9 @@ pub async fn correct(session: &Session, case_id: String, args: CorrectArgs) -> R
         {
             Applicant { kind, role: String::new() }
         }
-        (None, Some(applicant::Kind::Person(before))) => person(before, args.person.as_deref(), args.known)?,
+        (None, Some(applicant::Kind::Person(before))) => {
+            person(if args.replace { Person::default() } else { before }, args.person.as_deref(), args.known)?
+        }
         (None, _) => {
             return Err(Failure::Usage(
                 "only a citizen is corrected by options: use --applicant FILE".into(),
@@ -236,13 +243,16 @@ pub async fn correct(session: &Session, case_id: String, args: CorrectArgs) -> R
         case_id,
         applicants,
         reason: args.reason,
-        party_ids: Vec::new(),
+        party_ids,
         complete: true,
     };
     let response = session.call(request).await?;
     output::print(session.format, &response, |r| {
         let mut text = format!("applicant {number} is as it should be");
         warnings(&mut text, &r.warnings);
+        if r.warnings.iter().any(|warning| warning.starts_with("DETAILS_INHERITED")) {
+            text.push_str("\nif these are not the new person's details, repeat the command with --replace");
+        }
         text
     });
     Ok(())

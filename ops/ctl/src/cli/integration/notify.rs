@@ -134,6 +134,9 @@ fn notices_text(response: &ListCaseNoticesResponse) -> String {
         let mut to: Vec<_> =
             [&choice.email, &choice.phone].into_iter().filter(|to| !to.is_empty()).cloned().collect();
         to.extend((!choice.call.is_empty()).then(|| format!("calls to {}", choice.call)));
+        to.extend(
+            choice.silenced.iter().map(|to| format!("nothing goes to {to} (a block or a withdrawn consent)")),
+        );
         let to = if to.is_empty() { "none".to_owned() } else { to.join(", ") };
         let party =
             if choice.party_id == 0 { String::new() } else { format!(" for party {}", choice.party_id) };

@@ -16,7 +16,8 @@ use crate::{
     mutants::{self, Fault},
     privacy::Party,
     refusal::{
-        CASE_LIMIT, COPY_COLLECTED, EXEMPTION_REMOVED, PARTY_REPLACED, RECORD_BLOCKED, Refusal, refuse,
+        CASE_LIMIT, COPY_COLLECTED, DETAILS_INHERITED, EXEMPTION_REMOVED, PARTY_REPLACED, RECORD_BLOCKED,
+        Refusal, refuse,
     },
 };
 use std::{collections::BTreeSet, sync::Arc};
@@ -160,6 +161,19 @@ impl Gate<'_> {
             left.iter().find(|old| self.before.has_result() && self.before.hand_out_to(old.id).is_some())
         {
             return Err(refuse(COPY_COLLECTED).with("party_id", party.id.to_string()));
+        }
+        for old in &left {
+            let is_new = |new: &&Party| known.iter().all(|one| one.id != new.id);
+            let new =
+                members.iter().filter(is_new).find(|new| new.is_applicant() && new.position == old.position);
+            if let Some(kept) = new.map(|new| new.details_shared_with(old)).filter(|kept| !kept.is_empty()) {
+                self.warn(&format!(
+                    "{} applicants[{}]: {}",
+                    DETAILS_INHERITED.code,
+                    old.position - 1,
+                    kept.join(", ")
+                ));
+            }
         }
         // The first applicant pays.
         if members[0].id != known[0].id

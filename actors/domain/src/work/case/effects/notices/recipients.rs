@@ -5,6 +5,7 @@
 
 use super::{Addresses, Choice};
 use crate::{case::Case, notice::Method, privacy::Party, refusal::Refusal, typed::phone_key};
+use std::collections::BTreeSet;
 
 /// One address that gets notices.
 pub(super) struct Recipient<'a> {
@@ -89,6 +90,14 @@ impl Case {
     /// Returns the first choice in force.
     pub fn choice(&self) -> Option<&Choice> {
         self.choices().first().copied()
+    }
+
+    /// Returns those of a choice's addresses that get nothing, because of a block or a withdrawn consent.
+    pub fn silenced(&self, choice: &Choice) -> BTreeSet<&str> {
+        let all = Method::ALL.into_iter().flat_map(|method| self.recipients(method));
+        all.filter(|one| one.is_silenced && choice.to.all().any(|to| to == one.to))
+            .map(|one| one.to)
+            .collect()
     }
 
     /// Returns the addresses of a method, each of them once.
