@@ -199,7 +199,7 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
     let by_old = Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number("А-1".into())) });
     let listed = cluster.officer().call(v1::ListCasesRequest { filter: by_old, ..Default::default() }).await;
     let annulled = listed.unwrap().cases.into_iter().filter(|case| case.annulled).map(|case| case.case_id);
-    assert_eq!(Vec::from_iter(annulled), [annul.case_id.clone()]);
+    assert_eq!(Vec::from_iter(annulled), [annul.case_id.as_str()]);
 
     import("offices", "Название;Код;Часовой пояс\nСтарый офис;old;МСК+4".into());
     row("Б-1", "old", "Пётр");
