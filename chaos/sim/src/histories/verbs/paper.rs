@@ -12,6 +12,7 @@ use okno_domain::{
         handover::{Dispatch, SET_KIND},
         set::Medium,
     },
+    catalogue::Route,
     directory::Role,
     file::Media,
     transfer::{self, AuthorityResponse, Command, LineStatus, Purpose, Transfer},
@@ -85,6 +86,7 @@ fn carry(w: &mut World) -> Option<()> {
         let gets_ready = back.ready
             && is_collected_here
             && case.state() == case::State::ResultReceived
+            && case.route() != Route::IssuedByAuthority
             && !case.is_blocked();
         send(w, &register, Command::CheckOff { case: case.id().into(), back })?;
         if gets_ready && w.lag == 0 {
