@@ -104,16 +104,11 @@ impl Writer<'_> {
     }
 
     /// Describes a case. `withdrawn_ms` is when the person withdrew their consent.
-    fn case(
-        &mut self,
-        case: &Case,
-        party: &Party,
-        former: &std::collections::BTreeSet<(String, String)>,
-        withdrawn_ms: Option<i64>,
-    ) {
+    fn case(&mut self, case: &Case, party: &Party, trace: &Trace, withdrawn_ms: Option<i64>) {
         // The texts of a case without another applicant are about the person.
-        let alone =
-            party.is_applicant() && case.members().iter().filter(|one| !one.representative).count() == 1;
+        // Below feature level 10, only the journal names the former members.
+        let is_sole = |members: &[Party]| members.iter().filter(|one| !one.representative).count() <= 1;
+        let alone = party.is_applicant() && is_sole(&case.members()) && is_sole(trace.members());
         let (head, world) = (case.head(), self.world);
         let authority =
             case.service(&world.catalogue).and_then(|own| world.catalogue.authority(&own.authority));
@@ -150,7 +145,7 @@ impl Writer<'_> {
         self.section("person", "Ваши данные");
         self.fields(&party.fields);
         self.section("former", "Прежние данные, которые были исправлены");
-        self.fields(former);
+        self.fields(&trace.former_fields(case, party));
         self.section("documents", "Документы");
         for document in case.documents() {
             let name = case.document_name(document, &world.catalogue);
@@ -204,7 +199,8 @@ impl Writer<'_> {
         }
         self.section("notices", "Адреса для уведомлений");
         for choice in case.stored_choices() {
-            let is_own = case.owners_of(choice).iter().all(|owner| owner.id == party.id);
+            let is_own = case.owners_of(choice).iter().all(|owner| owner.id == party.id)
+                && !(choice.owners.is_empty() && trace.members().iter().any(Party::is_former));
             for to in choice.to.all() {
                 if is_own {
                     self.fact("address", "Адрес", to)
@@ -347,12 +343,7 @@ impl Personal<'_> {
                         .into_iter()
                         .find_map(|(at_ms, by)| (by == *party).then_some(at_ms)),
                 };
-                writer.case(
-                    case,
-                    party,
-                    &Trace::of(self.snapshot, case)?.former_fields(case, party),
-                    withdrawn_ms,
-                );
+                writer.case(case, party, &Trace::of(self.snapshot, case)?, withdrawn_ms);
                 writer.section("answers", "Заявление");
                 let mut headings = Vec::new();
                 for line in lines {

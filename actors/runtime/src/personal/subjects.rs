@@ -74,7 +74,7 @@ impl Trace {
         self.versions.push((at_ms, Party::follow(self.members(), applicants.iter().map(Arc::as_ref), &[])));
     }
 
-    fn members(&self) -> &[Party] {
+    pub fn members(&self) -> &[Party] {
         self.versions.last().map_or(&[], |(_, members)| members)
     }
 

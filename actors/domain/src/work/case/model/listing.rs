@@ -61,6 +61,10 @@ impl Case {
         if part.starts_with("restrictions:") {
             return self.restrictions().row().into_iter().collect();
         }
+        // A correction may list the keys before the case itself is listed.
+        if let Some(number) = part.strip_prefix("keys:") {
+            return self.key_rows(number.parse().unwrap_or(0), opened_ms);
+        }
         let (true, Some(_), Some((kind, number))) = (self.listed, &self.root.opened, part.split_once(':'))
         else {
             return Vec::new();
@@ -84,7 +88,6 @@ impl Case {
                 found.truncate(9);
                 found
             }
-            "keys" => self.key_rows(number.parse().unwrap_or(0), opened_ms),
             "request" => self.request_row(number.parse().unwrap_or(0)).into_iter().collect(),
             "officer" if !is_done(self.state()) => {
                 let officer = self.officer.iter().filter(|assignment| !assignment.officer.is_empty());

@@ -13,6 +13,7 @@ use crate::{
     mutants::{self, Fault},
     replay::{Precondition, digest, digest_from},
 };
+use std::collections::BTreeSet;
 
 /// The kinds of item that commands refer to by number.
 #[derive(Clone, Copy)]
@@ -169,7 +170,7 @@ impl Case {
         digest(&(&content, self.answers().map(|answers| &answers.body), fee))
     }
 
-    /// Returns a digest of what a command hands out or overwrites.
+    /// Returns a digest of what a command hands out or overwrites, and of the people whom it concerns.
     fn basis_of(&self, command: &Command) -> Option<[u8; 8]> {
         Some(match command {
             Command::Advance { step } if step.kind().hands_out() => {
@@ -181,8 +182,15 @@ impl Case {
                 parties.sort();
                 digest(&(Vec::from_iter(steps), parties))
             }
-            Command::RecordFee(_) => {
-                digest(&self.root.fee.as_ref().map(|fee| (&fee.exemption, &fee.reference, fee.paid_kopecks)))
+            Command::RecordFee(new) => {
+                let fee =
+                    self.root.fee.as_ref().map(|fee| (&fee.exemption, &fee.reference, fee.paid_kopecks));
+                let payer = self.parties().into_iter().next().filter(|_| !new.exemption.is_empty());
+                digest(&(fee, payer.map(|payer| (payer.id, payer.name()))))
+            }
+            Command::ChooseNotices(to) if to.all().next().is_some() => {
+                let present = self.members().into_iter().filter(|member| !member.is_former());
+                digest(&BTreeSet::from_iter(present.map(|member| member.id)))
             }
             Command::PutAnswers(_) => digest(&self.answers().map(|answers| answers.body.sha256)),
             Command::CorrectApplicants { .. } => digest(&self.applicants),

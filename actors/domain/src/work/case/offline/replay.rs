@@ -153,6 +153,10 @@ impl Case {
             {
                 nothing()
             }
+            // The address may belong to somebody who has left the case.
+            Command::ChooseNotices(_) if self.has_other_basis(command, &synced.entry.footing) => {
+                nothing().with_warning(Some(self.moved_warning(false, None)))
+            }
             // These commands depend on state that preconditions exclude, and appear on no receipt. Decide
             // them again, ignoring a refusal.
             Command::ChooseNotices(_)
@@ -162,13 +166,13 @@ impl Case {
             | Command::NoteCheck(_) => {
                 self.decide_command(command, context).map_or_else(|_| nothing(), Replay::of)
             }
-            // A checked payment stays, and a head decides about the other record.
+            // A checked payment stays, and an exemption may be another payer's. A head decides about the offline record.
             Command::RecordFee(new)
-                if self.root.fee.as_ref().is_some_and(|own| own.checked)
+                if (self.root.fee.as_ref().is_some_and(|own| own.checked) || !new.exemption.is_empty())
                     && self.has_other_basis(command, &synced.entry.footing) =>
             {
-                let differs =
-                    self.root.fee.as_deref() != Some(&FeeRecord { checked: true, ..FeeRecord::clone(new) });
+                let with = |own: &FeeRecord| FeeRecord { checked: own.checked, ..FeeRecord::clone(new) };
+                let differs = self.root.fee.as_deref().is_none_or(|own| *own != with(own));
                 nothing().with_warning(differs.then(|| self.moved_warning(false, None)))
             }
             _ if synced.entry.footing.digest == self.precondition_of(None).digest => {

@@ -31,12 +31,15 @@ impl Choice {
     }
 }
 
-/// Returns those of the members to whom one of the addresses may belong.
-fn holders<'a>(members: &[Party], addresses: impl IntoIterator<Item = &'a str>) -> Vec<Party> {
-    let has = |member: &Party, to: &str| match to.contains('@') {
+fn has(member: &Party, to: &str) -> bool {
+    match to.contains('@') {
         true => member.field("contact.email").eq_ignore_ascii_case(to),
         false => phone_key(member.field("contact.phone")) == phone_key(to),
-    };
+    }
+}
+
+/// Returns those of the members to whom one of the addresses may belong.
+fn holders<'a>(members: &[Party], addresses: impl IntoIterator<Item = &'a str>) -> Vec<Party> {
     let addresses = Vec::from_iter(addresses);
     let may_own = |member: &&Party| {
         addresses.iter().any(|to| has(member, to) || !members.iter().any(|other| has(other, to)))
@@ -61,9 +64,11 @@ impl Case {
     /// Returns the members to whom a choice's addresses may belong.
     pub fn owners_of(&self, choice: &Choice) -> Vec<Party> {
         let mut members = self.members();
-        members.retain(|one| {
-            choice.owners.contains(&one.id) || choice.owners.is_empty() && one.id <= Party::ORIGINAL_IDS
-        });
+        // A choice from below feature level 10 names nobody, and a backfill gives the former members new ids.
+        let was_there = |one: &Party| {
+            one.id <= Party::ORIGINAL_IDS || one.is_former() && choice.to.all().any(|to| has(one, to))
+        };
+        members.retain(|one| choice.owners.contains(&one.id) || choice.owners.is_empty() && was_there(one));
         holders(&members, choice.to.all())
     }
 

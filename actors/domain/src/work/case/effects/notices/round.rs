@@ -95,8 +95,13 @@ impl Round<'_> {
         all.retain(|news| !has_collected || matches!(news.occasion, Occasion::Issued | Occasion::Corrected));
         all.iter().filter(|news| news.since_ms > now_ms).for_each(|ahead| self.wake_at(ahead.since_ms));
         let latest = all.into_iter().find(|news| news.since_ms <= now_ms);
+        // An invitation is repeated if the applicant has been told something else since.
+        let sent =
+            |notice: &&Notice| notice.way == method && notice.to == to && notice.fate == NoticeStatus::Sent;
+        let last_sent = case.notices().filter(sent).last().map_or(0, |notice| notice.number);
         let is_current = |notice: &Notice| {
             latest.is_some_and(|news| (news.occasion, news.about) == (notice.occasion, notice.about))
+                && (notice.occasion != Occasion::Ready || notice.number >= last_sent)
         };
 
         let mut notified = false;
