@@ -45,8 +45,9 @@ impl World {
 
     pub fn check_case(&mut self, slot: usize, before: Option<&Case>) {
         let Some(case) = self.cases[slot].seen.clone() else { return };
+        // Between two different blocks the case may have been free.
         if let Some(before) =
-            before.filter(|before| before.restrictions().is_blocked() && case.restrictions().is_blocked())
+            before.filter(|before| !before.restrictions().blocks.is_disjoint(&case.restrictions().blocks))
         {
             // Offline acts are stored, and have their tasks.
             let got_ready = case.state() == State::ReadyForIssue && before.state() != State::ReadyForIssue;

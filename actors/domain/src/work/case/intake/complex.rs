@@ -147,7 +147,12 @@ impl Case {
 
     /// Returns true if the step has to wait for the results of the predecessors.
     pub(crate) fn is_held_back(&self, step: StepKind) -> bool {
-        matches!(step, StepKind::SendToAuthority | StepKind::ReceiveResult) && self.is_waiting()
+        // A set that was listed before a predecessor's result was revoked leaves with its register.
+        let is_listed = self
+            .placement()
+            .is_some_and(|own| own.purpose == crate::transfer::Purpose::Sets && own.stands.holds());
+        (step == StepKind::SendToAuthority && !is_listed || step == StepKind::ReceiveResult)
+            && self.is_waiting()
     }
 
     /// Returns the day from which the terms of a case accepted on `accepted_on` are counted.
