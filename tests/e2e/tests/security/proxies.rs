@@ -92,8 +92,13 @@ fn start(cluster: &Cluster, pair: &Pair, program: &str) -> Process {
         text = format!("{main}\nhttp {{ access_log off; {}\n{text}}}\n", temporary.concat());
         command.arg("-p").arg(folder).arg("-c").arg(&file);
     } else {
-        text = format!("global\n    maxconn 200\n{text}");
-        command.args(["-db", "-f"]).arg(&file);
+        text = format!(
+            "global\n    maxconn 200\n    log stdout format raw local0\ndefaults\n    log global\n{text}"
+        );
+        command
+            .args(["-db", "-f"])
+            .arg(&file)
+            .stdout(std::fs::File::create(folder.join("haproxy.log")).unwrap());
     }
     std::fs::write(file, text).unwrap();
     Process::start(command, program).expect("the proxy is installed: run make setup-test")
@@ -273,6 +278,15 @@ async fn pages_work_behind_nginx_and_haproxy() {
         let mut proxy = start(&cluster, &pair, program);
         a_clerk_works_through_the_gateway(&cluster, host).await;
         applicants_check_a_case_through_the_public_proxy(&cluster, &case, host + 1).await;
+        let visitor = Client::new(&cluster, PUBLIC_PROXY, "localhost", host).await;
+        visitor.send("GET /public/booking/s3cret/move", "", b"").await;
+        let log = cluster.scratch().join(if program == "nginx" { "okno-public.log" } else { "haproxy.log" });
+        okno_e2e::eventually("the request is logged", std::time::Duration::from_secs(10), async || {
+            let text = std::fs::read_to_string(&log).unwrap_or_default();
+            assert!(!text.contains("s3cret"), "{text}");
+            if text.contains("GET /public/booking/- ") { Ok(()) } else { Err(text) }
+        })
+        .await;
         proxy.kill();
         proxy.wait();
     }
