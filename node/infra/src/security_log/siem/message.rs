@@ -17,6 +17,9 @@ pub(super) const MESSAGE_BYTES_MAX: usize = 8_000;
 /// The size limits of the subject and of every other text, in bytes after escaping.
 const SUBJECT_BYTES_MAX: usize = 3_000;
 const TEXT_BYTES_MAX: usize = 400;
+/// The lengths that the CEF dictionary allows for `msg`, and (`CEF_LIST_MAX`) for `cs1` and `cs2`, in characters.
+const CEF_MESSAGE_MAX: usize = 1_023;
+const CEF_LIST_MAX: usize = 4_000;
 /// The syslog facility "log audit".
 const FACILITY: u8 = 13;
 /// The last time that a syslog timestamp can express, the end of the year 9999.
@@ -49,6 +52,7 @@ impl Encoder {
         if !event.cases.is_empty() || !event.searched.is_empty() {
             let bare = self.message(line, &Part::default(), (usize::MAX, usize::MAX));
             let (room, mut used) = (MESSAGE_BYTES_MAX.saturating_sub(bare.len()), 0);
+            let room = if self.format == SiemFormat::Json { room } else { room.min(CEF_LIST_MAX) };
             let searched = event.searched.iter().map(|hash| (hash, false));
             for (item, is_case) in searched.chain(event.cases.iter().map(|id| (id, true))) {
                 let item = truncated(item, TEXT_BYTES_MAX);
@@ -82,6 +86,12 @@ impl Encoder {
             Action::SignIn | Action::SignOut | Action::Read | Action::Changed => (6, 3),
         };
         let (name, subject) = (action.name(), truncated(&event.subject, SUBJECT_BYTES_MAX));
+        let is_too_long = self.format != SiemFormat::Json && subject.chars().count() > CEF_MESSAGE_MAX;
+        let subject = if is_too_long {
+            subject.chars().take(CEF_MESSAGE_MAX - 1).chain(['…']).collect()
+        } else {
+            subject
+        };
         let [principal, remote, method, office, previous] =
             [&event.principal, &event.remote, &event.method, &event.office, &line.previous]
                 .map(|text| truncated(text, TEXT_BYTES_MAX));

@@ -86,7 +86,7 @@ impl Siem {
         });
         let sender = Sender {
             directory: directory.to_owned(),
-            archive: settings.archive_of(node),
+            archive: settings.archive_of(directory, node),
             settings: settings.siem.clone(),
             encoder: Encoder::new(node, settings.siem.format),
             progress: Arc::clone(&progress),
