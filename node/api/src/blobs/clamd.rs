@@ -21,6 +21,8 @@ pub enum Verdict {
     Infected(String),
     /// The file exceeds one of the scanner's limits, so it was not scanned completely.
     OverLimit,
+    /// The file is a locked archive or document, so its content was not scanned.
+    Locked,
 }
 
 /// Returns true if `address` is the absolute path of a Unix socket, or a host and a port.
@@ -87,6 +89,7 @@ fn verdict(reply: &str) -> io::Result<Verdict> {
     let found = reply.strip_prefix("stream: ").and_then(|rest| rest.strip_suffix(" FOUND"));
     match found {
         Some(name) if name.starts_with("Heuristics.Limits.Exceeded") => Ok(Verdict::OverLimit),
+        Some(name) if name.starts_with("Heuristics.Encrypted") => Ok(Verdict::Locked),
         Some(name) => Ok(Verdict::Infected(plain(name))),
         None if reply == "stream: OK" => Ok(Verdict::Clean),
         None if reply.starts_with("INSTREAM size limit exceeded") => Ok(Verdict::OverLimit),
@@ -115,6 +118,7 @@ mod tests {
         assert_eq!(answered(b"stream: OK\0").await, (Some(Verdict::Clean), sent));
         for (reply, expected) in [
             ("stream: Made.Up FOUND\0", Some(Verdict::Infected("Made.Up".into()))),
+            ("stream: Heuristics.Encrypted.Zip FOUND\0", Some(Verdict::Locked)),
             ("stream: Heuristics.Limits.Exceeded.MaxFileSize FOUND\0", Some(Verdict::OverLimit)),
             ("INSTREAM size limit exceeded. ERROR\0", Some(Verdict::OverLimit)),
             ("stream: Can't allocate memory ERROR\0", None),

@@ -120,6 +120,12 @@ impl Backend {
                 "Файл слишком велик для проверки антивирусом",
                 "a file exceeds one of the virus scanner's own limits",
             )),
+            Some(Verdict::Locked) => Err(Failure::refused(
+                RefusalClass::FailedPrecondition,
+                "FILE_NOT_SCANNED",
+                "Файл защищён паролем, и антивирус не может его проверить. Загрузите его без пароля",
+                "the file is protected by a password, so the virus scanner cannot read it: upload it without one",
+            )),
             None => Err(Failure::refused(
                 RefusalClass::FailedPrecondition,
                 "SCANNER_UNAVAILABLE",
