@@ -154,6 +154,20 @@ impl ListenerSection {
     }
 }
 
+/// Warns if the keys in memory can reach the disk. The unit forbids that, but only version 2 of cgroups obeys it.
+fn swap_warning() -> Option<Finding> {
+    let swaps = std::fs::read_to_string("/proc/swaps").ok()?;
+    let area = swaps
+        .lines()
+        .skip(1)
+        .filter_map(|line| line.split_whitespace().next())
+        .find(|area| !area.starts_with("/dev/zram"))?;
+    let text = format!(
+        "the keys can reach the swap area {area}: switch swap off, or make sure that it is encrypted"
+    );
+    (okno_infra::cgroup::limit(&["memory.swap.max"]) != Some(0)).then_some(Finding { fault: false, text })
+}
+
 impl Settings {
     /// Checks the files that the settings refer to, and returns current problems and warnings of upcoming
     /// ones.
@@ -164,6 +178,7 @@ impl Settings {
                 "web.listen: neither it nor clients.listen is set, so the machine serves nobody".to_owned(),
             ));
         }
+        found.extend(swap_warning());
         let own = self.cluster.tls.files();
         match own.load().map_err(|error| error_chain(&error)).and_then(|_| self.check_certificate()) {
             Ok(()) => found.extend(
