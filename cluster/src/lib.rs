@@ -32,7 +32,7 @@ pub mod transport;
 pub use crate::core::{event::Quarantine, moved::AddressOverrides};
 pub use api::NodeId;
 pub use handle::ClusterHandle;
-pub use settings::{ClusterSettings, FEATURE_LEVEL, RaftSection, level};
+pub use settings::{ClusterSettings, FEATURE_LEVEL, RaftSection, TimeLimit, level};
 pub use shell::fatal::{Fatal, ProcessExit};
 pub use start::{Cluster, ClusterError, ClusterParts};
 pub use status::{

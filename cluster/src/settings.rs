@@ -161,6 +161,13 @@ pub struct ClusterSettings {
     pub disk_slow: Duration,
     /// New member addresses that were given to this node while it was stopped.
     pub moved: AddressOverrides,
+    pub time_limit: Option<std::sync::Arc<dyn TimeLimit>>,
+}
+
+/// Limits the step that replicated time may take even if all clocks agree on it.
+pub trait TimeLimit: std::fmt::Debug + Send + Sync {
+    /// Returns the latest timestamp that a commit may get now.
+    fn latest_ms(&self) -> i64;
 }
 
 impl Default for ClusterSettings {
@@ -175,6 +182,7 @@ impl Default for ClusterSettings {
             disk_hung: Duration::from_secs(10),
             disk_slow: Duration::from_secs(1),
             moved: AddressOverrides::default(),
+            time_limit: None,
         }
     }
 }

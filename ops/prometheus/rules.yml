@@ -107,7 +107,7 @@ groups:
         annotations:
           summary: Writes are refused because clocks disagree
           summary_ru: Изменения отклоняются из-за расхождения часов
-          description: 'The leader {{ $labels.instance }} cannot assign timestamps: clocks jumped ahead by more than 10 minutes and no majority of them agrees.'
+          description: 'The leader {{ $labels.instance }} cannot assign timestamps: clocks jumped ahead by more than 10 minutes and they disagree or the step is not accepted yet.'
           runbook_url: file:///usr/share/doc/okno/runbooks/clock-deviates.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/clock-deviates.md
       - alert: OknoDataDiffers
@@ -130,7 +130,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/files.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/files.md
       - alert: OknoBucketFails
-        expr: 'okno_alarm{kind="BUCKET_FAILS"} == 1'
+        expr: 'okno_alarm{kind=~"BUCKET_FAILS|BUCKET_VERSIONED"} == 1'
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -520,7 +520,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/office-exchange.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/office-exchange.md
       - alert: OknoBackupTrouble
-        expr: 'okno_alarm{kind=~"BACKUP_ABSENT|BACKUP_FAILED|BACKUP_TARGET"} == 1'
+        expr: 'okno_alarm{kind=~"BACKUP_ABSENT|BACKUP_FAILED|BACKUP_TARGET|BACKUP_TARGET_SILENT"} == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -731,6 +731,69 @@ groups:
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/site-fenced.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/site-fenced.md
+      - alert: OknoBackupGap
+        expr: 'okno_alarm{kind="BACKUP_GAP"} == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: The newest state cannot be restored
+          summary_ru: Последнее состояние нельзя восстановить
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/backup-damaged.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-damaged.md
+      - alert: OknoBackupUpkeep
+        expr: 'okno_alarm{kind="BACKUP_UPKEEP"} == 1'
+        labels: {severity: warning}
+        annotations:
+          summary: The backups need attention
+          summary_ru: Резервные копии требуют внимания
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/backup-upkeep.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-upkeep.md
+      - alert: OknoHistoryForked
+        expr: 'okno_alarm{kind=~"HISTORY_FORKED|NODE_CLONED"} == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: The nodes were reverted or cloned
+          summary_ru: Узлы откатили или клонировали
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/history-forked.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/history-forked.md
+      - alert: OknoSiteUnarchived
+        expr: 'okno_alarm{kind="SITE_UNARCHIVED"} == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: The site serves without its backup target
+          summary_ru: Площадка работает без хранилища копий
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/site-fenced.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/site-fenced.md
+      - alert: OknoTimeInDoubt
+        expr: 'okno_alarm{kind=~"TIME_JUMPED|TIME_AHEAD"} == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster's time may be false
+          summary_ru: Время кластера может быть ложным
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/clock-deviates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/clock-deviates.md
+      - alert: OknoMemoryHigh
+        expr: 'okno_alarm{kind="MEMORY_HIGH"} == 1'
+        labels: {severity: warning}
+        annotations:
+          summary: A node is short of memory
+          summary_ru: Узлу не хватает памяти
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/memory.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/memory.md
+      - alert: OknoRevocationUndone
+        expr: 'okno_alarm{kind="TLS_REVOCATION_UNDONE"} == 1'
+        labels: {severity: warning}
+        annotations:
+          summary: Serial numbers have left a revocation list
+          summary_ru: Из списка отзыва пропали номера
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/certificates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/certificates.md
       - alert: OknoOnBattery
         expr: 'okno_alarm{kind="ON_BATTERY"} == 1'
         labels: {severity: warning}

@@ -1194,6 +1194,37 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="OknoClocksApart"}', value: 1}
+  - name: alarms about restores, time, memory and revocations
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="BACKUP_GAP",severity="alarm"}', values: '1x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="BACKUP_UPKEEP",severity="alarm"}', values: '1x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="HISTORY_FORKED",severity="alarm"}', values: '1x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="SITE_UNARCHIVED",severity="alarm"}', values: '1x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="TIME_JUMPED",severity="alarm"}', values: '1x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="MEMORY_HIGH",severity="alarm"}', values: '1x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="TLS_REVOCATION_UNDONE",severity="alarm"}', values: '1x200'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x200'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x200'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x200'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x200'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x200'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x200'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x200'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="OknoBackupGap"}', value: 1}
+          - {labels: '{alertname="OknoBackupUpkeep"}', value: 1}
+          - {labels: '{alertname="OknoHistoryForked"}', value: 1}
+          - {labels: '{alertname="OknoSiteUnarchived"}', value: 1}
+          - {labels: '{alertname="OknoTimeInDoubt"}', value: 1}
+          - {labels: '{alertname="OknoMemoryHigh"}', value: 1}
+          - {labels: '{alertname="OknoRevocationUndone"}', value: 1}
   - name: a security log is cut and the audit trail is not copied
     interval: 1m
     input_series:

@@ -438,7 +438,10 @@ impl Hub {
     /// one may have jumped.
     pub fn stamp(&self, replicated_ms: i64) -> Result<i64, StampError> {
         let (wall_ms, now_ms) = (self.wall_ms(), self.now_ms());
-        let clock_check = self.peers.lock().check_clocks(wall_ms, now_ms);
+        let mut clock_check = self.peers.lock().check_clocks(wall_ms, now_ms);
+        // Clocks that have one time server agree on its errors too.
+        clock_check.agreed &=
+            self.settings.time_limit.as_ref().is_none_or(|limit| wall_ms <= limit.latest_ms());
         clock::stamp(&clock_check, wall_ms, replicated_ms)
     }
 
@@ -462,7 +465,7 @@ impl Hub {
         };
         since.store(since_ms, Relaxed);
         self.alarm(
-            "CLOCK_STEP: clocks went more than 10 minutes ahead and no majority of them agrees: changes are refused",
+            "CLOCK_STEP: clocks went more than 10 minutes ahead, and they disagree or the step is not accepted yet: changes are refused",
             now_ms.saturating_sub(since_ms) > REPORT_TTL_MS,
         );
         clock_check

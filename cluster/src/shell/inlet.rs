@@ -63,6 +63,10 @@ impl Inlet for Hub {
         self.learn(|members, level| members.on_hello_reply(hello, level))
     }
 
+    fn on_clone(&self, node: NodeId, is_running: bool) {
+        self.alarm(&format!("NODE_CLONED: two processes send as node {node}"), is_running);
+    }
+
     fn on_accepted(&self, by: NodeId, incarnation: Uuid) {
         self.members.lock().on_accepted(by, incarnation);
         self.check_pins();

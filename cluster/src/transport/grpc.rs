@@ -77,6 +77,7 @@ impl GrpcTransport {
     ) -> (Arc<Self>, PeerService) {
         let stop = CancellationToken::new();
         let endpoint = PeerEndpoint {
+            newest: NewestLinks::default(),
             inlet: inlet.clone(),
             stop: stop.clone(),
             in_flight: Arc::new(AtomicUsize::new(0)),
@@ -237,7 +238,11 @@ pub struct PeerEndpoint {
     stop: CancellationToken,
     /// The number of forwarded calls being executed, across all links.
     in_flight: Arc<AtomicUsize>,
+    newest: NewestLinks,
 }
+
+/// For each peer, the time at which its newest open link began.
+type NewestLinks = Arc<parking_lot::Mutex<std::collections::BTreeMap<NodeId, std::time::Instant>>>;
 
 #[tonic::async_trait]
 impl Rpc for PeerEndpoint {
@@ -281,7 +286,10 @@ impl Rpc for PeerEndpoint {
             inlet: self.inlet.clone(),
             replies: replies.clone(),
             in_flight: self.in_flight.clone(),
+            opened: std::time::Instant::now(),
+            newest: self.newest.clone(),
         };
+        self.newest.lock().insert(reader.from, reader.opened);
         let stop = self.stop.clone();
         tokio::spawn(async move {
             tokio::select! {
@@ -289,6 +297,8 @@ impl Rpc for PeerEndpoint {
                 end = reader.run(frames) => tracing::debug!(node = reader.from, ?end, "inbound link ended"),
             }
             reader.replies.end();
+            reader.newest.lock().retain(|node, opened| (*node, *opened) != (reader.from, reader.opened));
+            reader.inlet.on_clone(reader.from, false);
         });
         let ours = LinkResponse {
             hello: Some(wire::hello_out(&self.inlet.hello(hello.node))),
@@ -314,6 +324,8 @@ struct Reader {
     inlet: Arc<dyn Inlet>,
     replies: Arc<ReplyQueue>,
     in_flight: Arc<AtomicUsize>,
+    opened: std::time::Instant,
+    newest: NewestLinks,
 }
 
 /// A guard that releases a forwarded call's slot, even if its handler panics.
@@ -333,6 +345,11 @@ impl Reader {
                 .await
                 .map_err(|_| Status::deadline_exceeded("the peer is silent"))??;
             let Some(frame) = frame else { return Ok(()) };
+            // A process has one link to each peer, and a link that it has left falls silent.
+            let newest = self.newest.lock().get(&self.from).copied();
+            if newest.is_some_and(|opened| opened > self.opened && opened.elapsed() > SILENCE + KEEP_ALIVE) {
+                self.inlet.on_clone(self.from, true);
+            }
             if std::mem::take(&mut first) {
                 self.inlet.on_accepted(self.from, self.incarnation);
             }

@@ -194,6 +194,8 @@ pub trait Inlet: Send + Sync {
     /// Reports that an inbound peer continued sending after our reply, which means that it accepted our
     /// hello.
     fn on_accepted(&self, by: NodeId, incarnation: Uuid);
+    /// Reports that two processes send as `node`, or that one of them has stopped.
+    fn on_clone(&self, _node: NodeId, _is_running: bool) {}
     fn messages(&self, from: NodeId, messages: Vec<Message>);
     /// Delivers a peer's gossip. `Err` means that the peer is no longer accepted and its link must end.
     fn gossip(&self, from: NodeId, gossip: Gossip) -> Result<(), Refusal>;

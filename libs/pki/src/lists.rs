@@ -30,6 +30,8 @@ pub struct RevocationList {
     key: Option<Vec<u8>>,
     /// True if a known authority signed the list.
     verified: bool,
+    /// The revoked serial numbers, without leading zeros.
+    pub serials: std::collections::BTreeSet<Vec<u8>>,
 }
 
 impl RevocationList {
@@ -73,6 +75,7 @@ impl RevocationList {
             age: (fields.last_update().timestamp(), number.len(), number),
             next_update: fields.next_update().map_or(i64::MAX, |time| time.timestamp()),
             verified: signer.is_some(),
+            serials: fields.iter_revoked_certificates().map(|one| one.serial().to_bytes_be()).collect(),
             key: signer.or_else(|| key_id.map(|id| id.0.to_vec())),
             parsed: parsed.into(),
         })
@@ -81,7 +84,7 @@ impl RevocationList {
     /// Returns true if both lists cover the same certificates, so that the later supersedes the earlier. One
     /// authority can have several current lists: one per key after a key renewal, or one per distribution
     /// point.
-    fn same_scope(&self, other: &Self) -> bool {
+    pub(crate) fn same_scope(&self, other: &Self) -> bool {
         self.parsed.issuer() == other.parsed.issuer()
             && self.key.is_some()
             && self.key == other.key

@@ -93,6 +93,14 @@ impl Trust {
         self.lists.iter().find(|list| before.lists.iter().any(|former| list.is_older(former)))
     }
 
+    /// Returns the serial numbers that `before` revokes, and the lists that have replaced its lists do not.
+    pub fn unrevoked(&self, before: &Self) -> Vec<Vec<u8>> {
+        let pairs = self.lists.iter().flat_map(|list| {
+            before.lists.iter().filter(|former| list.same_scope(former)).map(move |former| (list, former))
+        });
+        pairs.flat_map(|(list, former)| former.serials.difference(&list.serials).cloned()).collect()
+    }
+
     /// Verifies that a certificate chains to a trusted authority, is valid now for this purpose, and is not
     /// revoked. It does not check the identity in the certificate.
     pub fn verify(

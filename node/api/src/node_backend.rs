@@ -10,6 +10,7 @@ use crate::{
 };
 use okno_cluster::ClusterHandle;
 use okno_domain::entity::Principal;
+use okno_infra::time_guard::TimeGuard;
 use okno_proto::v1;
 use okno_runtime::{
     call::{SystemCall, SystemResult},
@@ -30,6 +31,7 @@ pub struct Member {
     pub reports: Arc<ReportFacts>,
     /// The audit trail of all nodes.
     pub trail: Arc<ClusterTrail>,
+    pub time: Arc<TimeGuard>,
 }
 
 /// A [`Backend`] that is known to belong to a node, with the parts of its [`Member`]. It dereferences to the `Backend`.
@@ -40,6 +42,7 @@ pub struct NodeBackend {
     pub traffic: Arc<Dispatcher>,
     pub reports: Arc<ReportFacts>,
     pub trail: Arc<ClusterTrail>,
+    pub time: Arc<TimeGuard>,
 }
 
 impl Deref for NodeBackend {
@@ -64,8 +67,11 @@ impl NodeBackend {
         }
     }
 
-    fn join(shared: Arc<Backend>, Member { cluster, gateway, traffic, reports, trail }: Member) -> Arc<Self> {
-        Arc::new(Self { shared, cluster, gateway, traffic, reports, trail })
+    fn join(
+        shared: Arc<Backend>,
+        Member { cluster, gateway, traffic, reports, trail, time }: Member,
+    ) -> Arc<Self> {
+        Arc::new(Self { shared, cluster, gateway, traffic, reports, trail, time })
     }
 
     /// Returns the part that nodes and office servers have in common.

@@ -2,6 +2,7 @@
 //! metrics, traces, alarms and the security log. It knows nothing about cases or gRPC methods.
 
 pub mod alarms;
+pub mod cgroup;
 pub mod disk;
 pub mod logs;
 pub mod metrics;
@@ -11,6 +12,7 @@ pub mod security_log;
 pub mod settings;
 pub mod shares;
 pub mod systemd;
+pub mod time_guard;
 pub mod tls;
 pub mod traces;
 pub mod uptime;

@@ -8,7 +8,9 @@ use crate::{
     verify,
 };
 use clap::{Args, CommandFactory, Parser, Subcommand};
+use okno_infra::security_log::{Action, Event, SecurityLog};
 use okno_infra::{error_chain, settings::Override};
+use okno_ops::backup::fork::Fork;
 use okno_program::man_pages;
 use okno_proto::address::Address;
 use okno_scans::{SUBCOMMAND as SCAN_WORKER, serve as scan_worker};
@@ -36,6 +38,9 @@ enum Command {
     /// Give a stopped node the members' new addresses. Run it on every node when so many have moved that
     /// there is no leader. If there is a leader, use `oknoctl member move`.
     Move(MoveArgs),
+    /// Let a stopped node serve again that has closed with HISTORY_FORKED, because a clone wrote to its backup target. The
+    /// security log records this. The node closes again if the target still holds the other history.
+    Reopen(SettingsArgs),
     /// Run the node, or follow the primary if the host belongs to a standby site.
     Serve(SettingsArgs),
     /// Check the settings and the files they name, and print the effective settings.
@@ -123,6 +128,7 @@ pub fn run() -> ExitCode {
     let outcome = match cli.command {
         Command::Init(arguments) => init(&arguments),
         Command::Move(arguments) => move_members(&arguments),
+        Command::Reopen(arguments) => reopen(&arguments),
         Command::Serve(arguments) => serve(&arguments),
         Command::CheckConfig(arguments) => check_config(&arguments),
         Command::Verify(arguments) => verify(&arguments),
@@ -265,6 +271,35 @@ fn serve(arguments: &SettingsArgs) -> Result<(), CommandError> {
     crate::node::run(settings).map_err(|error| CommandError { code: REFUSED, text: format!("{error:#}") })
 }
 
+fn reopen(arguments: &SettingsArgs) -> Result<(), CommandError> {
+    let settings = load(arguments)?;
+    let work = || -> anyhow::Result<String> {
+        let (path, node) = (&settings.node.data_dir, settings.node.id);
+        let data = crate::data::DataDirectory::open(path)?;
+        let Some(fork) = Fork::open(path, data.identity.record().cluster)? else {
+            anyhow::bail!("node {node} has not closed for a fork")
+        };
+        let log = SecurityLog::open(path, node, &settings.security)?;
+        let subject = format!("dismissed: {}", fork.proof);
+        let event = Event::new(
+            Action::SettingsChanged,
+            format!("node/{node}"),
+            String::new(),
+            "okno reopen".to_owned(),
+            subject,
+        );
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let is_recorded =
+            log.record(event).is_ok() && runtime.block_on(log.flush(std::time::Duration::from_secs(10)));
+        anyhow::ensure!(is_recorded, "the security log cannot be written");
+        Fork::dismiss(path)?;
+        Ok(fork.proof)
+    };
+    let proof = work().map_err(|error| CommandError { code: REFUSED, text: format!("{error:#}") })?;
+    println!("dismissed: {proof}");
+    Ok(())
+}
+
 fn check_config(arguments: &SettingsArgs) -> Result<(), CommandError> {
     let settings = load(arguments)?;
     let (faults, others): (Vec<_>, Vec<_>) =
@@ -289,7 +324,10 @@ fn verify(arguments: &VerifyArgs) -> Result<(), CommandError> {
             let settings = load(&arguments.settings)?;
             key = Some(crate::settings::key_path(&settings));
             // The archive directory does not exist until the first file is archived.
-            let usual = settings.security.archive_of(settings.node.id).filter(|folder| folder.is_dir());
+            let usual = settings
+                .security
+                .archive_of(&settings.node.data_dir, settings.node.id)
+                .filter(|folder| folder.is_dir());
             archive = archive.or(usual);
             settings.node.data_dir
         }

@@ -14,5 +14,41 @@ fn main() -> ExitCode {
         eprintln!("okno: another cryptography provider is installed");
         return ExitCode::FAILURE;
     }
+    // The scan worker must stay a single thread, because its sandbox applies to one.
+    if std::env::args_os().nth(1).is_some_and(|command| command == "serve") {
+        return_memory_when_idle();
+    }
     okno_node::cli::run()
+}
+
+/// Starts jemalloc's background thread. Without it, freed memory returns to the kernel only during later allocations.
+#[allow(unsafe_code)]
+fn return_memory_when_idle() {
+    use std::{
+        ffi::{c_char, c_int, c_void},
+        ptr::null_mut,
+    };
+    unsafe extern "C" {
+        fn mallctl(
+            name: *const c_char,
+            old: *mut c_void,
+            old_size: *mut usize,
+            new: *mut c_void,
+            new_size: usize,
+        ) -> c_int;
+    }
+    let mut is_on = true;
+    // SAFETY: the name ends in NUL, and the option is a bool, which the call only reads.
+    let code = unsafe {
+        mallctl(
+            c"background_thread".as_ptr(),
+            null_mut(),
+            null_mut(),
+            (&raw mut is_on).cast(),
+            size_of::<bool>(),
+        )
+    };
+    if code != 0 {
+        eprintln!("okno: warning: the allocator has no background thread (error {code})");
+    }
 }

@@ -20,8 +20,8 @@ use crate::{
     settings::{Settings, warnings::warnings},
     stores::{LockedDirectory, Started},
     tasks::{
-        access_alarm, backups, case_migration, cluster_key, connectors, disk, encryption, feeds, memory,
-        office_alarms, office_leases, power, power_notes, purge, report_mail, retention, scrub,
+        access_alarm, backups, case_migration, clock, cluster_key, connectors, disk, encryption, feeds,
+        memory, office_alarms, office_leases, power, power_notes, purge, report_mail, retention, scrub,
         site::while_open, watchdog,
     },
     wiring,
@@ -62,9 +62,11 @@ use okno_infra::{
     panics,
     security_log::{SecurityLog, trail::Trail},
     systemd,
+    time_guard::TimeGuard,
     tls::{Finding, PeerDialer, watch},
     traces::Traces,
 };
+use okno_ops::{backup::fork::Fork, standby::watch::Watch};
 use okno_runtime::{Runtime, RuntimeHandle, intake::Intake};
 use okno_storage::snapshot::DatabaseHome;
 use parking_lot::Mutex;
@@ -94,7 +96,14 @@ pub fn check_files(settings: &Settings) -> Vec<Finding> {
         power.into_iter().chain(okno_hosting::check_files(&settings.web)).chain(listeners::check(settings));
     let siem = settings.security.siem.check_files().err();
     let siem = siem.map(|error| Finding::fault(format!("security.siem: {error}")));
-    files.chain(siem).chain(warnings(settings)).collect()
+    let lost = Watch::lost_place(&settings.node.data_dir, &settings.backup.places().unwrap_or_default());
+    let lost = lost.map(|(standby, place)| {
+        Finding::fault(format!(
+            "backup: standby {standby} follows {place}, and the node would close without that target. Run `oknoctl standby \
+             forget` on it first, as the manual's standby page says"
+        ))
+    });
+    files.chain(siem).chain(lost).chain(warnings(settings)).collect()
 }
 
 /// Runs a node until a signal or a power failure stops it.
@@ -165,6 +174,8 @@ struct Node {
     sides: Sides,
     /// The backup service, or `None` if no backup target is configured.
     backups: Option<Arc<backups::Backups>>,
+    fork: backups::ForkProof,
+    time: Arc<TimeGuard>,
     files: Arc<BlobStore>,
     stats: Arc<reports::facts::ReportFacts>,
     /// Tracks which workstations are present at the service windows, while this node is the leader.
@@ -212,12 +223,19 @@ async fn serve(settings: Settings, logs: Arc<Logs>, peer_threads: Handle) -> Res
     let sides = Sides::load(&settings, &alarms)?;
     let sockets = Sockets::bind(&settings).await?;
     disk::release_reserve_if_full(&settings.node.data_dir, &settings.disk);
+    if let LockedDirectory::Readable(data) = &claim
+        && let record = data.identity.record()
+        && record.later.generation > 1
+    {
+        okno_infra::security_log::archive_apart(&settings.node.data_dir, &record.cluster.to_string())?;
+    }
     let security = SecurityLog::open(&settings.node.data_dir, settings.node.id, &settings.security)?;
     let connector = Arc::new(wiring::Connector(PeerDialer::new(sides.peers.clone())));
+    let time = Arc::new(TimeGuard::open(&settings.node.data_dir));
     // The cluster spawns its links on the runtime that starts it.
     let started = peer_threads.spawn({
-        let settings = settings.clone();
-        async move { claim.start(&settings, connector).await }
+        let (settings, time) = (settings.clone(), time.clone());
+        async move { claim.start(&settings, connector, time).await }
     });
     let Started { cluster, peer_service, home, record, lock: _lock } =
         started.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
@@ -255,8 +273,24 @@ async fn serve(settings: Settings, logs: Arc<Logs>, peer_threads: Handle) -> Res
     }
     let trail = Trail::new(&settings.node.data_dir, settings.node.id, &settings.security, security.clone());
     let dialer = PeerDialer::new(sides.peers.clone());
-    let trail = ClusterTrail::new(trail, cluster.clone(), runtime.query.clone(), alarms.clone(), dialer);
-    let backups = backups::new(&settings, &cluster, home.as_ref(), record.as_ref(), &files, &trail, &alarms)?;
+    let trail = ClusterTrail::new(
+        trail,
+        cluster.clone(),
+        runtime.query.clone(),
+        alarms.clone(),
+        dialer,
+        time.clone(),
+    );
+    let fork = Arc::new(Mutex::new(Fork::open(&settings.node.data_dir, cluster.status().cluster)?));
+    let parts = backups::Parts {
+        cluster: cluster.clone(),
+        files: files.clone(),
+        trail: trail.clone(),
+        alarms: alarms.clone(),
+        time: time.clone(),
+        fork: fork.clone(),
+    };
+    let backups = backups::new(&settings, home.as_ref(), record.as_ref(), parts)?;
     let connectors = Arc::new(connectors::Connectors::new(alarms.clone()));
     let node = Node {
         stats: Arc::new(reports::facts::ReportFacts::new(&settings.node.data_dir, &settings.reports)),
@@ -273,6 +307,8 @@ async fn serve(settings: Settings, logs: Arc<Logs>, peer_threads: Handle) -> Res
         trail,
         sides,
         backups,
+        fork,
+        time,
         files,
         attendance,
         offices,
@@ -383,7 +419,12 @@ impl Node {
         self.tasks.spawn(office_alarms::run(backend.shared(), self.offices.clone(), self.alarms.clone()));
         self.tasks.spawn(case_migration::run(backend.clone()));
         let residency = self.runtime.lock().as_ref().expect("taken only when the node stops").residency();
-        self.tasks.spawn(memory::run(memory::limit(&self.settings), residency, self.stop.clone()));
+        self.tasks.spawn(memory::run(
+            memory::limit(&self.settings),
+            residency,
+            self.alarms.clone(),
+            self.stop.clone(),
+        ));
         self.tasks.spawn(retention::run(backend.clone()));
         self.tasks.spawn(cluster_key::run(backend.clone()));
         self.tasks.spawn(purge::run(
@@ -464,8 +505,14 @@ impl Node {
         metrics.add("files", Box::new(move || source.metrics()));
         self.tasks.spawn(blobs::run(
             backend.clone(),
-            backups::retained(self.backups.clone(), &self.settings),
+            backups::retained(self.backups.clone(), backend, &self.settings),
             clients_phase,
+        ));
+        self.tasks.spawn(clock::run(
+            self.time.clone(),
+            self.cluster.clone(),
+            self.alarms.clone(),
+            self.stop.clone(),
         ));
         self.tasks.spawn(trail::run(backend.clone(), self.settings.security.commit_interval));
         self.stats.start(self.cluster.state(), self.stop.clone());
@@ -514,6 +561,7 @@ impl Node {
             traffic: Arc::new(dispatch::Dispatcher::new(runtime.channels.clone(), &self.settings.channels)),
             reports: self.stats.clone(),
             trail: self.trail.clone(),
+            time: self.time.clone(),
         };
         NodeBackend::new(member, |platform| Backend {
             node_id: self.settings.node.id,
@@ -579,6 +627,9 @@ impl Node {
         self.traces.finish().await;
         self.stop_peers.cancel();
         if let Some(home) = self.home.clone() {
+            if let Err(error) = self.time.tick(&self.cluster, true) {
+                tracing::warn!(%error, "the time of the stop is not recorded");
+            }
             tokio::task::spawn_blocking(move || home.live().flush())
                 .await
                 .context("flushing the database")??;

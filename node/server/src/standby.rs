@@ -1,4 +1,4 @@
-//! Runs a host of a standby site until it is promoted (ADR 0027). It listens only for metrics and health checks, so
+//! Runs a host of a standby site until it is promoted (ADR 0027). It listens only for metrics, health checks and, as a witness, the primary's nodes, so
 //! clients and load balancers pass it by.
 //!
 //! After a promotion the process replaces itself with a new `okno serve`, which finds a node's data directory. That
@@ -8,7 +8,7 @@ use crate::{
     certificates::listeners::Sides,
     features::operations::http::{Checks, Ops, router},
     settings::{Settings, key_path},
-    tasks::{connectors::Connectors, encryption, purge},
+    tasks::{connectors::Connectors, encryption, purge, witness},
 };
 use anyhow::{Context, Result, anyhow, ensure};
 use okno_infra::{alarms::Alarms, logs::Logs, metrics::Metrics, systemd};
@@ -35,8 +35,9 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// The interval between checks of the certificates and the other files that the promoted node will need.
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// The interval between checks of the certificates and the other files that the promoted node will need. A
+/// promotion watches the members for longer, so it sees a fresh result.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Checks `[standby]` against the other sections.
 pub fn check_settings(settings: &Settings) -> Result<(), InvalidSetting> {
@@ -91,6 +92,7 @@ fn plan(settings: &Settings) -> Result<Plan> {
         files_key: key_path(settings),
         options: RocksOptions { section: settings.storage.clone(), ..RocksOptions::default() },
         lease: section.lease,
+        is_witness: section.witness,
     })
 }
 
@@ -124,11 +126,11 @@ fn start_helpers(standby: &Arc<Standby>, settings: &Settings) -> Result<()> {
     })?;
     let (own, checked) = (standby.clone(), settings.clone());
     repeat("standby-check", move || {
-        own.set_host_problem(
+        own.check_host(
             crate::node::check_files(&checked)
                 .into_iter()
                 .min_by_key(|found| !found.fault)
-                .map(|found| found.text),
+                .map(|found| (found.fault, found.text)),
         );
         CHECK_INTERVAL
     })?;
@@ -161,7 +163,7 @@ fn metrics(standby: &Standby) -> Vec<(&'static str, f64)> {
 pub async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
-    // A standby has no certificates to reload, but the signal must not end it.
+    // The certificates are reloaded by a timer, but the signal must not end the standby.
     let _hang_up = signal(SignalKind::hangup()).context("watching SIGHUP")?;
     let sides = Sides::load(&settings, &Arc::default())?;
     let (standby, mut follower) = Standby::open(plan(&settings)?)?;
@@ -194,6 +196,18 @@ pub async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         std::future::pending(),
     )?);
 
+    if settings.standby.witness {
+        let listen = settings.peers.listen;
+        let socket = TcpListener::bind(listen)
+            .await
+            .with_context(|| format!("peers.listen: cannot listen at {listen}"))?;
+        tokio::spawn(witness::serve(standby.clone(), socket, sides.peers.clone()));
+        tokio::spawn(okno_infra::tls::watch(
+            vec![sides.peers.clone()],
+            Arc::default(),
+            CancellationToken::new(),
+        ));
+    }
     start_helpers(&standby, &settings)?;
     let (ended, mut end) = oneshot::channel();
     let follow = move || {

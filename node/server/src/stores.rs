@@ -13,7 +13,7 @@ use crate::{
 use anyhow::{Context, Result};
 use okno_cluster::{
     Cluster, ClusterHandle, ClusterParts, ClusterSettings, PeerConnector, PeerService, ProcessExit,
-    Quarantine,
+    Quarantine, TimeLimit,
 };
 use okno_storage::{
     identity::IdentityRecord,
@@ -61,7 +61,12 @@ impl LockedDirectory {
 
     /// Opens the database and starts the cluster component on it. If the data are invalid or a quarantine is
     /// on record, starts it in quarantine on an empty store.
-    pub async fn start(self, settings: &Settings, connector: Arc<dyn PeerConnector>) -> Result<Started> {
+    pub async fn start(
+        self,
+        settings: &Settings,
+        connector: Arc<dyn PeerConnector>,
+        time: Arc<dyn TimeLimit>,
+    ) -> Result<Started> {
         let path = &settings.node.data_dir;
         let (record, lock, why) = match self {
             Self::Unreadable(lock, why) => (None, lock, why),
@@ -74,7 +79,7 @@ impl LockedDirectory {
                     .with_context(|| format!("{}: reading {}", path.display(), quarantine::FILE))?;
                 match recorded {
                     Some(recorded) => (Some(record), data.into_parts().1, recorded.into()),
-                    None => match start_member(*data, settings, connector.clone()).await? {
+                    None => match start_member(*data, settings, connector.clone(), time).await? {
                         Ok(started) => return Ok(started),
                         Err((lock, why)) => (Some(record), lock, why),
                     },
@@ -98,6 +103,7 @@ async fn start_member(
     data: DataDirectory,
     settings: &Settings,
     connector: Arc<dyn PeerConnector>,
+    time: Arc<dyn TimeLimit>,
 ) -> Result<Result<Started, (Lock, Quarantine)>> {
     let options = RocksOptions { section: settings.storage.clone(), ..RocksOptions::default() };
     let path = settings.node.data_dir.clone();
@@ -124,7 +130,7 @@ async fn start_member(
         fatal: Arc::new(ProcessExit),
     };
     let moved = moves::stored(&settings.node.data_dir, cluster)?;
-    let settings = ClusterSettings { moved, ..wiring::cluster_settings(settings) };
+    let settings = ClusterSettings { moved, time_limit: Some(time), ..wiring::cluster_settings(settings) };
     match Cluster::start(settings, parts).await {
         Ok((cluster, peer_service)) => {
             Ok(Ok(Started { cluster, peer_service, home: Some(home), record, lock }))

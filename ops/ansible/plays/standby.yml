@@ -31,4 +31,4 @@
     - name: Wait until it follows the archive
       ansible.builtin.include_tasks: ../tasks/wait-url.yml
       # A problem would stand after the number.
-      vars: {unit: okno, url: "http://127.0.0.1:7402/readyz", expected: "(?m)standby, following at entry [0-9]+$"}
+      vars: {unit: okno, url: "http://{{ okno_metrics | default('127.0.0.1:7402') }}/readyz", expected: "(?m)standby, following at entry [0-9]+$"}

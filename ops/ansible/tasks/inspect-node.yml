@@ -1,7 +1,7 @@
 # Sets `serves`, `records` and `founders`, and refuses a node that must not be created.
 ---
 - name: Ask the node for its leader
-  ansible.builtin.uri: {url: "http://127.0.0.1:7402/readyz?verbose", use_proxy: false, return_content: true, timeout: 10}
+  ansible.builtin.uri: {url: "http://{{ okno_metrics | default('127.0.0.1:7402') }}/readyz?verbose", use_proxy: false, return_content: true, timeout: 10}
   register: readiness
   # An election must not make a serving node look idle.
   until: "'[+] leader ok' in readiness.content | default('') or 'okno_standby' in group_names"

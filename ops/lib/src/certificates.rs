@@ -106,6 +106,22 @@ pub struct Folder {
     _lock: File,
 }
 
+impl Entry {
+    /// Returns the serial number without leading zeros, as a list has it.
+    fn short_serial(&self) -> &[u8] {
+        &self.serial[self.serial.iter().take_while(|byte| **byte == 0).count()..]
+    }
+}
+
+fn serials_in(list: &str) -> std::collections::BTreeSet<Vec<u8>> {
+    let lists = okno_pki::files::revocation_lists(list.as_bytes()).unwrap_or_default();
+    lists
+        .iter()
+        .filter_map(|der| okno_pki::RevocationList::read(Path::new(""), der, &[]).ok())
+        .flat_map(|list| list.serials)
+        .collect()
+}
+
 impl Folder {
     /// Creates the directory with both authorities. It must be empty or not exist.
     pub fn create(root: &Path, cluster: &str) -> Result<()> {
@@ -261,6 +277,46 @@ impl Folder {
     /// Marks all of a holder's certificates as revoked, or only the one with `serial`, and returns their
     /// number. A node's certificates include those of its connectors. Call [`Self::write_lists`] afterwards.
     pub fn revoke(&mut self, holder: &str, serial: Option<&str>) -> Result<usize> {
+        Ok(self.revoke_all(&[holder], serial)?[0])
+    }
+
+    /// Like [`Self::revoke`], for several holders. If one of them fails, nothing is saved.
+    pub fn revoke_all(&mut self, holders: &[impl AsRef<str>], serial: Option<&str>) -> Result<Vec<usize>> {
+        let before = self.index.certificates.clone();
+        let counts: Result<Vec<usize>> =
+            holders.iter().map(|holder| self.mark_revoked(holder.as_ref(), serial)).collect();
+        counts
+            .and_then(|counts| self.save().map(|()| counts))
+            .inspect_err(|_| self.index.certificates = before)
+    }
+
+    /// Marks as revoked what a published list revokes. Returns the holders of those that were not, and the number of
+    /// serial numbers that the folder does not know.
+    pub fn revoke_listed(&mut self, side: Side, list: &str) -> Result<(Vec<String>, usize)> {
+        let (mut listed, mut holders) = (serials_in(list), Vec::new());
+        for entry in self.index.certificates.iter_mut().filter(|entry| entry.authority == side) {
+            if listed.remove(entry.short_serial()) && entry.revoked.is_none() {
+                entry.revoked = Some(okno_pki::now());
+                holders.push(entry.holder.clone());
+            }
+        }
+        if !holders.is_empty() {
+            self.save()?;
+        }
+        Ok((holders, listed.len()))
+    }
+
+    /// Returns true if a written list lacks a revocation, as after an interrupted command.
+    pub fn has_unpublished(&self) -> bool {
+        Side::BOTH.into_iter().any(|side| {
+            let listed = serials_in(&self.list(side).unwrap_or_default());
+            self.issued().iter().any(|one| {
+                one.authority == side && one.revoked.is_some() && !listed.contains(one.short_serial())
+            })
+        })
+    }
+
+    fn mark_revoked(&mut self, holder: &str, serial: Option<&str>) -> Result<usize> {
         let holder = self.holder(holder)?;
         let now = okno_pki::now();
         let wanted = serial.map(|serial| serial.replace(':', "").to_lowercase());
@@ -278,7 +334,6 @@ impl Folder {
         if count == 0 {
             bail!("{} has no such certificate that is not revoked yet", holder.principal);
         }
-        self.save()?;
         Ok(count)
     }
 

@@ -151,14 +151,14 @@ const ALL: &[Advice] = &[
     ),
     advice(
         "backup-damaged",
-        "A backup is damaged",
+        "Backups are damaged or missing",
         "Сообщите инженеру сегодня: нужна новая копия. Приём не страдает.",
         "Tell the engineer today: a new backup is needed. Visitors notice nothing.",
     )
     .remedy(
         Area::Backups,
-        "Выполните `oknoctl backup now`, проверьте новую копию и замените носитель.",
-        "Run `oknoctl backup now`, verify the new backup, and replace the medium.",
+        "Выполните `oknoctl backup now` и проверьте новую копию. Выясните, почему пропали или испортились файлы.",
+        "Run `oknoctl backup now`, and verify the new backup. Find out why files were lost or damaged.",
     ),
     advice(
         "standby",
@@ -227,6 +227,39 @@ const ALL: &[Advice] = &[
         "Do what the alarm says. Do not delete quarantine.json.",
     ),
     advice(
+        "backup-upkeep",
+        "The backups need attention",
+        "Сообщите инженеру сегодня. Приём не страдает.",
+        "Tell the engineer today. Visitors notice nothing.",
+    )
+    .remedy(
+        Area::Backups,
+        "Устраните названную причину; инструкция объясняет каждую.",
+        "Repair what the reason names; the runbook explains each one.",
+    ),
+    advice(
+        "history-forked",
+        "The servers were reverted or cloned",
+        "Позвоните инженеру сейчас. Офисы со своим сервером продолжают приём.",
+        "Call the engineer now. Offices with a server of their own go on working.",
+    )
+    .remedy(
+        Area::Data,
+        "Выключите клон, если он есть. Если узлы вернули к снимкам, остановите их и выполните `oknoctl restore`.",
+        "Switch off any clone. If the nodes were put back to snapshots, stop them and run `oknoctl restore`.",
+    ),
+    advice(
+        "memory",
+        "A server is short of memory",
+        "Сообщите инженеру сегодня: сервер может работать медленнее.",
+        "Tell the engineer today: the server may be slower.",
+    )
+    .remedy(
+        Area::Hosts,
+        "Добавьте памяти и увеличьте node.memory_max или уменьшите кэши базы.",
+        "Add memory and raise node.memory_max, or make the database's caches smaller.",
+    ),
+    advice(
         "clock-deviates",
         "A server's clock is wrong",
         "Сообщите инженеру сейчас: часы серверов должны идти одинаково, иначе изменения не примут.",
@@ -234,8 +267,8 @@ const ALL: &[Advice] = &[
     )
     .remedy(
         Area::Clocks,
-        "Наладьте синхронизацию времени (`chronyc tracking`). Не переводите часы работающего узла назад.",
-        "Repair time synchronization (`chronyc tracking`). Never set back the clock of a running node.",
+        "Наладьте синхронизацию времени (`chronyc tracking`). Если время после скачка верно, выполните `oknoctl clock accept`. При TIME_AHEAD следуйте инструкции.",
+        "Repair time synchronization (`chronyc tracking`). If the time after a step is right, run `oknoctl clock accept`. For TIME_AHEAD, follow the runbook.",
     ),
     advice(
         "certificates",

@@ -14,13 +14,17 @@ use object_store::{
 use okno_settings::Value as _;
 use std::{
     fmt,
-    sync::{Arc, mpsc},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+        mpsc,
+    },
     time::Duration,
 };
 use tokio::runtime::Runtime;
 
 /// The number of times that a request is repeated after a transient failure.
-const RETRIES: usize = 2;
+const RETRIES: usize = 4;
 /// The number of objects that one call deletes concurrently.
 const DELETES_MAX: usize = 16;
 /// The maximum number of entries in a complete listing, which is held in memory.
@@ -34,6 +38,10 @@ struct Inner {
     location: Location,
     timeout: Duration,
     store: AmazonS3,
+    /// True once the server has shown that it matches only tags without quotation marks, as Ceph does.
+    wants_bare_tags: AtomicBool,
+    /// True if the last write got a version id.
+    is_versioned: AtomicBool,
     /// The thread that runs the requests. It is `None` only during the drop.
     runtime: Option<Runtime>,
 }
@@ -105,7 +113,9 @@ impl Bucket {
             .build();
         let runtime =
             runtime.map_err(|error| BucketError::Failed(format!("its thread cannot start: {error}")))?;
-        Ok(Self(Arc::new(Inner { location, timeout: section.timeout, store, runtime: Some(runtime) })))
+        let (timeout, runtime, (wants_bare_tags, is_versioned)) =
+            (section.timeout, Some(runtime), Default::default());
+        Ok(Self(Arc::new(Inner { location, timeout, store, wants_bare_tags, is_versioned, runtime })))
     }
 
     /// Returns the normalised URL, without a final slash.
@@ -157,18 +167,44 @@ impl Bucket {
         bytes: impl Into<Bytes>,
         condition: Condition,
     ) -> Result<Version, BucketError> {
-        let mode = match condition {
-            Condition::Always => PutMode::Overwrite,
-            Condition::Absent => PutMode::Create,
-            Condition::Unchanged(Version(None)) => {
-                return Err(BucketError::IgnoresConditions("it gives objects no entity tag"));
-            }
-            Condition::Unchanged(Version(e_tag)) => PutMode::Update(UpdateVersion { e_tag, version: None }),
+        let bytes: Bytes = bytes.into();
+        let put = |mode: PutMode| {
+            let payload = bytes.clone().into();
+            let put = self
+                .call(key, |store, path| async move { store.put_opts(&path, payload, mode.into()).await })?;
+            self.0
+                .is_versioned
+                .store(put.version.is_some_and(|id| !["", "null"].contains(&id.as_str())), Relaxed);
+            Ok(Version(put.e_tag))
         };
-        let payload = bytes.into().into();
-        let put =
-            self.call(key, |store, path| async move { store.put_opts(&path, payload, mode.into()).await });
-        Ok(Version(put?.e_tag))
+        let tag = match condition {
+            Condition::Always => return put(PutMode::Overwrite),
+            Condition::Absent => return put(PutMode::Create),
+            Condition::Unchanged(Version(tag)) => {
+                tag.ok_or(BucketError::IgnoresConditions("it gives objects no entity tag"))?
+            }
+        };
+        let update =
+            |tag: &str| put(PutMode::Update(UpdateVersion { e_tag: Some(tag.to_owned()), version: None }));
+        let bare = tag.trim_matches('"');
+        if self.0.wants_bare_tags.load(Relaxed) {
+            return update(bare);
+        }
+        let current = || optional(self.call(key, |store, path| async move { store.head(&path).await }));
+        match update(&tag) {
+            // The object has the tag, so the server has refused only its form.
+            Err(BucketError::Conflict)
+                if bare != tag && current()?.is_some_and(|meta| meta.e_tag.as_ref() == Some(&tag)) =>
+            {
+                update(bare).inspect(|_| self.0.wants_bare_tags.store(true, Relaxed))
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Fails if the last write showed that the bucket keeps versions.
+    pub fn expect_unversioned(&self) -> Result<(), BucketError> {
+        if self.0.is_versioned.load(Relaxed) { Err(BucketError::Versioned) } else { Ok(()) }
     }
 
     /// Reads an object of at most [`PART_BYTES`](crate::PART_BYTES) in one request. Returns `None` if it is absent.

@@ -24,6 +24,10 @@ pub enum BucketError {
     Conflict,
     #[error("the bucket ignores conditional writes: {0}")]
     IgnoresConditions(&'static str),
+    #[error(
+        "the bucket keeps versions, so erased and expired data stay in it: use a bucket that never had versioning"
+    )]
+    Versioned,
     #[error("the bucket returns wrong bytes: {0}")]
     WrongBytes(&'static str),
     /// Somebody else holds a lease, or owns the bucket.

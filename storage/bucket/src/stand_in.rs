@@ -39,6 +39,10 @@ pub enum Fault {
     WrongBytes,
     /// The server stores a write, and closes the connection instead of answering.
     LosesAnswers,
+    /// The server answers every other request for a key with `503 SlowDown`.
+    Throttles,
+    /// The server gives each write a version id.
+    KeepsVersions,
 }
 
 struct Stored {
@@ -231,6 +235,9 @@ fn respond(request: &Request, fault: Fault, state: &Mutex<State>) -> Response {
     let mut state = state.lock();
     let counted = state.traffic.entry((method.clone(), key.clone())).or_default();
     *counted = (counted.0 + 1, counted.1 + body.len() as u64);
+    if fault == Fault::Throttles && counted.0 % 2 == 1 {
+        return error(503, "SlowDown");
+    }
     if !request.headers.get("authorization").is_some_and(|value| value.contains(&format!("={KEY_ID}/"))) {
         return error(403, "InvalidAccessKeyId");
     }
@@ -251,7 +258,14 @@ fn respond(request: &Request, fault: Fault, state: &Mutex<State>) -> Response {
             Some(stored) => read(stored, request.headers.get("range"), fault),
             None => error(404, "NoSuchKey"),
         },
-        ("PUT", None) => (200, format!("etag: {}\r\n", store(&mut state, body.clone())), Bytes::new()),
+        ("PUT", None) => {
+            let version = if fault == Fault::KeepsVersions { "3HL4kqtJ" } else { "null" };
+            (
+                200,
+                format!("etag: {}\r\nx-amz-version-id: {version}\r\n", store(&mut state, body.clone())),
+                Bytes::new(),
+            )
+        }
         ("PUT", Some(id)) => {
             let number = query.get("partNumber").and_then(|text| text.parse().ok()).unwrap_or(0);
             state.uploads.entry(id.clone()).or_default().insert(number, body.clone());

@@ -129,7 +129,11 @@ fn refusal(response: &Response<Bytes>) -> Option<(HttpErrorKind, BucketError)> {
         _ if status.is_redirection() => {
             BucketError::Failed(format!("the server redirects ({said}): check the URL and the region"))
         }
-        _ if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS => {
+        // A throttled request had no effect, so any can be repeated.
+        StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => {
+            return Some((HttpErrorKind::Connect, BucketError::Failed(said)));
+        }
+        _ if status.is_server_error() => {
             return Some((HttpErrorKind::Interrupted, BucketError::Failed(said)));
         }
         _ => BucketError::Failed(said),

@@ -309,10 +309,21 @@ mod survivor {
             incarnation: Uuid,
             peer_address: Option<String>,
         ) -> Result<Recovered, StorageError> {
+            let generation =
+                super::recovered_generation(self.record().later.generation, self.record().node_id);
+            self.recover_as((cluster, generation), incarnation, peer_address)
+        }
+
+        /// Like [`Self::recover`], with a generation that the caller has made sure is unused.
+        pub fn recover_as(
+            &mut self,
+            (cluster, generation): (Uuid, u64),
+            incarnation: Uuid,
+            peer_address: Option<String>,
+        ) -> Result<Recovered, StorageError> {
             let old = self.record().clone();
             let live = RocksEngine::open(self.live(), &self.options)?;
             self.check_log_complete(&live, &old)?;
-            let generation = super::recovered_generation(old.later.generation, old.node_id);
             let name = format!("db-recovered-{generation}");
             let into = self.path.join(&name);
             // Remove the leftovers of an interrupted attempt.

@@ -74,8 +74,9 @@ section! {
         block_cache: ByteSize = ByteSize::mib(128);
         /// The total size of the in-memory write buffers (memtables) of all column families.
         write_buffers: ByteSize = ByteSize::mib(128);
-        /// The maximum number of concurrent flushes and compactions. 0 is treated as 1.
-        background_jobs: u16 = 2;
+        /// The maximum number of concurrent flushes and compactions. 0 is treated as 1. Below 3, a purge takes the only
+        /// thread of compactions.
+        background_jobs: u16 = 3;
     }
 }
 
@@ -132,7 +133,8 @@ fn family_options(cf: Cf, cache: &Cache) -> Options {
         options.set_prefix_extractor(SliceTransform::create_fixed_prefix(ENTITY_PREFIX_BYTES));
     }
     options.set_write_buffer_size(write_buffer(cf));
-    options.set_max_write_buffer_number(3);
+    // RocksDB slows writes down before it stops them only if there are more than three memtables.
+    options.set_max_write_buffer_number(4);
     options.set_level_zero_stop_writes_trigger(L0_TABLES_STOP);
     options.set_level_compaction_dynamic_level_bytes(true);
     // Compressing a block costs less than writing it whole. The tables of log and journal are written in ascending order,

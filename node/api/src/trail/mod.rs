@@ -6,7 +6,7 @@ mod peers;
 
 pub use peers::service as peer_service;
 
-use crate::{blobs::PeerConnections, node_backend::NodeBackend, sessions::now_ms};
+use crate::{blobs::PeerConnections, node_backend::NodeBackend};
 use okno_cluster::ClusterHandle;
 use okno_infra::{
     alarms::{Alarms, kinds},
@@ -15,6 +15,7 @@ use okno_infra::{
         SecurityLogError,
         trail::{LogStatus, Trail},
     },
+    time_guard::TimeGuard,
     tls::PeerDialer,
 };
 use okno_runtime::query::Query;
@@ -44,6 +45,7 @@ pub struct ClusterTrail {
     query: Query,
     alarms: Arc<Alarms>,
     links: PeerConnections,
+    time: Arc<TimeGuard>,
     /// The background work that is failing, with the start of the failure and its latest cause.
     failing: Mutex<BTreeMap<Duty, (Instant, String)>>,
 }
@@ -70,9 +72,10 @@ impl ClusterTrail {
         query: Query,
         alarms: Arc<Alarms>,
         dialer: PeerDialer,
+        time: Arc<TimeGuard>,
     ) -> Arc<Self> {
         let links = PeerConnections::new(Some(dialer));
-        Arc::new(Self { files, cluster, query, alarms, links, failing: Mutex::default() })
+        Arc::new(Self { files, cluster, query, alarms, links, time, failing: Mutex::default() })
     }
 
     /// Writes this node's queued records and fetches the newest records of the other members, so that a search sees
@@ -200,8 +203,7 @@ impl ClusterTrail {
     }
 
     async fn tidy(&self) -> Result<(), String> {
-        // Replicated time is agreed by a majority, so one wrong clock cannot expire the trail.
-        let now_ms = u64::try_from(self.query.applied().1.min(now_ms())).unwrap_or_default();
+        let now_ms = u64::try_from(self.time.trusted_ms(&self.cluster)).unwrap_or_default();
         let members = self.members();
         self.blocking(move |files| files.expire(now_ms, &members, files.log().delivered())).await?;
         loop {

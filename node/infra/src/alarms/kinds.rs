@@ -68,6 +68,7 @@ kinds! {
     DISK_LOW: Warning, false, "disk-space", "На диске сервера мало места";
     DISK_FULL: Alarm, true, "disk-space", "На диске сервера нет места: новые обращения не принимаются, начатые можно завершить";
     DISK_STOPPED: Alarm, true, "disk-space", "На диске сервера нет места: запись остановлена";
+    MEMORY_HIGH: Warning, false, "memory", "Серверу не хватает памяти";
     DISK_SLOW: Warning, false, "disk-slow", "Диск сервера отвечает медленно";
     SCRUB_DAMAGE: Alarm, false, "damaged-data", "Проверка нашла повреждённые данные";
     // Files.
@@ -75,6 +76,7 @@ kinds! {
     FILES_LACKING: Warning, false, "files", "На сервере есть не все файлы";
     FILES_LOST: Alarm, false, "files", "Целой копии некоторых файлов нет ни на одном доступном сервере";
     BUCKET_FAILS: Warning, false, "bucket", "Объектное хранилище старых сканов работает со сбоями: приём продолжается, но старые сканы могут не открываться";
+    BUCKET_VERSIONED: Warning, false, "bucket", "Объектное хранилище сохраняет версии: уничтоженные сканы остаются в нём";
     BUCKET_DAMAGED: Alarm, false, "bucket", "В объектном хранилище пропали или повреждены сканы";
     SCANNER_DOWN: Alarm, false, "virus-scanner", "Антивирус недоступен: файлы через этот сервер не принимаются";
     SCANNER_LIMIT: Warning, false, "virus-scanner", "Файл не принят: он слишком велик для проверки антивирусом";
@@ -84,6 +86,10 @@ kinds! {
     // Backups (R-R6).
     BACKUP_OVERDUE: Alarm, false, "backup-overdue", "Резервная копия старше 24 часов";
     BACKUP_DAMAGED: Alarm, false, "backup-damaged", "Проверка нашла повреждения в резервных копиях";
+    BACKUP_GAP: Alarm, false, "backup-damaged", "Последнее состояние нельзя восстановить из резервных копий, или копии пропали";
+    BACKUP_UPKEEP: Warning, false, "backup-upkeep", "Резервные копии требуют внимания";
+    BACKUP_TARGET_SILENT: Warning, false, "backup-overdue", "Место для резервных копий не отвечает";
+    HISTORY_FORKED: Alarm, true, "history-forked", "Сервер закрыт: его данные откатили к прежнему состоянию";
     BACKUP_ABSENT: Warning, false, "backup-overdue", "На сервере не настроено резервное копирование";
     BACKUP_FAILED: Warning, false, "backup-overdue", "Резервное копирование не удалось";
     BACKUP_TARGET: Warning, false, "backup-overdue", "Место для резервных копий недоступно или лежит на том же диске";
@@ -93,6 +99,7 @@ kinds! {
     STANDBY_SILENT: Warning, false, "standby", "Резервная площадка не отвечает";
     SITE_UNCONFIRMED: Alarm, true, "site-fenced", "Сервер закрыт: он не может проверить, не приняла ли работу резервная площадка";
     SITE_FENCED: Alarm, true, "site-fenced", "Эта площадка закрыта: работу принимает резервная";
+    SITE_UNARCHIVED: Alarm, false, "site-fenced", "Работа идёт без хранилища резервных копий: при потере площадки она пропадёт";
     SITE_CONFLICT: Alarm, false, "site-fenced", "Работу могут принимать две площадки одновременно";
     // Erasure, encryption and proof (R-S4, R-S7, R-I21).
     ERASURE_LEDGER_BEHIND: Alarm, false, "erasure-ledger", "Сведения об уничтоженных данных не записываются в хранилище резервных копий";
@@ -103,9 +110,12 @@ kinds! {
     // The cluster.
     NO_LEADER: Alarm, false, "no-leader", "Нет ведущего сервера: запись временно недоступна";
     MEMBER_DOWN: Warning, false, "member-down", "Нет связи с сервером";
+    NODE_CLONED: Alarm, false, "history-forked", "Работают две копии одного сервера";
     NODE_QUARANTINED: Alarm, false, "node-quarantined", "Сервер закрыт: данные не прошли проверку";
     CLOCK_DEVIATES: Warning, false, "clock-deviates", "Часы сервера расходятся с часами остальных";
-    CLOCK_STEP: Alarm, true, "clock-deviates", "Часы серверов разошлись: изменения не принимаются, пока они не согласованы";
+    CLOCK_STEP: Alarm, true, "clock-deviates", "Часы серверов разошлись или ушли вперёд: изменения не принимаются, пока время не согласовано";
+    TIME_JUMPED: Alarm, false, "clock-deviates", "Часы серверов ушли вперёд, и это время никто не подтвердил";
+    TIME_AHEAD: Alarm, true, "clock-deviates", "Время в системе опережает часы серверов: даты в делах и талонах неверны";
     HASH_DIFFERS: Alarm, false, "damaged-data", "Данные серверов расходятся";
     ENTITIES_QUARANTINED: Warning, false, "entity-quarantined", "Дело или очередь закрыты после сбоя программы";
     HASH_TIE: Alarm, true, "damaged-data", "Данные серверов расходятся: приём остановлен";
@@ -119,6 +129,7 @@ kinds! {
     TLS_CLIENTS_CERTIFICATE: Warning, false, "certificates", "Сертификат сервера для клиентов скоро истекает";
     TLS_PEERS_CERTIFICATE: Warning, false, "certificates", "Сертификат сервера для связи с другими скоро истекает";
     TLS_PAGES_CERTIFICATE: Warning, false, "certificates", "Сертификат страниц для браузеров скоро истекает или не подходит";
+    TLS_REVOCATION_UNDONE: Warning, false, "certificates", "Из списка отозванных сертификатов пропали записи: отозванный сертификат может снова действовать";
     TLS_CLIENTS_CALLERS: Warning, false, "certificates", "Сертификат киоска, рабочего места или сотрудника скоро истекает";
     // The signer (R-S5).
     SIGNER_DOWN: Alarm, false, "signer", "Средство электронной подписи не отвечает: запросы в ведомства ждут, подписи не проверяются";

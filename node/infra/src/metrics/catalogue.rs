@@ -78,8 +78,13 @@ described! {
     Counter "okno_backup_failed_total" "Failed backups on this node";
     Gauge "okno_backup_last_duration_seconds" "Duration of the latest backup";
     Gauge "okno_backup_new_bytes" "Bytes that the latest backup had to copy to the target";
+    Gauge "okno_backup_rehearsal_age_seconds" "Time since the last rehearsal of a restore; absent unless that one succeeded";
+    Gauge "okno_backup_rehearsal_duration_seconds" "Time that the rehearsed restore took";
+    Gauge "okno_backup_restorable_from_timestamp_seconds" "Start of the newest period that can be restored without a gap";
+    Gauge "okno_backup_restorable_to_timestamp_seconds" "End of that period, as of the last survey of the target";
     Gauge "okno_backup_scrub_age_seconds" "Time since the last scrub of the backup target; absent before the first scrub";
     Counter "okno_backup_taken_total" "Backups completed by this node";
+    Gauge "okno_backup_target_free_bytes" "Free space of the backup directory";
     Counter "okno_board_cut_total" "Board streams closed because the board read nothing for 30 s";
     Counter "okno_board_entries_coalesced_total" "Changes not sent to a board because a later change of the same ticket superseded them";
     Counter "okno_board_entries_total" "Entries sent to boards";

@@ -42,7 +42,12 @@ pub(super) struct Archiver {
 impl Archiver {
     pub fn new(directory: &Path, node: u64, settings: &SecuritySection, warning: SharedWarning) -> Self {
         let bytes_max = Some(settings.closed_max.as_u64()).filter(|limit| *limit > 0);
-        Self { directory: directory.to_owned(), archive: settings.archive_of(node), bytes_max, warning }
+        Self {
+            directory: directory.to_owned(),
+            archive: settings.archive_of(directory, node),
+            bytes_max,
+            warning,
+        }
     }
 
     /// Calls [`Self::tidy`] after each rotation and every [`RETRY_INTERVAL`], until the log's writer exits.

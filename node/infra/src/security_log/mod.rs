@@ -93,9 +93,24 @@ section! {
 impl SecuritySection {
     /// Returns the directory to which the rotated files of `node` are moved, or `None` if no archive is
     /// configured.
-    pub fn archive_of(&self, node: u64) -> Option<PathBuf> {
-        (!self.archive.as_os_str().is_empty()).then(|| self.archive.join(format!("node-{node}")))
+    pub fn archive_of(&self, data: &Path, node: u64) -> Option<PathBuf> {
+        let cluster = std::fs::read_to_string(data.join(ARCHIVE_CLUSTER))
+            .map(|id| format!("_{}", id.trim()))
+            .unwrap_or_default();
+        (!self.archive.as_os_str().is_empty()).then(|| self.archive.join(format!("node-{node}{cluster}")))
     }
+}
+
+/// The file in the data directory with the cluster id that the name of the node's archive has.
+const ARCHIVE_CLUSTER: &str = "security-archive";
+
+/// Gives a log that has not begun an archive of its own. A restored cluster's nodes may have the ids of its predecessor's.
+pub fn archive_apart(data: &Path, cluster: &str) -> std::io::Result<()> {
+    if data.join(FILE).exists() {
+        return Ok(());
+    }
+    std::fs::write(data.join(ARCHIVE_CLUSTER), cluster)?;
+    std::fs::File::open(data.join(ARCHIVE_CLUSTER))?.sync_all()
 }
 
 fn check_archive(security: &SecuritySection) -> Result<(), InvalidSetting> {

@@ -52,6 +52,8 @@ pub struct Side {
     /// The reason why the files on disk were last rejected. It is stored so that repeated reloads log it only
     /// once.
     refused: Mutex<Option<String>>,
+    /// The serial numbers that have left the revocation lists while this process ran.
+    unrevoked: Mutex<Vec<Vec<u8>>>,
 }
 
 /// A check of a certificate that this node would present. The error describes the problem.
@@ -76,6 +78,7 @@ impl Side {
             alarms,
             own_check: OnceLock::new(),
             refused: Mutex::default(),
+            unrevoked: Mutex::default(),
         };
         side.check_expiry(UnixTime::now());
         Ok(Arc::new(side))
@@ -126,7 +129,8 @@ impl Side {
                 Reload::Unchanged
             }
             Ok(Some((active, verifier))) => {
-                self.active.store(Arc::new(active));
+                let old = self.active.swap(Arc::new(active));
+                self.note_unrevoked(&old.material);
                 self.alarms.clear(alarm);
                 let closed = self.connections.recheck(verifier.as_ref(), now);
                 tracing::info!(side = self.name, closed, "certificates taken over");
@@ -152,6 +156,21 @@ impl Side {
         }
         self.check_expiry(now);
         outcome
+    }
+
+    /// Raises an alarm for serial numbers that have left the lists, until they are back or the node restarts.
+    fn note_unrevoked(&self, old: &Material) {
+        let (active, mut serials) = (self.active(), self.unrevoked.lock());
+        let (trust, had_any) = (active.material.trust(), !serials.is_empty());
+        serials.extend(trust.unrevoked(old.trust()));
+        serials.retain(|serial| trust.lists().iter().all(|list| !list.serials.contains(serial)));
+        let text = serials.first().map(|first| {
+            let first: String = first.iter().map(|byte| format!("{byte:02X}")).collect();
+            format!("{} serial numbers, such as {first}, have left the {}' list, and work again unless they have expired", serials.len(), self.name)
+        });
+        if had_any || text.is_some() {
+            self.alarms.set(kinds::TLS_REVOCATION_UNDONE, text);
+        }
     }
 
     /// Raises or clears the alarms about expiring certificates and revocation lists.

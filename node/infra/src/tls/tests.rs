@@ -375,3 +375,18 @@ fn files_that_cannot_be_used_are_named() {
         "empty.pem: holds no revocation list",
     );
 }
+
+#[test]
+fn a_serial_that_leaves_the_list_raises_an_alarm() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let ours = Authority::new(folder.path(), "ours");
+    let mut section = ours.issue("node", &["okno://kuzbass/peer/1"], 1).section;
+    section.revocation_lists = vec![ours.revoke(&[0xAB], 3 * HOUR, 24 * HOUR)];
+    let alarms = Arc::<crate::alarms::Alarms>::default();
+    let side = Side::load("clients", "kuzbass", section, alarms.clone()).expect("loaded");
+    for (serials, age, is_raised) in [(&[7][..], 2 * HOUR, true), (&[7, 0xAB], HOUR, false)] {
+        ours.revoke(serials, age, 24 * HOUR);
+        assert_eq!(side.reload(), Reload::Replaced { closed: 0 });
+        assert_eq!(alarms.list().iter().any(|one| one.alarm.kind == "TLS_REVOCATION_UNDONE"), is_raised);
+    }
+}

@@ -129,12 +129,18 @@ pub fn run(arguments: &CertificatesArgs) -> Result<()> {
                 bail!("--serial goes with one holder");
             }
             let mut folder = Folder::open(dir)?;
-            for holder in holders {
-                let count = folder.revoke(holder, serial.as_deref())?;
-                println!("{holder}: {count} revoked");
+            let counts = folder.revoke_all(holders, serial.as_deref());
+            // An earlier command may have been interrupted before it wrote the lists.
+            if folder.has_unpublished() {
+                let paths = folder.write_lists(current.current)?;
+                holders
+                    .iter()
+                    .zip(counts.iter().flatten())
+                    .for_each(|(holder, count)| println!("{holder}: {count} revoked"));
+                print_paths(paths);
+                println!("{DEPLOY_LISTS_HINT}");
             }
-            print_paths(folder.write_lists(current.current)?);
-            println!("{DEPLOY_LISTS_HINT}");
+            counts.map_err(|error| anyhow::anyhow!("{error:#}; this command has revoked nothing"))?;
         }
         Command::Lists(current) => {
             print_paths(Folder::open(dir)?.write_lists(current.current)?);

@@ -1,9 +1,10 @@
 //! Starts the tasks that concern a second site, and puts their gate in front of the node's clients.
 
-use super::{Arc, HeaderValue, Metrics, Node, NodeBackend, NodePhase};
+use super::{Arc, HeaderValue, Metrics, Node, NodeBackend, NodePhase, PeerDialer};
 use crate::tasks::{
     erasure_ledger::repeat,
     site::{SiteGuard, announce},
+    witness,
 };
 use anyhow::{Context, Result};
 use okno_api::middleware::site::SiteIds;
@@ -12,7 +13,8 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 impl Node {
-    /// Returns the node's phase as clients must see it, which is `phases` unless a standby may have taken over.
+    /// Returns the node's phase as clients must see it, which is `phases` unless a standby may have taken over or the
+    /// history has forked.
     pub(super) fn start_site(
         &self,
         backend: &Arc<NodeBackend>,
@@ -20,8 +22,9 @@ impl Node {
         mut phases: watch::Receiver<NodePhase>,
     ) -> Result<(watch::Receiver<NodePhase>, SiteIds)> {
         let (data, cluster) = (&self.settings.node.data_dir, self.cluster.status().cluster);
-        let watch = Watch::open(data, cluster, self.settings.standby.clone())?;
-        let guard = SiteGuard::new(watch, self.cluster.clone(), self.alarms.clone());
+        let watch = Arc::new(Watch::open(data, cluster, self.settings.standby.clone())?);
+        let history = (self.backups.clone(), self.fork.clone());
+        let guard = SiteGuard::new(watch.clone(), self.cluster.clone(), self.alarms.clone(), history);
         let measured = guard.clone();
         metrics.add("standby", Box::new(move || measured.metrics()));
         // A quarantined node must not touch its data.
@@ -29,7 +32,21 @@ impl Node {
             return Ok((phases, SiteIds::default()));
         }
         let places = self.settings.backup.places()?;
-        if !places.is_empty() || guard.knows_standby() {
+        if !places.is_empty() || guard.knows_standby() || self.fork.lock().is_some() {
+            for tasks in self.backups.iter().flat_map(|backups| backups.each()).cloned() {
+                let thread = std::thread::Builder::new().name("history".into());
+                thread
+                    .spawn(move || tasks.run_history())
+                    .context("starting the thread that compares histories")?;
+            }
+            if self.settings.standby.witness {
+                let asking = witness::keep_asking(
+                    watch,
+                    self.cluster.clone(),
+                    PeerDialer::new(self.sides.peers.clone()),
+                );
+                self.tasks.spawn(self.stop_peers.clone().run_until_cancelled_owned(asking));
+            }
             for place in places {
                 guard
                     .read(place, self.stop_peers.clone())

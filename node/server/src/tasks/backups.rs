@@ -1,17 +1,22 @@
 //! Connects `okno_ops::backup` to this node: implements the traits that it requires, and starts its threads.
 
-use super::backup_software;
+use super::{backup_software, clock};
 use crate::settings::Settings;
 use okno_api::{
     blobs::{self, BlobStore, Retained},
+    node_backend::NodeBackend,
     trail::ClusterTrail,
 };
 use okno_cluster::{ClusterHandle, api::Role};
-use okno_infra::alarms::{Alarms, kinds};
+use okno_infra::{
+    alarms::{Alarms, kinds},
+    time_guard::TimeGuard,
+};
 use okno_ops::backup::{
     BackupError,
     archive::{LogSource, Position},
     files::copy::FileSource,
+    fork::Fork,
     software::{LEFT_OUT, SETTINGS},
     take::{BackupInfo, Source},
     tasks::{self, BackupAlarm, Figures, MemberView, Targets},
@@ -27,6 +32,7 @@ use okno_storage::{
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
+    time::{Duration, Instant},
 };
 use uuid::Uuid;
 
@@ -35,17 +41,30 @@ const SETTINGS_FILE: &str = "backup-settings.toml";
 /// The file in the data directory that lists what this node's last backup left out.
 const LEFT_OUT_FILE: &str = "backup-left-out.txt";
 
+/// The time for which a backup's thread waits for the leader.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The proof that the cluster's history has forked, once the node has one.
+pub type ForkProof = Arc<parking_lot::Mutex<Option<Fork>>>;
+
+/// The parts of a node that backups use.
+pub struct Parts {
+    pub cluster: Arc<ClusterHandle>,
+    pub files: Arc<BlobStore>,
+    pub trail: Arc<ClusterTrail>,
+    pub alarms: Arc<Alarms>,
+    pub time: Arc<TimeGuard>,
+    pub fork: ForkProof,
+}
+
 /// Gives the backup code access to this node's data, cluster status and alarms.
 pub struct BackupSource {
     settings: Settings,
-    cluster: Arc<ClusterHandle>,
+    parts: Parts,
     home: Arc<RocksHome>,
     record: IdentityRecord,
-    files: Arc<BlobStore>,
-    trail: Arc<ClusterTrail>,
     /// The network threads, on which the trail is copied.
     network: tokio::runtime::Handle,
-    alarms: Arc<Alarms>,
     writing_settings: parking_lot::Mutex<()>,
 }
 
@@ -55,12 +74,9 @@ pub type Backups = Targets<BackupSource>;
 /// its data must not be touched.
 pub fn new(
     settings: &Settings,
-    cluster: &Arc<ClusterHandle>,
     home: Option<&Arc<RocksHome>>,
     record: Option<&IdentityRecord>,
-    files: &Arc<BlobStore>,
-    trail: &Arc<ClusterTrail>,
-    alarms: &Arc<Alarms>,
+    parts: Parts,
 ) -> Result<Option<Arc<Backups>>, BackupError> {
     let (Some(home), Some(record)) = (home, record) else { return Ok(None) };
     if !settings.backup.has_target() {
@@ -68,13 +84,10 @@ pub fn new(
     }
     let source = BackupSource {
         settings: settings.clone(),
-        cluster: cluster.clone(),
+        parts,
         home: home.clone(),
         record: record.clone(),
-        files: files.clone(),
-        trail: trail.clone(),
         network: tokio::runtime::Handle::current(),
-        alarms: alarms.clone(),
         writing_settings: parking_lot::Mutex::default(),
     };
     Ok(Some(Arc::new(Targets::new(source, &settings.backup)?)))
@@ -97,6 +110,13 @@ pub fn start(backups: &Arc<Backups>) -> std::io::Result<()> {
 }
 
 impl BackupSource {
+    /// Runs `work` on the network threads. Returns `None` if they have stopped.
+    fn wait_for<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Option<T> {
+        let (done, result) = std::sync::mpsc::sync_channel(1);
+        self.network.spawn(async move { drop(done.send(work.await)) });
+        result.recv().ok()
+    }
+
     /// Writes a text unless the file has it, because a backup to another target may be reading it.
     fn write_text(&self, path: &Path, text: &str) -> std::io::Result<()> {
         let _writing = self.writing_settings.lock();
@@ -109,12 +129,13 @@ impl BackupSource {
 }
 
 /// Returns the function by which the cold tier learns what the retained backups may still name.
-pub fn retained(backups: Option<Arc<Backups>>, settings: &Settings) -> blobs::Backups {
+pub fn retained(backups: Option<Arc<Backups>>, backend: &NodeBackend, settings: &Settings) -> blobs::Backups {
+    let (time, cluster) = (backend.time.clone(), backend.cluster.clone());
     let kept_ms = i64::try_from(settings.files.removed_kept.as_millis()).unwrap_or(i64::MAX);
     Arc::new(move || {
         let (oldest_ms, of_others) = match &backups {
             Some(backups) => backups.oldest()?,
-            None => (okno_ops::backup::now_ms().saturating_sub(kept_ms), false),
+            None => (time.trusted_ms(&cluster).saturating_sub(kept_ms), false),
         };
         Some(Retained { oldest_ms, of_others })
     })
@@ -123,26 +144,26 @@ pub fn retained(backups: Option<Arc<Backups>>, settings: &Settings) -> blobs::Ba
 /// A backup reads a file that has left the node from the bucket, by way of the node's cache.
 impl FileSource for BackupSource {
     fn has(&self, id: &Id) -> bool {
-        self.files.store().is_ok_and(|files| files.has(id))
-            || self.files.recall(self.cluster.state().view(), id)
+        self.parts.files.store().is_ok_and(|files| files.has(id))
+            || self.parts.files.recall(self.parts.cluster.state().view(), id)
     }
 
     fn read(&self, id: &Id) -> Option<Reader> {
-        self.files.store().ok().filter(|_| self.has(id))?.read(id).ok()
+        self.parts.files.store().ok().filter(|_| self.has(id))?.read(id).ok()
     }
 }
 
 impl LogSource for BackupSource {
     fn applied(&self) -> u64 {
-        self.cluster.state().applied().0
+        self.parts.cluster.state().applied().0
     }
 
     fn entries(&self, from: u64, to: u64, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
-        self.cluster.log().map_or_else(|| Ok(Vec::new()), |log| log.entries(from, to, bytes_max))
+        self.parts.cluster.log().map_or_else(|| Ok(Vec::new()), |log| log.entries(from, to, bytes_max))
     }
 
     fn positions(&self, after: u64, limit: usize) -> Result<Vec<Position>, StorageError> {
-        let rows = self.cluster.state().view().journal(after, limit)?;
+        let rows = self.parts.cluster.state().view().journal(after, limit)?;
         Ok(rows
             .into_iter()
             .map(|row| Position { index: row.index, chain: row.chain, time_ms: row.time_ms })
@@ -162,18 +183,52 @@ impl tasks::Node for BackupSource {
     }
 
     fn generation(&self) -> u64 {
-        self.cluster.origin().0
+        self.parts.cluster.origin().0
+    }
+
+    fn genesis(&self) -> [u8; 32] {
+        self.parts.cluster.origin().1
+    }
+
+    fn now_ms(&self) -> i64 {
+        clock::agreed_ms(&self.parts.time, &self.parts.cluster)
+    }
+
+    fn doubts_time(&self) -> bool {
+        self.parts.time.probation(&self.parts.cluster).is_some()
+    }
+
+    fn read_index(&self) -> Option<u64> {
+        let (cluster, deadline) = (self.parts.cluster.clone(), Instant::now() + READ_TIMEOUT);
+        let index = self.wait_for(async move { cluster.read_index(deadline).await })?.ok()?;
+        (self.applied() >= index).then(|| self.applied())
+    }
+
+    fn fork(&self, proof: String) {
+        let fork = Fork { cluster: self.record.cluster, proof };
+        *self.parts.fork.lock() = Some(fork.clone());
+        if let Err(error) = fork.save(&self.data()) {
+            tracing::error!(%error, "the fork is not remembered across a restart");
+        }
+    }
+
+    fn is_forked(&self) -> bool {
+        self.parts.fork.lock().is_some()
+    }
+
+    fn space(&self, directory: &Path) -> Option<(u64, u64)> {
+        okno_infra::disk::free_and_total_bytes(directory).ok()
     }
 
     fn member_view(&self) -> MemberView {
-        let status = self.cluster.status();
+        let status = self.parts.cluster.status();
         let leader = match status.role {
             Role::Leader { .. } => Some(status.node_id),
             Role::Follower { leader } => leader,
             Role::Candidate => None,
         };
         // Only a serving node takes part. A node that has not joined yet, or was removed, reports no leader.
-        let serving = self.cluster.phases().borrow().is_serving();
+        let serving = self.parts.cluster.phases().borrow().is_serving();
         MemberView {
             own: status.node_id,
             leader: leader.filter(|_| serving),
@@ -199,17 +254,17 @@ impl tasks::Node for BackupSource {
         BackupInfo {
             cluster_name: self.settings.cluster.name.clone(),
             generation: tasks::Node::generation(self),
-            genesis: self.cluster.origin().1,
+            genesis: self.parts.cluster.origin().1,
             node: self.settings.node.id,
             version: env!("CARGO_PKG_VERSION").to_owned(),
+            now_ms: self.now_ms(),
             software,
         }
     }
 
     fn trail(&self) -> Result<Vec<(String, PathBuf)>, BackupError> {
-        let (trail, (done, files)) = (self.trail.clone(), std::sync::mpsc::sync_channel(1));
-        self.network.spawn(async move { done.send(trail.for_backup().await) });
-        files.recv().map_err(|_| BackupError::Stopped)
+        let trail = self.parts.trail.clone();
+        self.wait_for(async move { trail.for_backup().await }).ok_or(BackupError::Stopped)
     }
 
     fn data(&self) -> PathBuf {
@@ -217,15 +272,15 @@ impl tasks::Node for BackupSource {
     }
 
     fn store(&self) -> Option<&dyn FileSource> {
-        self.files.store().is_ok().then_some(self as &dyn FileSource)
+        self.parts.files.store().is_ok().then_some(self as &dyn FileSource)
     }
 
     fn view(&self) -> StateView {
-        self.cluster.state().view()
+        self.parts.cluster.state().view()
     }
 
     fn retain_log(&self, behind: u64) {
-        self.cluster.set_archived(behind);
+        self.parts.cluster.set_archived(behind);
     }
 
     fn alarm(&self, trouble: BackupAlarm, reason: Option<String>) {
@@ -235,8 +290,10 @@ impl tasks::Node for BackupSource {
             BackupAlarm::Overdue => kinds::BACKUP_OVERDUE,
             BackupAlarm::Damaged => kinds::BACKUP_DAMAGED,
             BackupAlarm::ArchiveBehind => kinds::ARCHIVE_BEHIND,
+            BackupAlarm::Gap => kinds::BACKUP_GAP,
+            BackupAlarm::Upkeep => kinds::BACKUP_UPKEEP,
         };
-        self.alarms.set(kind, reason);
+        self.parts.alarms.set(kind, reason);
     }
 }
 
@@ -251,7 +308,15 @@ pub fn backup_metrics(metrics: &Figures) -> Vec<(&'static str, f64)> {
     ];
     // The age is omitted until a backup exists, so that an alert can distinguish "no backup" from "fresh
     // backup".
-    found.extend(metrics.age.map(|age| ("age_seconds", age)));
+    let optional = [
+        ("age_seconds", metrics.age),
+        ("restorable_from_timestamp_seconds", metrics.restorable_from),
+        ("restorable_to_timestamp_seconds", metrics.restorable_to),
+        ("rehearsal_age_seconds", metrics.rehearsal_age),
+        ("rehearsal_duration_seconds", metrics.rehearsal_duration),
+        ("target_free_bytes", metrics.free_bytes),
+    ];
+    found.extend(optional.into_iter().filter_map(|(name, value)| Some((name, value?))));
     if let Some(age) = metrics.scrub_age {
         found.extend([("scrub_age_seconds", age), ("damaged_files", metrics.damaged)]);
     }

@@ -3,9 +3,13 @@
 //! also covers large entities and fragmentation.
 
 use crate::settings::Settings;
+use okno_infra::{
+    alarms::{Alarms, kinds},
+    cgroup,
+};
 use okno_runtime::Residency;
 use okno_settings::{ByteSize, InvalidSetting};
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -15,11 +19,11 @@ const REST_MIN: ByteSize = ByteSize::mib(256);
 /// The shares of the limit above which the number of entities stops growing, and above which it is reduced.
 const HOLD_PERCENT: u64 = 85;
 const SHRINK_PERCENT: u64 = 97;
-/// The share of the limit from which the node logs a warning.
+/// The share of the limit from which the node raises an alarm.
 const WARN_PERCENT: u64 = 110;
-/// The number of polls after which a reduction is repeated although the size has not grown. The allocator returns
-/// freed memory to the kernel over ten seconds.
-const SHRINK_AGAIN_AFTER: u32 = 20;
+/// The number of polls after which a reduction is repeated although the size has not grown. The allocator's background
+/// thread returns freed memory to the kernel over ten seconds.
+const SHRINK_AGAIN_AFTER: u32 = 100;
 /// The number of entities that may always stay in memory. A node cannot work without its queues and channels.
 const ENTITIES_MIN: usize = 2_048;
 
@@ -28,32 +32,43 @@ fn caches(settings: &Settings) -> u64 {
 }
 
 /// Returns the limit in bytes, resolving 0 to the default.
-pub fn limit(settings: &Settings) -> u64 {
+fn configured(settings: &Settings) -> u64 {
     match settings.node.memory_max.as_u64() {
         0 => caches(settings).saturating_add(REST_DEFAULT.as_u64()),
         bytes => bytes,
     }
 }
 
+/// Returns the limit in force. It leaves a tenth of a cgroup's limit, because the kernel kills a process at that one.
+pub fn limit(settings: &Settings) -> u64 {
+    own_cgroup_limit().map_or(configured(settings), |bytes| configured(settings).min(bytes / 10 * 9))
+}
+
+fn own_cgroup_limit() -> Option<u64> {
+    cgroup::limit(&["memory.max", "memory.high", "memory.limit_in_bytes"])
+}
+
 pub fn check_settings(settings: &Settings) -> Result<(), InvalidSetting> {
     let least = caches(settings).saturating_add(REST_MIN.as_u64());
-    if limit(settings) >= least {
+    if configured(settings) >= least {
         return Ok(());
     }
     let detail = format!(
         "expected 0B or at least {}MiB: storage.block_cache, storage.write_buffers and {}MiB for the rest; the value is {}MiB",
         least.div_ceil(1 << 20),
         REST_MIN.as_u64() >> 20,
-        limit(settings) >> 20
+        configured(settings) >> 20
     );
     Err(InvalidSetting::new("node.memory_max", detail))
 }
 
-/// Returns a warning if the host has less memory than the limit, which then protects nothing.
+/// Returns a warning if the host or the cgroup has less memory than the setting.
 pub fn beyond_host(settings: &Settings) -> Option<String> {
-    let (limit, host) = (limit(settings) >> 20, kernel_size("/proc/meminfo", "MemTotal:")? >> 20);
-    (limit > host)
-        .then(|| format!("node.memory_max: the limit is {limit}MiB, but this host has only {host}MiB"))
+    let host = kernel_size("/proc/meminfo", "MemTotal:").map(|bytes| (bytes >> 20, "this host has"));
+    let (least, what) =
+        host.into_iter().chain(own_cgroup_limit().map(|bytes| (bytes >> 20, "its cgroup allows"))).min()?;
+    let limit = configured(settings) >> 20;
+    (limit > least).then(|| format!("node.memory_max: the limit is {limit}MiB, but {what} only {least}MiB"))
 }
 
 /// Decides how many entities may stay in memory.
@@ -62,7 +77,7 @@ struct Governor {
     allowed: usize,
     /// The size at the last reduction, and the number of polls since.
     shrunk: Option<(u64, u32)>,
-    /// Whether a warning has been logged since the size was last within the limit.
+    /// Whether the alarm has been raised since the size was last within the limit.
     warned: bool,
 }
 
@@ -109,7 +124,7 @@ fn kernel_size(path: &str, field: &str) -> Option<u64> {
     Some(line.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
 }
 
-pub async fn run(limit: u64, residency: Residency, stop: CancellationToken) {
+pub async fn run(limit: u64, residency: Residency, alarms: Arc<Alarms>, stop: CancellationToken) {
     let (mut governor, limit_mib) = (Governor::new(limit), limit >> 20);
     tracing::info!(limit_mib, "node.memory_max applies");
     while stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL)).await.is_some() {
@@ -118,6 +133,12 @@ pub async fn run(limit: u64, residency: Residency, stop: CancellationToken) {
             if governor.must_warn(size) {
                 let (resident_mib, entities) = (size >> 20, residency.entities());
                 tracing::warn!(resident_mib, limit_mib, entities, "the node uses more than node.memory_max");
+                alarms.set(
+                    kinds::MEMORY_HIGH,
+                    Some(format!("the node uses {resident_mib}MiB, and its limit is {limit_mib}MiB")),
+                );
+            } else if size <= limit {
+                alarms.clear(kinds::MEMORY_HIGH);
             }
         }
     }

@@ -47,8 +47,8 @@ struct Scanned {
 
 /// Applies the retention terms whenever this node is the leader. Returns when the node stops.
 pub async fn run(backend: Arc<NodeBackend>) {
-    // The directory version of the last scan, and the time of the next one.
-    let mut last: Option<(u64, Instant)> = None;
+    // The directory version of the last scan, whether the time was on probation, and the time of the next scan.
+    let mut last: Option<((u64, bool), Instant)> = None;
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
@@ -59,7 +59,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
             continue;
         }
         let world = backend.query.world();
-        let version = world.directory.version();
+        let version = (world.directory.version(), backend.time.probation(&backend.cluster).is_some());
         if last.is_some_and(|(seen, next)| seen == version && Instant::now() < next) {
             continue;
         }
@@ -101,7 +101,11 @@ async fn scan(backend: &NodeBackend) -> Result<Scanned, StorageError> {
         let (began, world) = (Instant::now(), backend.query.world());
         let step = || {
             let snapshot = backend.query.snapshot()?;
-            scan.step(&snapshot, world.directory.privacy(), snapshot.time_ms)
+            scan.step(
+                &snapshot,
+                world.directory.privacy(),
+                snapshot.time_ms.min(backend.time.trusted_ms(&backend.cluster)),
+            )
         };
         let mut due = tokio::task::block_in_place(|| priority::run_low(step))?;
         let reading = began.elapsed();

@@ -1,13 +1,17 @@
 //! A node's tasks that concern a second site (ADR 0027). As a primary, it watches its standbys, and closes for a fence or
-//! when its lease ends. As a promoted standby, it says so on the target.
+//! when its lease ends. The same gate closes it if its history has forked. As a promoted standby, it says so on the target.
 
+use super::backups::{Backups, ForkProof};
 use okno_cluster::{ClusterHandle, NodePhase};
 use okno_infra::{
     alarms::{Alarms, kinds},
     uptime,
 };
 use okno_ops::{
-    backup::target::{Place, Target},
+    backup::{
+        fork::Fork,
+        target::{Place, Target},
+    },
     standby::{
         TURN,
         local::Promoted,
@@ -28,17 +32,23 @@ const GATE_INTERVAL: Duration = Duration::from_millis(100);
 const LOOK_INTERVAL: Duration = Duration::from_secs(3);
 /// How long a starting node may wait for its first lease without an alarm.
 const FIRST_LEASE_WITHIN: Duration = Duration::from_secs(5);
+/// How long a starting node keeps clients waiting until it has compared its history with its targets'.
+const COMPARE_WITHIN: Duration = Duration::from_secs(5);
+/// How long a fenced node tries to hand its audit trail over before it lets the promotion go on without it.
+const HAND_OVER_WITHIN: Duration = Duration::from_secs(20);
 const REMEDY: &str =
     "leave this site closed, and make it the new site's standby as the runbook site-fenced says";
 
 /// The clock of the lease. It also counts the time for which the host was suspended.
-fn now() -> Duration {
+pub(super) fn now() -> Duration {
     Duration::from_millis(uptime::millis().unsigned_abs())
 }
 
 /// The watch over the node's standbys, and the gate that it controls.
 pub struct SiteGuard {
-    watch: Watch,
+    watch: Arc<Watch>,
+    backups: Option<Arc<Backups>>,
+    fork: ForkProof,
     cluster: Arc<ClusterHandle>,
     alarms: Arc<Alarms>,
     /// The number of the fence for which the node has closed, and an index that covers all its responses.
@@ -47,8 +57,14 @@ pub struct SiteGuard {
 }
 
 impl SiteGuard {
-    pub fn new(watch: Watch, cluster: Arc<ClusterHandle>, alarms: Arc<Alarms>) -> Arc<Self> {
-        let guard = Self { watch, cluster, alarms, closed: Mutex::default(), started: Instant::now() };
+    pub fn new(
+        watch: Arc<Watch>,
+        cluster: Arc<ClusterHandle>,
+        alarms: Arc<Alarms>,
+        (backups, fork): (Option<Arc<Backups>>, ForkProof),
+    ) -> Arc<Self> {
+        let guard =
+            Self { watch, backups, fork, cluster, alarms, closed: Mutex::default(), started: Instant::now() };
         // A node that starts in quarantine runs no task, but still says why it is closed.
         guard.raise(&guard.watch.gate(now()));
         Arc::new(guard)
@@ -70,7 +86,26 @@ impl SiteGuard {
         let own = move |guard: &Self| {
             let (status, closed) = (guard.cluster.status(), *guard.closed.lock());
             let members = status.members.iter().map(|member| member.id).collect();
-            Own { node: status.node_id, members, applied: status.applied, closed }
+            let chain_at = |index: u64| {
+                let rows =
+                    guard.cluster.state().view().journal(index.saturating_sub(1), 1).unwrap_or_default();
+                rows.first()
+                    .filter(|row| row.index == index)
+                    .map(|row| hex::encode(row.chain))
+                    .unwrap_or_default()
+            };
+            let (chain, closed_chain) =
+                (chain_at(status.applied), chain_at(closed.map_or(0, |(_, index)| index)));
+            let is_forked = guard.fork.lock().is_some();
+            Own {
+                node: status.node_id,
+                members,
+                applied: status.applied,
+                chain,
+                closed,
+                closed_chain,
+                is_forked,
+            }
         };
         let work = move || {
             while !stop.is_cancelled() {
@@ -90,12 +125,22 @@ impl SiteGuard {
         self.alarms.set(kinds::SITE_UNCONFIRMED, unconfirmed);
         let fenced = if let Gate::Fenced(fenced) = gate { Some(fenced.reason()) } else { None };
         self.alarms.set(kinds::SITE_FENCED, fenced);
+        let forked = self.fork.lock().as_ref().map(Fork::reason);
+        self.alarms.set(kinds::HISTORY_FORKED, forked);
     }
 
     fn phase(&self, inner: &NodePhase) -> (Gate, NodePhase) {
         let gate = self.watch.gate(now());
+        let (fork, mut targets) =
+            (self.fork.lock().clone(), self.backups.iter().flat_map(|backups| backups.each()));
+        let is_comparing =
+            self.started.elapsed() < COMPARE_WITHIN && targets.any(|tasks| !tasks.has_compared());
         let phase = match &gate {
-            Gate::Open => inner.clone(),
+            Gate::Open => match fork {
+                Some(fork) => NodePhase::Closed { reason: fork.reason() },
+                None if is_comparing && inner.is_serving() => NodePhase::Starting,
+                None => inner.clone(),
+            },
             Gate::Unconfirmed(reason) => NodePhase::Closed { reason: reason.clone() },
             Gate::Fenced(fenced) => NodePhase::Closed { reason: fenced.reason() },
         };
@@ -149,14 +194,42 @@ impl SiteGuard {
             (self.watch.health(now()), |all: Vec<String>| (!all.is_empty()).then(|| all.join("; ")));
         self.alarms.set(kinds::STANDBY_BEHIND, reason(health.behind));
         self.alarms.set(kinds::STANDBY_SILENT, reason(health.silent));
+        self.alarms.set(kinds::SITE_UNARCHIVED, reason(health.witnessed));
+        let silent = self
+            .backups
+            .iter()
+            .flat_map(|backups| backups.each())
+            .filter(|tasks| tasks.is_silent(COMPARE_WITHIN));
+        let silent = silent.map(|tasks| {
+            format!("{} does not respond, so a revert would go unnoticed", tasks.target().display())
+        });
+        self.alarms.set(kinds::BACKUP_TARGET_SILENT, reason(silent.collect()));
     }
 
     /// Notes an index that covers every response of this node, which gives none any more.
     async fn acknowledge(&self, fence: u64) {
         let is_done = self.closed.lock().is_some_and(|(number, _)| number == fence);
         if !is_done && let Ok(index) = self.cluster.read_index(Instant::now() + TURN).await {
+            self.hand_over_trail(fence).await;
             *self.closed.lock() = Some((fence, index));
         }
+    }
+
+    async fn hand_over_trail(&self, fence: u64) {
+        let Some(backups) = self.backups.clone() else { return };
+        let until = Instant::now() + HAND_OVER_WITHIN;
+        let work = move || {
+            for tasks in backups.each().iter().filter(|tasks| tasks.is_fenced()) {
+                // The nodes take turns.
+                while let Err(error) = tasks.hand_over_trail(fence) {
+                    if Instant::now() >= until {
+                        return tracing::error!(%error, "the newest records of the audit trail stay on this site");
+                    }
+                    std::thread::sleep(GATE_INTERVAL);
+                }
+            }
+        };
+        drop(tokio::time::timeout_at(until.into(), tokio::task::spawn_blocking(work)).await);
     }
 
     fn quarantine(&self, reason: &str) {

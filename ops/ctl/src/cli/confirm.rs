@@ -34,6 +34,11 @@ pub fn confirm_offline(what: &str, yes: bool) -> Result<(), Failure> {
     prompt(what, yes, NoTerminal::Refuse)
 }
 
+/// Like [`Session::confirm`], for a command that contacts no node.
+pub fn ask_offline(what: &str, yes: bool) -> Result<(), Failure> {
+    prompt(what, yes, NoTerminal::Proceed)
+}
+
 fn prompt(what: &str, yes: bool, no_terminal: NoTerminal) -> Result<(), Failure> {
     let terminal = io::stdin().is_terminal() && io::stderr().is_terminal();
     decide(what, yes, terminal.then(|| io::stdin().lock()), no_terminal)

@@ -211,6 +211,9 @@ pub enum Command {
     /// Show or change a node's log filter
     #[command(subcommand)]
     LogLevel(log_level::LogLevelCommand),
+    /// Confirm a step of the nodes' clocks
+    #[command(subcommand)]
+    Clock(operations::clock::ClockCommand),
     /// Collect diagnostic data, without personal data, into one file
     SupportBundle(support::SupportArgs),
     /// Check a topology file, and make the certificates, settings and Ansible inventory from it; works offline
@@ -288,6 +291,7 @@ impl Command {
             | Self::Certificate(_)
             | Self::Journal(_)
             | Self::LogLevel(_)
+            | Self::Clock(_)
             | Self::SupportBundle(_)
             | Self::Member(_)
             | Self::TransferLeader(_)
@@ -502,7 +506,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Proof(proof::ProofCommand::Verify(args)) => {
             return proof::verify(&args, &cli.connection, cli.output);
         }
-        Command::Backup(command) => match backup::offline(&command, cli.output) {
+        Command::Backup(command) => match backup::offline(&command, cli.output, cli.yes) {
             Some(done) => return done,
             None => Command::Backup(command),
         },
@@ -523,6 +527,7 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Alarm(command) => alarms::run(session, command).await,
         Command::Certificate(command) => certificates::run(session, command).await,
         Command::Journal(args) => journal::run(session, args).await,
+        Command::Clock(command) => operations::clock::run(session, command).await,
         Command::LogLevel(command) => log_level::run(session, command).await,
         Command::SupportBundle(args) => support::run(session, args).await,
         Command::Member(command) => members::member(session, command).await,

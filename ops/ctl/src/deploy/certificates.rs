@@ -4,7 +4,7 @@ use super::{
     Plan, Report, expiry, pages,
     state::{self, CLUSTER_ID, State},
 };
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use okno_ops::certificates::{Folder, Side, Wanted};
 use okno_pki::now;
 use std::{
@@ -31,6 +31,9 @@ pub struct Issuer {
     provided: BTreeSet<String>,
     issued: Vec<String>,
     notes: Vec<String>,
+    warnings: Vec<String>,
+    /// The paths of the files that the previous run rendered.
+    rendered: BTreeSet<String>,
 }
 
 impl Issuer {
@@ -52,7 +55,7 @@ impl Issuer {
             create(&authorities, name)?;
             notes.push(format!("keep a copy of {} off the nodes: it holds every key", state.root.display()));
         }
-        let folder = Folder::open(&authorities)?;
+        let mut folder = Folder::open(&authorities)?;
         if folder.cluster() != name {
             bail!(
                 "{} belongs to the cluster {}, and the topology names {name}: correct `name`, or give a new cluster \
@@ -61,18 +64,48 @@ impl Issuer {
                 folder.cluster()
             );
         }
-        let mut issued = Vec::new();
+        let (mut issued, mut warnings, rendered) = (Vec::new(), Vec::new(), super::tree::read(&plan.dir)?);
+        // An older copy of the folder must not undo what the hosts have been told.
+        for side in Side::BOTH {
+            let published = rendered
+                .iter()
+                .find(|(path, _)| path.ends_with(&format!("/etc/okno/tls/{}.crl", side.name())));
+            let Some((_, list)) = published else { continue };
+            let (holders, unknown) = folder.revoke_listed(side, &String::from_utf8_lossy(list))?;
+            let older = format!("{} is older than the rendered files", authorities.display());
+            warnings.extend(
+                holders.iter().map(|holder| format!("{older}: a certificate of {holder} was revoked again")),
+            );
+            let is_same_authority = rendered
+                .values()
+                .any(|content| folder.certificate(side).is_ok_and(|own| own.as_bytes() == content));
+            ensure!(
+                unknown == 0 || !is_same_authority,
+                "{older}: it does not know {unknown} revoked certificates, which would work again. Put a newer copy back, or \
+                 replace the authority (docs/operator/certificates.md)"
+            );
+        }
         let is_due = |side: &Side| {
             let ends = folder.list(*side).ok().and_then(|list| expiry::list_ends(list.as_bytes()));
             ends.is_none_or(|ends| ends < now().saturating_add_unsigned(LISTS_DUE))
         };
-        if renew.is_some() && Side::BOTH.iter().any(is_due) {
+        if renew.is_some() && Side::BOTH.iter().any(is_due) || folder.has_unpublished() {
             folder.write_lists(VALID)?;
             issued.push("revocation lists".to_owned());
         }
         let until = renew.map_or(0, |within| now().saturating_add_unsigned(within.as_secs()));
         let pages = state.root.join("pages");
-        Ok(Self { folder, authorities, pages, until, provided: BTreeSet::new(), issued, notes })
+        Ok(Self {
+            folder,
+            authorities,
+            pages,
+            until,
+            provided: BTreeSet::new(),
+            issued,
+            notes,
+            warnings,
+            rendered: rendered.into_keys().collect(),
+        })
     }
 
     pub fn ca(&self, side: Side) -> Result<String> {
@@ -129,12 +162,16 @@ impl Issuer {
         Ok(pages::authority(&self.pages, self.folder.cluster())?.certificate().to_owned())
     }
 
-    /// Reports what was issued, and the servers that have left the topology with valid certificates.
+    /// Reports what was issued, and the holders that have left the topology with valid certificates.
     pub fn finish(self, report: &mut Report) {
         let valid = self.folder.issued().iter().filter(|entry| entry.revoked.is_none() && entry.ends > now());
         let left: BTreeSet<&str> = valid
             .map(|entry| entry.holder.as_str())
-            .filter(|holder| holder.starts_with("peer/") || holder.starts_with("office/"))
+            // Other holders may have got their certificates from `okno certificates`.
+            .filter(|holder| {
+                ["peer/", "office/", "admin/"].iter().any(|kind| holder.starts_with(kind))
+                    || self.rendered.contains(&super::settings::caller_path(holder))
+            })
             .filter(|holder| !self.provided.contains(*holder))
             .collect();
         report.warnings.extend(left.into_iter().map(|holder| {
@@ -144,6 +181,7 @@ impl Issuer {
                 self.authorities.display()
             )
         }));
+        report.warnings.extend(self.warnings);
         report.issued = self.issued;
         report.notes.extend(self.notes);
     }

@@ -8,7 +8,8 @@ use super::{
     settings::{self, STANDBY_KEY},
     state::Sites,
     topology::{
-        CLIENTS_PORT, Office, PEERS_PORT, Placed, SHIPPED_CONNECTORS, address, connector_program, members,
+        CLIENTS_PORT, Copy, Office, PEERS_PORT, Placed, SHIPPED_CONNECTORS, Topology, address,
+        connector_program, members,
     },
 };
 use anyhow::{Context as _, Result, bail};
@@ -112,6 +113,14 @@ pub fn render(plan: &Plan, sites: &Sites, issuer: &mut Issuer) -> Result<Files> 
         add(&settings::caller_path(caller), issuer.caller(caller, None)?);
     }
     add("callers/ca.pem", issuer.ca(Side::Clients)?);
+    if let Some(copy) = &topology.copy {
+        add("hosts/copy/etc/okno/backup-copy.env", copy_environment(topology, copy)?);
+        sites
+            .copy_key
+            .iter()
+            .filter(|_| copy.scratch.is_some())
+            .for_each(|key| add("hosts/copy/etc/okno/copy.key", key.clone()));
+    }
     add("inventory.json", format!("{inventory:#}\n"));
     add("oknoctl.toml", settings::oknoctl(plan)?);
     add("prometheus.yml", services::PROMETHEUS.to_owned());
@@ -218,6 +227,7 @@ impl Renderer<'_> {
             "okno_cluster": standby.map_or(self.sites.id, |standby| standby.id),
             "okno_host": node.host,
             "okno_endpoint": address(&node.host, CLIENTS_PORT),
+            "okno_metrics": node.metrics_address("127.0.0.1"),
             "okno_peer": address(&node.host, PEERS_PORT),
             "okno_backup_target": target.unwrap_or_default(),
             "okno_bucket_options": backup.as_ref().and_then(bucket_options).unwrap_or_default(),
@@ -268,6 +278,47 @@ impl Renderer<'_> {
             "okno_files": server.listed,
         }))
     }
+}
+
+/// Returns the arguments of the packaged units `okno-backup-pull` and `okno-backup-rehearse`.
+fn copy_environment(topology: &Topology, copy: &Copy) -> Result<String> {
+    let backup = toml::Value::Table(topology.backup.clone().context("[copy] needs [backup]")?);
+    let mounted = copy
+        .from
+        .as_ref()
+        .map(|from| from.display().to_string())
+        .or_else(|| Some(backup.get("target")?.as_str()?.to_owned()));
+    let from = match mounted {
+        Some(path) => vec![format!("--from={path}")],
+        None => bucket_options(&backup)
+            .unwrap_or_default()
+            .iter()
+            .map(|one| one.replacen("--target=", "--from=", 1))
+            .collect(),
+    };
+    let directory = copy.directory.display();
+    let pull = [from, vec![format!("--to={directory}")], copy.options.clone()].concat();
+    let rehearse = copy.scratch.as_ref().map(|scratch| {
+        vec![
+            format!("--target={directory}"),
+            "--identity=/etc/okno/copy.key".to_owned(),
+            format!("--scratch={}", scratch.display()),
+        ]
+    });
+    if !copy.scratch.iter().chain([&copy.directory]).all(|path| path.is_absolute()) {
+        bail!("[copy] needs absolute paths");
+    }
+    let mut text = "# `oknoctl deploy render` made this file.\n".to_owned();
+    for (name, arguments) in [("PULL", pull)].into_iter().chain(rehearse.map(|all| ("REHEARSE", all))) {
+        if let Some(odd) = arguments
+            .iter()
+            .find(|one| one.contains(|letter: char| letter.is_control() || "'\"\\".contains(letter)))
+        {
+            bail!("[copy]: {odd:?} has a quotation mark, a backslash or a control character");
+        }
+        text += &format!("{name}='\"{}\"'\n", arguments.join("\" \""));
+    }
+    Ok(text)
 }
 
 /// Returns the options of `oknoctl backup init` for the bucket of a `[backup]` section, if it has one.

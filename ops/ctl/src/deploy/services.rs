@@ -2,9 +2,7 @@
 
 use super::{
     Plan,
-    topology::{
-        BALANCER_PUBLIC_PORT, METRICS_PORT, OFFICE_METRICS_PORT, PAGES_PORT, PUBLIC_PORT, Topology, address,
-    },
+    topology::{BALANCER_PUBLIC_PORT, OFFICE_METRICS_PORT, PAGES_PORT, PUBLIC_PORT, Topology, address},
 };
 use serde_json::json;
 
@@ -61,7 +59,7 @@ ExecStart={deploy} check
 /// nothing here. The alert rules take every target of a job whose name begins with `okno` for a node.
 pub fn targets(topology: &Topology) -> String {
     let nodes: Vec<String> =
-        topology.all_nodes().map(|placed| address(&placed.node.host, METRICS_PORT)).collect();
+        topology.all_nodes().map(|placed| placed.node.metrics_address(&placed.node.host)).collect();
     let offices = topology.offices.iter().map(|office| address(&office.host, OFFICE_METRICS_PORT)).collect();
     let groups: Vec<_> = [("okno", nodes), ("offices", offices)]
         .into_iter()
@@ -73,11 +71,14 @@ pub fn targets(topology: &Topology) -> String {
 
 /// Returns a complete `haproxy.cfg`. A standby listens only once it is promoted, and then takes over by itself.
 pub fn haproxy(topology: &Topology) -> String {
+    let has_ipv6 = topology.ipv6 || topology.pages.balancers.iter().any(std::net::IpAddr::is_ipv6);
+    let (any, both) = if has_ipv6 { ("::", " v4v6") } else { ("", "") };
     let listener = |name: &str, bind: u16, port: u16| {
         let mut text = format!(
             "
 listen {name}
-    bind :{bind} ssl crt {BALANCER_PAIR} ssl-min-ver TLSv1.2
+    bind {any}:{bind}{both} ssl crt {BALANCER_PAIR} ssl-min-ver TLSv1.2
+    http-request set-var(txn.path) path,regsub(/public/booking/.*,/public/booking/-),regsub(/public/place/.*,/public/place/-)
     option httpchk GET /alive
     # Earlier releases answer 404, and must get requests during an upgrade.
     http-check expect status 204,404
@@ -105,8 +106,8 @@ global
 defaults
     mode http
     log global
-    # Query strings can hold file names and what visitors search for, so they are not logged.
-    log-format \"%ci [%tr] %HM %HP %ST %B %Ta %s\"
+    # Query strings can hold file names and what visitors search for, so they are not logged. Nor are secret links.
+    log-format \"%ci [%tr] %HM %[var(txn.path)] %ST %B %Ta %s\"
     option forwardfor
     timeout connect 2s
     timeout http-request 20s

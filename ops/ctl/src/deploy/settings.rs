@@ -6,13 +6,12 @@ use super::{
     Plan,
     state::Sites,
     topology::{
-        CLIENTS_PORT, METRICS_PORT, Node, OFFICE_METRICS_PORT, Office, PAGES_PORT, PEERS_PORT, PUBLIC_PORT,
-        Placed, SHIPPED_CONNECTORS, Topology, address, connector_program, members,
+        CLIENTS_PORT, Node, OFFICE_METRICS_PORT, Office, PAGES_PORT, PEERS_PORT, PUBLIC_PORT, Placed,
+        SHIPPED_CONNECTORS, Topology, address, connector_program, members,
     },
 };
 use anyhow::Result;
 use serde_json::{Map, json};
-use std::net::Ipv6Addr;
 use toml::{Table, Value};
 
 pub const SIGNER_SOCKET: &str = "/run/okno-signer/signer.sock";
@@ -38,7 +37,7 @@ pub fn node(topology: &Topology, sites: &Sites, placed: Placed<'_>) -> Result<St
             "revocation_lists": [format!("/etc/okno/tls/{side}.crl")],
         })
     };
-    let any = if node.host.parse::<Ipv6Addr>().is_ok() { "::" } else { "0.0.0.0" };
+    let any = topology.any_address(&node.host);
     let mut made = json!({
         "cluster": {"name": topology.name, "id": id, "client_addresses": client_addresses},
         "node": {"id": node.id, "data_dir": "/var/lib/okno"},
@@ -48,7 +47,7 @@ pub fn node(topology: &Topology, sites: &Sites, placed: Placed<'_>) -> Result<St
             "tls": tls("clients", "server"),
         },
         "peers": {"listen": address(any, PEERS_PORT), "tls": tls("peers", "peer")},
-        "ops": {"listen": address(any, METRICS_PORT)},
+        "ops": {"listen": node.metrics_address(any)},
         "web": {
             "listen": address(any, PAGES_PORT),
             "certificate": "/etc/okno/tls/pages-with-key.pem",
@@ -130,12 +129,12 @@ pub fn office(topology: &Topology, office: &Office) -> Result<String> {
         },
         "office": {"code": office.code},
         "web": {
-            "listen": address("0.0.0.0", PAGES_PORT),
+            "listen": address(topology.any_address(&office.host), PAGES_PORT),
             "certificate": file("pages-with-key"),
             "key": file("pages-with-key"),
             "addresses": [format!("https://{}:{PAGES_PORT}", office.host)],
         },
-        "ops": {"listen": address("0.0.0.0", OFFICE_METRICS_PORT)},
+        "ops": {"listen": address(topology.any_address(&office.host), OFFICE_METRICS_PORT)},
     });
     // An office server applies these rules itself while it is offline, so they must be the region's.
     for key in ["second_factor", "session_idle"] {

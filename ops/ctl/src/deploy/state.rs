@@ -34,6 +34,8 @@ pub struct Sites {
     pub standby: Option<StandbySite>,
     /// The public keys for which backups are encrypted.
     pub recipients: Vec<String>,
+    /// The secret key with which the host of the pulled copy rehearses restores.
+    pub copy_key: Option<String>,
 }
 
 pub struct StandbySite {
@@ -51,6 +53,7 @@ impl Sites {
             id: Uuid::new_v4(),
             founders: None,
             recipients: Identities::parse(&key).map(|keys| keys.recipients()).unwrap_or_default(),
+            copy_key: Some(key.clone()),
             standby: topology.standby.as_ref().map(|_| StandbySite { id: Uuid::new_v4(), key }),
         }
     }
@@ -74,7 +77,7 @@ impl State {
         // A promoted standby was founded with the members that it last had as a standby.
         let promoted = read(&self.root.join(format!("members-of-{id}")))?;
         let founders = topology.founders.clone().or(promoted);
-        let mut sites = Sites { id, founders, standby: None, recipients: Vec::new() };
+        let mut sites = Sites { id, founders, standby: None, recipients: Vec::new(), copy_key: None };
         if let Some(backup) = &topology.backup {
             sites.recipients = recipients(backup);
             if sites.recipients.is_empty() {
@@ -84,19 +87,30 @@ impl State {
         if let Some(standby) = &topology.standby {
             let standby_id = self.id(&format!("standby-of-{id}"))?;
             write(&self.root.join(format!("members-of-{standby_id}")), &members(&standby.nodes))?;
-            let path = self.root.join("standby.key");
-            ensure!(
-                path.exists() || !self.rendered()?.keys().any(|name| name.ends_with("/standby.key")),
-                "{} is missing, and the standby needs it to read the backups: put it back",
-                path.display()
-            );
-            sites.standby = Some(StandbySite { id: standby_id, key: self.key("standby.key")?.0 });
+            sites.standby =
+                Some(StandbySite { id: standby_id, key: self.host_key("standby.key", "the standby")?.0 });
+        }
+        if topology.copy.as_ref().is_some_and(|copy| copy.scratch.is_some()) {
+            let (secret, public) = self.host_key("copy.key", "the host of the copy")?;
+            sites.copy_key = Some(secret);
+            sites.recipients.extend(public);
         }
         // The key stays a recipient after a promotion, because other recipients would write every file again.
         if self.root.join("standby.key").exists() {
             sites.recipients.extend(self.key("standby.key")?.1);
         }
         Ok(sites)
+    }
+
+    /// Like [`Self::key`], for a key that a host may have got already.
+    fn host_key(&self, name: &str, user: &str) -> Result<(String, Vec<String>)> {
+        let path = self.root.join(name);
+        ensure!(
+            path.exists() || !self.rendered()?.keys().any(|rendered| rendered.ends_with(&format!("/{name}"))),
+            "{} is missing, and {user} needs it to read the backups: put it back",
+            path.display()
+        );
+        self.key(name)
     }
 
     /// Returns the public keys of `backup.key`. They are also stored apart, so that the secret key can move to a safe.

@@ -376,3 +376,73 @@ fn an_office_server_gets_the_site_of_the_region_with_its_emblem() {
     assert_eq!(settings["web"]["site"]["name"].as_str(), Some("МФЦ"));
     assert_eq!(settings["web"]["site"]["emblem"].as_str(), Some("/etc/okno-office/emblem"));
 }
+
+#[test]
+fn an_older_copy_of_the_state_undoes_no_revocation() {
+    let region = Region::new();
+    region.render();
+    let index = region.options.dir.join("state/certificates/issued.json");
+    let safe = fs::read(&index).expect("read");
+    let error = region
+        .authorities()
+        .revoke_all(&["office/sosnovaya", "kiosk/typo"], None)
+        .expect_err("one is unknown");
+    assert!(error.to_string().contains("kiosk/typo") && fs::read(&index).expect("read") == safe);
+    // The command is interrupted before it writes the lists.
+    region.authorities().revoke("office/sosnovaya", None).expect("revoked");
+    assert!(region.render().changed.iter().any(|path| path.ends_with("clients.crl")));
+    fs::write(&index, &safe).expect("put back");
+    assert!(region.renew(30).warnings.iter().any(|text| text.contains("office/sosnovaya was revoked again")));
+
+    region.authorities().caller("kiosk/later", DAY).expect("issued");
+    region.authorities().revoke("kiosk/later", None).expect("revoked");
+    region.render();
+    fs::write(&index, &safe).expect("put back");
+    assert!(region.refusal().contains("would work again"));
+}
+
+#[test]
+fn a_removed_administrator_is_named() {
+    let region = Region::new();
+    region.edit(&[("callers = [", "callers = [\"admin/leaving\", ")]).render();
+    assert!(
+        region
+            .edit(&[])
+            .render()
+            .warnings
+            .iter()
+            .any(|text| text.starts_with("admin/leaving is not in the topology"))
+    );
+}
+
+#[test]
+fn a_pulled_copy_and_ipv6_are_rendered() {
+    let region = Region::new();
+    let copy = [("# [copy]", "[copy]"), ("# directory", "directory"), ("# scratch", "scratch")];
+    region
+        .edit(
+            &[
+                &copy[..],
+                &[
+                    ("callers = [", "ipv6 = true\ncallers = ["),
+                    ("id = 1,", "id = 1, metrics = \"10.9.0.1\","),
+                ],
+            ]
+            .concat(),
+        )
+        .render();
+    let (files, settings) = (region.files(), region.settings(1));
+    let text = |path: &str| String::from_utf8_lossy(&files[path]).into_owned();
+    assert!(
+        text("hosts/copy/etc/okno/backup-copy.env")
+            .contains("PULL='\"--from=/mnt/backup\" \"--to=/srv/okno-copy\"'\nREHEARSE=")
+    );
+    let key =
+        okno_ops::backup::crypt::Identities::parse(&text("hosts/copy/etc/okno/copy.key")).expect("a key");
+    assert!(settings["backup"]["recipients"].to_string().contains(&key.recipients()[0]));
+    assert_eq!(
+        [&settings["clients"]["listen"], &settings["ops"]["listen"]].map(|one| one.as_str()),
+        [Some("[::]:7400"), Some("10.9.0.1:7402")]
+    );
+    assert!(text("prometheus-targets.json").contains("10.9.0.1:7402"));
+}

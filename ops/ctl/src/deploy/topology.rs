@@ -46,6 +46,10 @@ pub struct Topology {
     #[serde(default)]
     pub connectors: BTreeMap<String, Table>,
     pub standby: Option<Standby>,
+    pub copy: Option<Copy>,
+    /// True if all hosts listen on IPv6 as well as IPv4.
+    #[serde(default)]
+    pub ipv6: bool,
     /// Further settings of all nodes.
     #[serde(default)]
     pub settings: Table,
@@ -61,6 +65,8 @@ pub struct Node {
     pub ssh: Option<String>,
     /// The name at which browsers reach it.
     pub pages: Option<String>,
+    /// The only address on which the node serves metrics, which need no certificate.
+    pub metrics: Option<IpAddr>,
     #[serde(default)]
     pub settings: Table,
 }
@@ -130,6 +136,27 @@ pub struct Standby {
     pub settings: Table,
 }
 
+/// The host that pulls a copy of the backups, and rehearses restores from it.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Copy {
+    /// The directory of the copy.
+    pub directory: PathBuf,
+    /// A directory on an encrypted volume for rehearsals. Without it the host gets no key, and rehearses nothing.
+    pub scratch: Option<PathBuf>,
+    /// Where the host has mounted the backup target, if not at `backup.target`.
+    pub from: Option<PathBuf>,
+    /// Further options of `oknoctl backup pull`, such as `--keep-monthly=6`.
+    #[serde(default)]
+    pub options: Vec<String>,
+}
+
+impl Node {
+    pub fn metrics_address(&self, otherwise: &str) -> String {
+        address(&self.metrics.map_or(otherwise.to_owned(), |own| own.to_string()), METRICS_PORT)
+    }
+}
+
 /// A node with its place in the file.
 #[derive(Clone, Copy)]
 pub struct Placed<'a> {
@@ -152,6 +179,11 @@ impl Topology {
         let primary =
             self.nodes.iter().enumerate().map(|(index, node)| Placed { node, is_standby: false, index });
         primary.chain(standby.map(|(index, node)| Placed { node, is_standby: true, index }))
+    }
+
+    /// Returns the address on which a host listens.
+    pub fn any_address(&self, host: &str) -> &'static str {
+        if self.ipv6 || host.contains(':') { "::" } else { "0.0.0.0" }
     }
 
     /// Returns the client addresses of the nodes of both sites.

@@ -23,7 +23,8 @@ use super::{
     BackupError, Observer, Phase,
     crypt::{Identities, Recipients},
     manifest::Manifest,
-    objects::{self, Progress},
+    objects::{self, HashingWriter, Progress},
+    sidecar::{Sidecar, Sidecars},
     target::{Folder, WorkLock},
 };
 use okno_storage::{
@@ -100,7 +101,7 @@ pub struct SegmentName {
 }
 
 impl SegmentName {
-    fn parse(text: &str) -> Option<Self> {
+    pub(super) fn parse(text: &str) -> Option<Self> {
         let (text, encrypted) = match text.strip_suffix(".age") {
             Some(text) => (text, true),
             None => (text, false),
@@ -155,20 +156,25 @@ pub fn last_segment(
 }
 
 /// Lists the segments that begin at `from` or later: the current ones, and those that lie within a longer one.
-fn list(
+pub(super) fn list(
     folder: &Folder,
     generation: u64,
     from: u64,
 ) -> Result<(Vec<SegmentName>, Vec<SegmentName>), BackupError> {
     let names = folder.medium().names_after(&folder.archive(generation), &format!("{from:020}"))?;
-    let mut found: Vec<SegmentName> = names.iter().filter_map(|name| SegmentName::parse(name)).collect();
+    Ok(arrange(names.iter().map(String::as_str)))
+}
+
+/// Sorts the segments among file names into the current ones and those that lie within a longer one.
+pub(super) fn arrange<'a>(names: impl Iterator<Item = &'a str>) -> (Vec<SegmentName>, Vec<SegmentName>) {
+    let mut found: Vec<SegmentName> = names.filter_map(SegmentName::parse).collect();
     found.sort_by_key(|name| (name.from, std::cmp::Reverse(name.to)));
     let mut reached = 0;
-    Ok(found.into_iter().partition(|name| {
+    found.into_iter().partition(|name| {
         let extends = name.to > reached;
         reached = reached.max(name.to);
         extends
-    }))
+    })
 }
 
 /// An archived log entry with its replicated time.
@@ -210,8 +216,8 @@ struct OpenSegment {
     last: Position,
     body: Vec<u8>,
     begun: Instant,
-    /// The files on the target that hold the segment so far.
-    files: Vec<PathBuf>,
+    /// The files on the target that hold the segment so far, each with its sidecar.
+    files: Vec<Vec<PathBuf>>,
 }
 
 /// The writer of the log archive. It holds the lock for [`super::target::Work::Archive`] until it is dropped.
@@ -309,7 +315,6 @@ impl Archiver {
         applied: u64,
     ) -> Result<Option<ArchiveStatus>, BackupError> {
         self.folder.medium().make_folder(&self.folder.archive(self.generation))?;
-        self.remove_outdated()?;
         let backups = super::manifest::readable(&self.folder)?;
         let mut backups: Vec<u64> =
             backups.iter().filter(|m| m.generation == self.generation).map(|m| m.index).collect();
@@ -328,6 +333,7 @@ impl Archiver {
                     "does not end in this node's history: another cluster writes there, or this node's data are wrong",
                 ));
             }
+            self.remove_outdated(source)?;
             if archived == applied || log_contains(source, archived + 1)? {
                 self.end = Some(position);
                 return Ok(None);
@@ -348,11 +354,20 @@ impl Archiver {
         Ok(None)
     }
 
-    /// Deletes the outdated, smaller versions of segments that a crash left behind.
-    fn remove_outdated(&self) -> Result<(), BackupError> {
-        let (path, (_, outdated)) =
-            (self.folder.archive(self.generation), list(&self.folder, self.generation, 0)?);
-        self.folder.medium().remove(&outdated.iter().map(|name| path.join(name.text())).collect::<Vec<_>>())
+    /// Deletes the outdated, smaller versions of segments that a crash left behind. One of another history stays as evidence.
+    fn remove_outdated(&self, source: &dyn LogSource) -> Result<(), BackupError> {
+        let (folder, generation) = (&self.folder, self.generation);
+        let (_, outdated) = list(folder, generation, 0)?;
+        let sidecars =
+            if outdated.is_empty() { Sidecars::default() } else { Sidecars::list(folder, generation)? };
+        let mut paths = Vec::new();
+        for name in outdated {
+            if hex::encode(position_at(source, name.to)?.chain).starts_with(&name.chain) {
+                paths.push(folder.archive(generation).join(name.text()));
+                paths.extend(sidecars.of(&name).iter().map(|one| one.path(folder, generation)));
+            }
+        }
+        folder.medium().remove(&paths)
     }
 
     fn push(&mut self, before: Position, entry: &LogEntry, position: Position) {
@@ -389,7 +404,7 @@ impl Archiver {
                 open.files.push(short);
             } else {
                 let longer = self.store(&open, open.start, observer)?;
-                self.folder.medium().remove(&std::mem::replace(&mut open.files, vec![longer]))?;
+                self.folder.medium().remove(&std::mem::replace(&mut open.files, vec![longer]).concat())?;
             }
         }
         self.open = Some(open);
@@ -400,16 +415,16 @@ impl Archiver {
     pub(super) fn close(&mut self, observer: &dyn Observer) -> Result<(), BackupError> {
         let Some(open) = self.open.take().filter(|open| open.files.len() > 1) else { return Ok(()) };
         self.store(&open, open.start, observer)?;
-        self.folder.medium().remove(&std::mem::replace(&mut self.replaced, open.files))
+        self.folder.medium().remove(&std::mem::replace(&mut self.replaced, open.files.concat()))
     }
 
-    /// Writes the entries of `open` from `start` on as one file, and returns its path.
+    /// Writes the entries of `open` from `start` on as one file. Returns its path, and that of its sidecar.
     fn store(
         &mut self,
         open: &OpenSegment,
         start: Start,
         observer: &dyn Observer,
-    ) -> Result<PathBuf, BackupError> {
+    ) -> Result<Vec<PathBuf>, BackupError> {
         let header = SegmentHeader {
             format: FORMAT,
             cluster: self.folder.cluster,
@@ -434,20 +449,29 @@ impl Archiver {
         observer.step("segment")?;
         let path = self.folder.archive(self.generation).join(name.text());
         let io = BackupError::io(&path);
-        let mut seal =
-            self.recipients.seal(self.folder.medium().stage(&self.lock.temporary(), &path)?).map_err(&io)?;
+        let staged = HashingWriter::new(self.folder.medium().stage(&self.lock.temporary(), &path)?);
+        let mut seal = self.recipients.seal(staged).map_err(&io)?;
         for part in parts {
             hash.update(part);
             seal.write_all(part).map_err(&io)?;
         }
         seal.write_all(&hash.finalize()).map_err(&io)?;
-        let staged = seal.finish().map_err(&io)?;
+        let HashingWriter { into: staged, hash, bytes } = seal.finish().map_err(&io)?;
         staged.sync()?;
         observer.step("segment written")?;
         self.lock.confirm()?;
         staged.commit()?;
         observer.step("segment in place")?;
-        Ok(path.clone())
+        let sidecar = Sidecar {
+            segment: name,
+            chain_before: header.chain_before[..16].to_owned(),
+            last_ms: header.last_ms,
+            recipients: self.recipients.name(),
+            stored: (bytes, objects::sum(hash)),
+        };
+        let written = sidecar.write(&self.folder, self.generation);
+        let written = written.inspect_err(|error| tracing::warn!(%error, "a segment has no sidecar"));
+        Ok([path.clone()].into_iter().chain(written).collect())
     }
 }
 
@@ -457,7 +481,7 @@ fn log_contains(source: &dyn LogSource, index: u64) -> Result<bool, BackupError>
     Ok(found.first().is_some_and(|entry| entry.index == index))
 }
 
-fn position_at(source: &dyn LogSource, index: u64) -> Result<Position, BackupError> {
+pub(super) fn position_at(source: &dyn LogSource, index: u64) -> Result<Position, BackupError> {
     let found = source.positions(index.saturating_sub(1), 1)?;
     match found.first() {
         Some(position) if position.index == index => Ok(*position),
@@ -544,15 +568,15 @@ fn parse(header: &SegmentHeader, body: Vec<u8>, location: &str) -> Result<Vec<Ar
     Ok(out)
 }
 
-/// Reads every segment of a generation. An unencrypted segment is verified against its checksum; an encrypted
-/// one is only checked for being readable. Returns the number of segments and descriptions of any damage.
+/// Reads every segment of a generation, and compares it with its sidecar. An unencrypted segment is also verified against
+/// its own checksum. Returns the number of segments, and each damaged one with a description, newest first.
 pub fn scrub(
     folder: &Folder,
     generation: u64,
     progress: &mut Progress<'_>,
-) -> Result<(u64, Vec<String>), BackupError> {
-    let (mut count, mut damaged) = (0, Vec::new());
-    for name in segments(folder, generation)? {
+) -> Result<(u64, Vec<(PathBuf, String)>), BackupError> {
+    let (mut count, mut damaged, sidecars) = (0, Vec::new(), Sidecars::list(folder, generation)?);
+    for name in segments(folder, generation)?.into_iter().rev() {
         let location = folder.archive(generation).join(name.text());
         let read = objects::read_stored(folder, &location, progress)?;
         // The segment was pruned, or rewritten under a new name, after it was listed.
@@ -561,6 +585,9 @@ pub fn scrub(
         }
         count += 1;
         let checked = match read {
+            Ok(form) if form.0 == 0 || name.encrypted && !sidecars.allow(&name, &form) => Err(
+                BackupError::damaged(location.display().to_string(), "does not match its SHA-256 as stored"),
+            ),
             Ok(_) if name.encrypted => Ok(()),
             Ok(_) => load(folder, generation, &name, &Identities::default()).map(|_| ()),
             Err(detail) => Err(BackupError::damaged(location.display().to_string(), detail)),
@@ -568,7 +595,7 @@ pub fn scrub(
         match checked {
             Ok(()) | Err(BackupError::Newer { .. }) => {}
             Err(BackupError::Io { source, .. }) if source.kind() == ErrorKind::NotFound => {}
-            Err(error @ BackupError::Damaged { .. }) => damaged.push(error.to_string()),
+            Err(error @ BackupError::Damaged { .. }) => damaged.push((location, error.to_string())),
             Err(error) => return Err(error),
         }
     }

@@ -134,6 +134,10 @@ impl Identities {
         self.0.iter().map(|key| key.to_public().to_string()).collect()
     }
 
+    pub fn add(&mut self, more: Self) {
+        self.0.extend(more.0);
+    }
+
     /// Loads keys from a file in the format of `age-keygen`: one key per line, with `#` starting a comment.
     pub fn load(path: &Path) -> Result<Self, BackupError> {
         let text =
@@ -181,8 +185,9 @@ impl Identities {
                 "{location} is encrypted: name the operator's key with --identity FILE"
             )));
         }
-        let decryptor =
-            age::Decryptor::new(from).map_err(|error| BackupError::damaged(location, error.to_string()))?;
+        let decryptor = age::Decryptor::new(from).map_err(|error| {
+            BackupError::damaged(location, format!("has no header of an encrypted file: {error}"))
+        })?;
         let opened = decryptor.decrypt(self.0.iter().map(|key| key as &dyn age::Identity));
         match opened {
             Ok(stream) => Ok(Box::new(stream)),

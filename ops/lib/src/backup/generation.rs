@@ -12,7 +12,7 @@ use super::{
     medium::Medium,
     target::{Folder, Target},
 };
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use uuid::Uuid;
 
 /// The spacing between restored generations. It leaves room for the generations of clusters recovered from
@@ -45,7 +45,7 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
         return check_same_index(claimed, cluster, index);
     }
     let generation = next(from, restored)?.generation;
-    match medium.create(&own, format!("{generation} {index}\n").as_bytes()) {
+    match medium.create(&own, &encode(generation, index)) {
         Ok(true) => Ok(Claimed { generation, unrecorded: false }),
         // Another host recorded its claim first.
         Ok(false) => match read(medium, &own)? {
@@ -63,18 +63,47 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
 /// Returns the generation that a restore would get now, without recording it. A rehearsal uses it.
 pub fn next(from: &Folder, restored: u64) -> Result<Claimed, BackupError> {
     let target = Target::of(from);
-    let (medium, claims) = (target.medium(), target.root().join(CLAIMS));
-    let mut highest = restored;
+    let mut highest = restored.max(highest_claim(from)?);
     for known in target.clusters()? {
         let folder = target.folder(known);
         highest = highest.max(archive::generations(&folder)?.pop().unwrap_or(0));
         highest =
             manifest::readable(&folder)?.iter().fold(highest, |highest, made| highest.max(made.generation));
     }
-    for name in medium.names(&claims)?.iter().filter(|name| Uuid::try_parse(name).is_ok()) {
-        highest = highest.max(read(medium, &claims.join(name))?.map_or(0, |(generation, _)| generation));
-    }
     Ok(Claimed { generation: (highest / STEP + 1) * STEP, unrecorded: true })
+}
+
+/// Returns the paths of the claims on a target.
+pub(super) fn files(target: &Target) -> Result<Vec<PathBuf>, BackupError> {
+    let claims = target.root().join(CLAIMS);
+    let names = target.medium().names(&claims)?.into_iter().filter(|name| Uuid::try_parse(name).is_ok());
+    Ok(names.map(|name| claims.join(name)).collect())
+}
+
+/// Reads and verifies one of the [`files`]. Returns `None` if it is gone.
+pub(super) fn read_file(target: &Target, path: &Path) -> Result<Option<Vec<u8>>, BackupError> {
+    Ok(read(target.medium(), path)?.map(|(generation, index)| encode(generation, index)))
+}
+
+fn encode(generation: u64, index: u64) -> Vec<u8> {
+    format!("{generation} {index}\n").into_bytes()
+}
+
+pub(super) fn highest_claim(from: &Folder) -> Result<u64, BackupError> {
+    let claimed = |highest: u64, path: &PathBuf| {
+        Ok(read(from.medium(), path)?.map_or(highest, |(own, _)| own.max(highest)))
+    };
+    files(&Target::of(from))?.iter().try_fold(0, claimed)
+}
+
+/// Fails unless this process could record a claim, and create the folder of a new cluster.
+pub fn test_writes(from: &Folder) -> Result<(), BackupError> {
+    let (root, name) = (Target::of(from).root().to_owned(), format!(".test-{}", Uuid::new_v4()));
+    for path in [root.join(CLAIMS).join(&name), root.join(name)] {
+        from.medium().create(&path, b"test")?;
+        from.medium().remove(&[path])?;
+    }
+    Ok(())
 }
 
 /// Returns the clusters that were restored from the target and have stored nothing on it, newest first, each with the

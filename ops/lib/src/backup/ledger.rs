@@ -30,7 +30,7 @@ pub const RECORDS_MAX: usize = 1_000;
 pub const PENDING: &str = "erase-again";
 /// The name of the file of [`Pending::withdrawals`].
 pub(super) const WITHDRAWALS: &str = "withdrawals";
-const FOLDER: &str = "erasures";
+pub(super) const FOLDER: &str = "erasures";
 const ORIGIN: &str = "origin";
 /// The file in which a standby notes, for each cluster, the index up to which its data has that cluster's erasures.
 const SETTLED: &str = "settled";
@@ -102,6 +102,28 @@ fn range(name: &str) -> Option<(u64, u64)> {
     Some((after.parse().ok()?, through.parse().ok()?))
 }
 
+/// Returns the paths of all files of the ledgers on a target.
+pub(super) fn files(target: &Target) -> Result<Vec<PathBuf>, BackupError> {
+    let all = target.medium().sizes(&target.root().join(FOLDER))?.into_keys();
+    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let is_own = |path: &PathBuf| {
+        range(&name(path)).is_some() && path.parent().is_some_and(|up| Uuid::try_parse(&name(up)).is_ok())
+    };
+    Ok(all.filter(is_own).collect())
+}
+
+/// Reads and verifies one of the [`files`]. Returns `None` if it is gone.
+pub(super) fn read_file(target: &Target, path: &Path) -> Result<Option<Vec<u8>>, BackupError> {
+    verified(target.medium(), path)
+}
+
+fn verified(medium: &Medium, path: &Path) -> Result<Option<Vec<u8>>, BackupError> {
+    medium
+        .read(path, FILE_BYTES_MAX)?
+        .map(|bytes| decode::<Vec<Erased>>(path, &bytes).map(|_| bytes))
+        .transpose()
+}
+
 /// The erasures of one family of clusters on one target.
 #[derive(Debug)]
 pub struct Ledger {
@@ -138,12 +160,6 @@ impl Ledger {
         Ok(through)
     }
 
-    /// Reads and verifies a file. Returns `None` if it is gone.
-    fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, BackupError> {
-        let bytes = self.medium.read(path, FILE_BYTES_MAX)?;
-        bytes.map(|bytes| decode::<Vec<Erased>>(path, &bytes).map(|_| bytes)).transpose()
-    }
-
     /// Returns the records of the first file that has erasures of `cluster` after the index `after`.
     pub fn next_records(&self, cluster: Uuid, after: u64) -> Result<Vec<Erased>, BackupError> {
         let names = self.medium.names(&self.of(cluster))?;
@@ -159,7 +175,7 @@ impl Ledger {
     pub fn remove_damaged(&self, cluster: Uuid) -> Result<(), BackupError> {
         for name in self.medium.names(&self.of(cluster))?.iter().filter(|name| range(name).is_some()) {
             let path = self.of(cluster).join(name);
-            match self.read(&path) {
+            match verified(&self.medium, &path) {
                 Err(error @ BackupError::Damaged { .. }) => {
                     tracing::warn!(%error, "a file of the erasure ledger is written again");
                     self.medium.remove(&[path])?;
@@ -215,7 +231,7 @@ impl Pending {
             for name in files.iter().filter(|name| range(name).is_some_and(|(_, through)| through > known)) {
                 let copy = self.directory.join(format!("{cluster}_{name}"));
                 if !copy.exists()
-                    && let Some(bytes) = ledger.read(&ledger.of(cluster).join(name))?
+                    && let Some(bytes) = verified(&ledger.medium, &ledger.of(cluster).join(name))?
                 {
                     Medium::Directory.write(&copy, &bytes)?;
                     added += 1;

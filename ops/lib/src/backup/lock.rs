@@ -3,8 +3,8 @@
 
 use super::{
     BackupError,
-    medium::{Medium, key},
-    target::{Folder, Work, make_folder, names, remove},
+    medium::{Medium, create_new, key},
+    target::{Folder, Work, names, remove},
 };
 use okno_bucket::{
     Bucket, BucketError,
@@ -84,7 +84,12 @@ impl Held {
 }
 
 fn open(path: &Path) -> io::Result<File> {
-    OpenOptions::new().create(true).truncate(false).read(true).write(true).open(path)
+    match create_new(path) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            OpenOptions::new().read(true).write(true).open(path)
+        }
+        created => created,
+    }
 }
 
 /// A lock on one kind of [`Work`] in a folder. It is released on drop.
@@ -117,7 +122,7 @@ impl Folder {
             return self.lock(work, holder, true);
         }
         for folder in [self.path().to_owned(), self.backups(), self.objects(), self.tmp()] {
-            make_folder(&folder)?;
+            self.medium().make_folder(&folder)?;
         }
         let guard = self.lock(work, holder, true)?;
         for name in names(&self.tmp())? {

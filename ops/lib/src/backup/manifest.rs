@@ -34,6 +34,18 @@ pub struct FileEntry {
     pub stored_sha256: String,
 }
 
+fn hexadecimal(text: &str) -> bool {
+    text.len() == 64 && text.bytes().all(|b| b.is_ascii_hexdigit())
+}
+
+impl FileEntry {
+    /// Returns true if the name and the hashes are safe to build paths from.
+    pub fn is_valid(&self) -> bool {
+        let is_plain = !["", ".", ".."].contains(&self.name.as_str()) && !self.name.contains(['/', '\0']);
+        is_plain && hexadecimal(&self.sha256) && hexadecimal(&self.stored_sha256)
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MemberEntry {
@@ -89,9 +101,9 @@ pub struct Manifest {
 }
 
 impl Manifest {
-    /// Returns the key that orders ids by age. Within one second, the index 11 must follow 6.
-    pub(crate) fn order(id: &str) -> (Option<&str>, usize, &str) {
-        (id.split('-').next(), id.len(), id)
+    /// Returns the key that orders ids by age. It begins with the log index, because a clock may have been wrong.
+    pub(crate) fn order(id: &str) -> (u64, &str) {
+        (id.rsplit('-').next().and_then(|index| index.parse().ok()).unwrap_or(0), id)
     }
 
     pub fn encrypted(&self) -> bool {
@@ -179,15 +191,8 @@ impl Manifest {
     /// Validates the names and hashes that are used to build paths, so that a manifest cannot point outside
     /// its directory.
     fn check(&self) -> Result<(), String> {
-        let hexadecimal = |text: &str| text.len() == 64 && text.bytes().all(|b| b.is_ascii_hexdigit());
-        for file in self.files() {
-            let plain = !file.name.is_empty() && !file.name.contains(['/', '\0']);
-            if !plain || file.name == "." || file.name == ".." {
-                return Err(format!("names a file {:?}", file.name));
-            }
-            if !hexadecimal(&file.sha256) || !hexadecimal(&file.stored_sha256) {
-                return Err(format!("has no SHA-256 of {:?}", file.name));
-            }
+        if let Some(file) = self.files().find(|file| !file.is_valid()) {
+            return Err(format!("names a file {:?} that has a wrong name or no SHA-256", file.name));
         }
         let without_digest = self.digest.is_empty() && self.format > FORMAT_WITH_DIGEST;
         if !hexadecimal(&self.chain)
@@ -213,7 +218,12 @@ pub fn list(folder: &Folder) -> Result<Vec<Listed>, BackupError> {
         Err(error) if error.is_of_bucket() => Err(error),
         manifest => Ok((id, manifest)),
     };
-    folder.backup_ids()?.into_iter().map(load).collect()
+    let mut listed: Vec<Listed> = folder.backup_ids()?.into_iter().map(load).collect::<Result<_, _>>()?;
+    // An unreadable backup is taken to be of the latest generation.
+    let generation = |(_, manifest): &Listed| manifest.as_ref().ok().map(|manifest| manifest.generation);
+    let latest = listed.iter().filter_map(generation).max();
+    listed.sort_by_key(|one| generation(one).or(latest));
+    Ok(listed)
 }
 
 /// Returns the manifests of the readable backups, oldest first.

@@ -13,6 +13,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, File},
     io::{self, Read, Write},
+    os::unix::fs::{MetadataExt, fchown, lchown},
     path::{Path, PathBuf},
     time::UNIX_EPOCH,
 };
@@ -64,7 +65,29 @@ fn parent(path: &Path) -> &Path {
 fn make_folders(path: &Path) -> Result<(), BackupError> {
     let missing: Vec<&Path> =
         path.ancestors().take_while(|up| !up.as_os_str().is_empty() && !up.is_dir()).collect();
-    missing.into_iter().rev().try_for_each(make_folder)
+    missing.into_iter().rev().try_for_each(|folder| {
+        make_folder(folder)?;
+        give_to_owner(folder, |user, group| lchown(folder, user, group));
+        Ok(())
+    })
+}
+
+/// Gives what root has just created to the owner of its folder, so that a command run as root does not lock the nodes out.
+fn give_to_owner(path: &Path, chown: impl FnOnce(Option<u32>, Option<u32>) -> io::Result<()>) {
+    if let (Ok(folder), Ok(new)) = (parent(path).metadata(), path.symlink_metadata())
+        && new.uid() == 0
+        && folder.uid() != 0
+    {
+        // A share that refuses this has mapped root to another user.
+        drop(chown(Some(folder.uid()), Some(folder.gid())));
+    }
+}
+
+/// Creates a file that does not exist, for reading and writing.
+pub(super) fn create_new(path: &Path) -> io::Result<File> {
+    let file = File::create_new(path)?;
+    give_to_owner(path, |user, group| fchown(&file, user, group));
+    Ok(file)
 }
 
 impl Medium {
@@ -122,7 +145,7 @@ impl Medium {
     /// Like [`Medium::names`], but returns only the names that sort after `after`.
     pub fn names_after(&self, folder: &Path, after: &str) -> Result<Vec<String>, BackupError> {
         let mut names = match self {
-            Self::Directory => target::names(folder)?,
+            Self::Directory => target::unsorted_names(folder)?,
             Self::Bucket(bucket) => {
                 let prefix = prefix(bucket, folder);
                 let after = (!after.is_empty()).then(|| format!("{prefix}{after}"));
@@ -176,7 +199,6 @@ impl Medium {
     /// Writes or replaces a small file atomically and durably. Its folder must exist.
     pub fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-
         let mut staged = self.stage(&path.with_file_name(format!(".{name}.new")), path)?;
         staged.write_all(bytes).map_err(BackupError::io(path))?;
         staged.sync()?;
@@ -194,12 +216,13 @@ impl Medium {
         }
         make_folders(parent(path))?;
         let temporary = path.with_file_name(format!(".{}", Uuid::new_v4()));
-        let mut file = File::create(&temporary).map_err(BackupError::io(&temporary))?;
+        let mut file = create_new(&temporary).map_err(BackupError::io(&temporary))?;
         let written = file.write_all(bytes).and_then(|()| file.sync_all());
         let linked = written.and_then(|()| match fs::hard_link(&temporary, path) {
             // Some network file systems do not support hard links.
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => File::create_new(path)
-                .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
+                create_new(path).and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
+            }
             linked => linked,
         });
         fs::remove_file(&temporary).map_err(BackupError::io(&temporary))?;
@@ -210,11 +233,24 @@ impl Medium {
         }
     }
 
+    /// Creates an empty file and its folder. A power cut may lose it.
+    pub fn touch(&self, path: &Path) -> Result<(), BackupError> {
+        if self.is_bucket() {
+            return self.write(path, b"");
+        }
+        make_folders(parent(path))?;
+        match create_new(path) {
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(BackupError::io(path)(error)),
+            _ => Ok(()),
+        }
+    }
+
     /// Begins to write the file `path`. A directory collects the bytes in the file `temporary`.
     pub fn stage(&self, temporary: &Path, path: &Path) -> Result<Staged, BackupError> {
         let sink = match self {
             Self::Directory => {
-                let file = File::create(temporary).map_err(BackupError::io(temporary))?;
+                target::remove(temporary)?;
+                let file = create_new(temporary).map_err(BackupError::io(temporary))?;
                 Sink::File(SyncingFile::new(file), temporary.to_owned())
             }
             Self::Bucket(bucket) => Sink::Upload(bucket.upload(&key(bucket, path))),

@@ -11,6 +11,11 @@
 //! - [`take`]: creating a backup; `known` spares it reading what has not changed.
 //! - [`software`]: the programs, settings and modules in a backup.
 //! - [`archive`]: the log between backups.
+//! - [`sidecar`]: what is known about a segment without the key.
+//! - [`inventory`] and [`coverage`]: what a target holds, and what it can therefore restore.
+//! - [`rehearsal`]: a regular real restore, with a receipt.
+//! - [`pull`]: a copy of a target that no node can reach.
+//! - [`fork`]: the proof that a cluster was reverted.
 //! - [`retention`]: deciding what to delete.
 //! - [`verify`]: a full check of one backup.
 //! - [`scrub`]: a periodic check of all stored bytes that needs no key.
@@ -26,10 +31,13 @@
 //! everything that was already complete stays intact, and the next run starts over.
 
 pub mod archive;
+pub mod coverage;
 pub mod crypt;
 pub mod dropped;
 pub mod files;
+pub mod fork;
 pub mod generation;
+pub mod inventory;
 mod known;
 pub mod ledger;
 mod lock;
@@ -37,10 +45,14 @@ pub mod manifest;
 pub mod medium;
 pub mod member;
 pub mod objects;
+mod planted;
+pub mod pull;
+pub mod rehearsal;
 pub mod restore;
 pub mod retention;
 pub mod scrub;
 pub mod settings;
+pub mod sidecar;
 pub mod software;
 pub mod take;
 pub mod target;

@@ -15,6 +15,7 @@ use super::{
     dropped::{self, Review},
     files::referenced,
     generation,
+    inventory::{Archive, Inventory},
     ledger::{Ledger, Origin, PENDING, Pending},
     manifest::{self, Manifest},
     member::{self, NewMember},
@@ -174,6 +175,7 @@ pub fn run(
         let erasures = finish(plan, &manifest, &restored, &work, observer)?;
         Ok(Restored { erasures, ..restored })
     });
+    let restored = restored.map_err(|error| with_advice(plan, &manifest, error));
     if restored.is_err() {
         // Clean up on a best-effort basis. A directory without an identity is never taken for a node anyway.
         for (_, directory) in &plan.into {
@@ -183,6 +185,17 @@ pub fn run(
         }
     }
     restored
+}
+
+/// Adds to the damage in a backup which older one can take its place.
+fn with_advice(plan: &Plan<'_>, failed: &Manifest, error: BackupError) -> BackupError {
+    let BackupError::Damaged { place, detail } = error else { return error };
+    let is_in_backup = place.starts_with(&*plan.folder.objects().to_string_lossy());
+    let advice = Inventory::of(plan.folder).ok().filter(|_| is_in_backup).and_then(|found| {
+        let older = found.usable().rfind(|one| one.index < failed.index)?;
+        Some(format!("; --backup {} should restore up to {}", older.id, found.reach(older)))
+    });
+    BackupError::damaged(place, detail + &advice.unwrap_or_default())
 }
 
 fn check_members(plan: &Plan<'_>) -> Result<(), BackupError> {
@@ -220,6 +233,9 @@ fn choose(plan: &Plan<'_>) -> Result<Manifest, BackupError> {
         return Manifest::load(plan.folder, id);
     }
     for (id, manifest) in manifest::list(plan.folder)?.into_iter().rev() {
+        if matches!(plan.until, Until::Index(index) if Manifest::order(&id).0 > index) {
+            continue;
+        }
         let manifest = manifest.map_err(|error| {
             BackupError::damaged(
                 format!("backup {id}"),
@@ -227,8 +243,7 @@ fn choose(plan: &Plan<'_>) -> Result<Manifest, BackupError> {
             )
         })?;
         let before = match plan.until {
-            Until::End | Until::Backup => true,
-            Until::Index(index) => manifest.index <= index,
+            Until::End | Until::Backup | Until::Index(_) => true,
             Until::Time(ms) => manifest.time_ms <= ms,
         };
         if before {
@@ -263,7 +278,7 @@ fn prepare(
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mut state = StateStore::open(shared, no_genesis())?;
     // The end is read first, because a running archiver moves it.
-    let end = archive::last_segment(plan.folder, manifest.generation, 0)?.map_or(0, |name| name.to);
+    let end = Archive::end_of(plan.folder, manifest.generation)?;
     let reached = replay(plan, manifest, &mut state, observer)?;
     observer.step("digest")?;
     observer.progress(Phase::Digest, 0, 0);
@@ -274,6 +289,18 @@ fn prepare(
     drop(state);
     engine.flush()?;
     let archive_ended = match plan.until {
+        Until::Index(requested) if requested < manifest.index => {
+            return Err(BackupError::Refused(format!(
+                "backup {} is later than entry {requested}",
+                manifest.id
+            )));
+        }
+        Until::Time(ms) if ms < manifest.time_ms => {
+            return Err(BackupError::Refused(format!(
+                "backup {} is later than the moment asked for",
+                manifest.id
+            )));
+        }
         Until::End | Until::Backup => false,
         Until::Index(requested) if index < requested => {
             let gap = if end > index { "; it continues after a gap" } else { "" };
@@ -343,31 +370,51 @@ fn replay(
         Until::Index(index) => archived.entry.index <= index,
         Until::Time(ms) => archived.time_ms <= ms,
     };
-    if plan.until == Until::Backup {
+    if plan.until == Until::Backup || plan.until == Until::Index(manifest.index) {
         return Ok(Reached::Limit);
     }
-    let mut reached = Reached::End;
+    let (mut reached, mut is_applying) = (Reached::End, false);
     let from = (manifest.index, manifest.chain.as_str());
-    archive::read(plan.folder, manifest.generation, from, plan.identities, observer, |header, entries| {
-        let all = entries.len();
-        let applied = state.position().index;
-        // The first segment may begin before the backup.
-        let entries: Vec<_> = entries.into_iter().take_while(wanted).map(|archived| archived.entry).collect();
-        let whole = entries.len() == all;
-        let rest = &entries[entries.iter().take_while(|e| e.index <= applied).count()..];
-        apply(state, rest)?;
-        if whole && hex::encode(state.position().chain) != header.chain {
-            return Err(BackupError::damaged(
-                format!("archive segment up to entry {}", header.to),
-                "applying it gives another hash chain than the cluster had",
-            ));
+    let read = archive::read(
+        plan.folder,
+        manifest.generation,
+        from,
+        plan.identities,
+        observer,
+        |header, entries| {
+            is_applying = true;
+            let all = entries.len();
+            let applied = state.position().index;
+            // The first segment may begin before the backup.
+            let entries: Vec<_> =
+                entries.into_iter().take_while(wanted).map(|archived| archived.entry).collect();
+            let whole = entries.len() == all;
+            let rest = &entries[entries.iter().take_while(|e| e.index <= applied).count()..];
+            apply(state, rest)?;
+            if whole && hex::encode(state.position().chain) != header.chain {
+                return Err(BackupError::damaged(
+                    format!("archive segment up to entry {}", header.to),
+                    "applying it gives another hash chain than the cluster had",
+                ));
+            }
+            // The next segment may be damaged, or need another key.
+            if !whole || plan.until == Until::Index(header.to) {
+                reached = Reached::Limit;
+            }
+            is_applying = false;
+            Ok(reached == Reached::End)
+        },
+    );
+    match read {
+        Err(BackupError::Damaged { .. }) if !is_applying && plan.accept_loss => Ok(reached),
+        Err(BackupError::Damaged { place, detail }) if !is_applying => {
+            let AppliedPosition { index, time_ms, .. } = state.position();
+            let advice =
+                format!("--accept-loss restores up to entry {index} ({})", super::format_time(*time_ms));
+            Err(BackupError::damaged(place, format!("{detail}; {advice}")))
         }
-        if !whole {
-            reached = Reached::Limit;
-        }
-        Ok(whole)
-    })?;
-    Ok(reached)
+        read => read.map(|_| reached),
+    }
 }
 
 pub(crate) fn apply(

@@ -6,19 +6,22 @@
 use super::{
     BackupError, Observer, Phase, archive,
     files::maintenance,
-    manifest::{self, FileEntry, Manifest},
+    inventory,
+    manifest::{FileEntry, Manifest},
     objects::{self, StoredForms},
     scrub::Damage,
-    target::{Folder, WorkLock},
+    sidecar::Sidecars,
+    target::{Folder, Record, Target, WorkLock},
 };
 use jiff::{Timestamp, tz::TimeZone};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The file that stays in the archive of a generation without backups.
 const PRUNED: &str = "pruned";
 
 /// The number of recent, daily, weekly and monthly backups to retain. Days, weeks and months are in UTC.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
     /// The number of most recent backups to retain, regardless of their spacing.
     pub last: usize,
@@ -33,14 +36,39 @@ impl Default for Policy {
     }
 }
 
+/// A node records its policy with each backup, for `oknoctl backup prune`.
+impl Record for Policy {
+    const FILE: &'static str = "policy.json";
+}
+
+/// Describes each replaced cluster whose backups are older than any that the policy retains. Nobody prunes them, and they
+/// hold people who were erased since.
+pub fn expired(target: &Target, policy: &Policy, now_ms: i64) -> Result<Vec<String>, BackupError> {
+    let days =
+        (policy.monthly.saturating_mul(31)).max(policy.weekly.saturating_mul(7)).max(policy.daily).max(31);
+    let (clusters, mut found) = (target.clusters()?, Vec::new());
+    let latest = if clusters.len() > 1 { target.latest()? } else { return Ok(found) };
+    for cluster in clusters.into_iter().filter(|cluster| latest.iter().all(|one| one.cluster != *cluster)) {
+        let folder = target.folder(cluster);
+        let oldest = folder.backup_ids()?.first().and_then(|id| Manifest::load(&folder, id).ok());
+        if oldest.is_some_and(|oldest| {
+            usize::try_from((now_ms - oldest.time_ms) / 86_400_000).is_ok_and(|age| age > days + 31)
+        }) {
+            found.push(format!(
+                "{} holds a former cluster's backups of over {days} days ago",
+                folder.path().display()
+            ));
+        }
+    }
+    Ok(found)
+}
+
 /// Maps a date to a key that uniquely identifies its day, week or month.
 type PeriodOf = fn(jiff::civil::Date) -> (i16, i16);
 
-/// Returns the ids of the backups that the policy retains. `backups` holds (id, creation time) pairs in any
-/// order.
+/// Returns the ids of the backups that the policy retains. `backups` holds (id, time) pairs, oldest first.
 pub fn select_retained(backups: &[(String, i64)], policy: &Policy) -> BTreeSet<String> {
-    let mut newest_first: Vec<&(String, i64)> = backups.iter().collect();
-    newest_first.sort_by(|a, b| (b.1, &b.0).cmp(&(a.1, &a.0)));
+    let newest_first: Vec<&(String, i64)> = backups.iter().rev().collect();
     let mut retained: BTreeSet<String> =
         newest_first.iter().take(policy.last.max(1)).map(|(id, _)| id.clone()).collect();
     let day = |ms: i64| {
@@ -96,6 +124,14 @@ impl BackupState {
             Self::Damaged => "DAMAGED",
         }
     }
+
+    pub const fn text(self) -> &'static str {
+        match self {
+            Self::Complete => "complete",
+            Self::FilesMissing => "missing files",
+            Self::Damaged => "damaged",
+        }
+    }
 }
 
 pub fn state(folder: &Folder, manifest: &Manifest, stored: &StoredForms, damage: &Damage) -> BackupState {
@@ -125,28 +161,35 @@ pub fn prune(
     dry_run: bool,
     observer: &dyn Observer,
 ) -> Result<Pruned, BackupError> {
+    // The replicated time dates a backup, because the clock of the node that took it may have been wrong.
+    let choose = |usable: &[&Manifest]| {
+        select_retained(&Vec::from_iter(usable.iter().map(|one| (one.id.clone(), one.time_ms))), policy)
+    };
+    prune_by(folder, held, choose, dry_run, observer)
+}
+
+/// Like [`prune`]. `choose` gets the complete backups, oldest first, and returns the ids of those that stay.
+pub(super) fn prune_by(
+    folder: &Folder,
+    held: &WorkLock,
+    choose: impl FnOnce(&[&Manifest]) -> BTreeSet<String>,
+    dry_run: bool,
+    observer: &dyn Observer,
+) -> Result<Pruned, BackupError> {
     let observer = &WhileHeld { held, inner: observer };
-    let listed = manifest::list(folder)?;
-    let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-    let (mut pruned, damage) = (Pruned::default(), Damage::on(folder)?);
-    let usable: Vec<(String, i64)> = listed
-        .iter()
-        .filter_map(|(id, manifest)| Some((id, manifest.as_ref().ok()?)))
-        .filter(|(_, manifest)| state(folder, manifest, &stored, &damage) == BackupState::Complete)
-        .map(|(id, manifest)| (id.clone(), manifest.created_ms))
-        .collect();
-    let retained = select_retained(&usable, policy);
-    let mut needed = Vec::new();
-    for (id, manifest) in &listed {
+    let found = inventory::Inventory { backups: inventory::backups(folder)?, ..Default::default() };
+    let retained = choose(&Vec::from_iter(found.usable()));
+    let (mut pruned, mut needed) = (Pruned::default(), Vec::new());
+    for (id, manifest) in &found.backups {
         match manifest {
-            Ok(_) if usable.iter().any(|(usable, _)| usable == id) && !retained.contains(id) => {
+            Ok((_, BackupState::Complete)) if !retained.contains(id) => {
                 observer.step("backup removed")?;
                 if !dry_run {
                     folder.remove_backup(id)?;
                 }
                 pruned.backups.push(id.clone());
             }
-            Ok(manifest) => needed.push(manifest),
+            Ok((manifest, _)) => needed.push(manifest),
             Err(_) => pruned.held_by = Some(id.clone()),
         }
     }
@@ -222,6 +265,12 @@ fn remove_segments(
             // A bucket has no empty folders, and a restore must still see that this generation has issued case numbers.
             observer.step("generation marked")?;
             folder.medium().write(&path.join(PRUNED), b"")?;
+        }
+        if !dry_run {
+            let sidecars = Sidecars::list(folder, generation)?;
+            let old =
+                sidecars.all().iter().filter(|one| oldest.is_none_or(|oldest| one.segment.to <= oldest));
+            folder.medium().remove(&Vec::from_iter(old.map(|one| one.path(folder, generation))))?;
         }
         for name in useless {
             observer.step("segment removed")?;

@@ -1,8 +1,8 @@
 //! Scrubbing: periodically rereads every stored byte on a target, so that corruption is found before the
 //! backup is needed.
 //!
-//! A scrub needs no key. It compares each stored file with the hash in its manifest, and an unencrypted
-//! archive segment with its own checksum. Checks that need the key are left to [`verify`](super::verify).
+//! A scrub needs no key. It compares each stored file with the hash in its manifest, index or sidecar, and a file of the
+//! erasure ledger with its own checksum. Checks that need the key are left to [`verify`](super::verify).
 //!
 //! A scrub takes no lock, so backups may be taken and pruned concurrently. A file therefore counts as damaged
 //! only if a manifest still references it after the scan.
@@ -10,9 +10,9 @@
 use super::{
     BackupError, Observer, Phase, archive,
     files::maintenance,
-    format_time, manifest, now_ms,
+    format_time, ledger, manifest, now_ms,
     objects::{self, Progress, StoredForm, StoredForms},
-    target::Folder,
+    target::{Folder, Record, Target},
     throttle::Throttle,
 };
 use serde::{Deserialize, Serialize};
@@ -23,14 +23,12 @@ use std::{
     time::Duration,
 };
 
-/// The file on the target that records the last scrub, so that any node can tell when the next one is due.
-const FILE: &str = "scrubbed.json";
 /// The maximum number of damaged files that the record describes. The rest are only counted.
 const LISTED_MAX: usize = 20;
 /// The maximum interval until the next scrub after damage was found.
 const RECHECK_AFTER_DAMAGE: Duration = Duration::from_secs(24 * 3_600);
-/// The maximum size of a scrub record. A larger file was not written by a scrub.
-const RECORD_BYTES_MAX: u64 = 64 * 1024;
+/// The maximum number of paths in the record. Earlier releases read at most 64 KiB of it.
+const PLACES_MAX: usize = 300;
 
 /// The result of a scrub, as recorded on the target.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,9 +43,15 @@ pub struct ScrubRecord {
     /// The number of damaged files, and descriptions of the first ones in `named`.
     pub damaged: u64,
     pub named: Vec<String>,
-    /// The paths of the first damaged objects, relative to the cluster's folder.
+    /// The paths of the first damaged objects and segments, relative to the cluster's folder, and those in the ledger,
+    /// relative to the target.
     #[serde(default)]
     pub places: Vec<PathBuf>,
+}
+
+/// Any node can tell from this file when the next scrub is due.
+impl Record for ScrubRecord {
+    const FILE: &'static str = "scrubbed.json";
 }
 
 /// What is known about the objects without reading them: their sizes, and which ones the last scrub found damaged.
@@ -62,9 +66,26 @@ pub struct Damage {
 impl Damage {
     /// Examines a folder. Call it after listing the manifests, so that it knows all of their objects.
     pub fn on(folder: &Folder) -> Result<Self, BackupError> {
-        let found = last(folder).unwrap_or_default();
-        let places = found.places.iter().map(|location| folder.path().join(location)).collect();
-        Ok(Self { at_ms: found.at_ms, places, sizes: folder.medium().sizes(&folder.objects())?.into() })
+        let sizes = folder.medium().sizes(&folder.objects())?.into();
+        Ok(Self { sizes, ..Self::found_by(folder, last(folder).as_ref()) })
+    }
+
+    pub(super) fn found_by(folder: &Folder, scrub: Option<&ScrubRecord>) -> Self {
+        let Some(ScrubRecord { at_ms, places, .. }) = scrub else { return Self::default() };
+        let target = Target::of(folder);
+        let whole = |place: &PathBuf| {
+            if place.starts_with(ledger::FOLDER) { target.root() } else { folder.path() }.join(place)
+        };
+        // The medium's own clock dates the files, so it must date the scrub too.
+        let written = folder.medium().stat(&folder.path().join(ScrubRecord::FILE)).ok().flatten();
+        let at_ms = written.map_or(*at_ms, |written| written.modified_ms);
+        Self { at_ms, places: places.iter().map(whole).collect(), sizes: OnceCell::new() }
+    }
+
+    /// Returns a file of the erasure ledger that is still damaged.
+    pub(super) fn of_ledger(&self, folder: &Folder) -> Option<&PathBuf> {
+        let is_damaged = |place: &&PathBuf| ledger::read_file(&Target::of(folder), place).is_err();
+        self.places.iter().filter(|place| !place.starts_with(folder.path())).find(is_damaged)
     }
 
     /// Returns an object's size, or `None` if it is missing.
@@ -103,7 +124,7 @@ impl ScrubRecord {
 /// Reads the record of the last scrub. Returns `None` if it is missing or unreadable, which makes a scrub
 /// due.
 pub fn last(folder: &Folder) -> Option<ScrubRecord> {
-    serde_json::from_slice(&folder.medium().read(&folder.path().join(FILE), RECORD_BYTES_MAX).ok()??).ok()
+    folder.record()
 }
 
 /// Returns the time until the next scrub is due.
@@ -159,10 +180,17 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
             suspects.push((location, format!("{}: {detail}", location.display())));
         }
     }
-    for generation in archive::generations(folder)? {
+    let (target, mut others) = (Target::of(folder), Vec::new());
+    for path in ledger::files(&target)? {
+        match ledger::read_file(&target, &path) {
+            Err(error @ BackupError::Damaged { .. }) => others.push((path, error.to_string())),
+            other => read += u64::from(other?.is_some()),
+        }
+    }
+    for generation in archive::generations(folder)?.into_iter().rev() {
         let (segments, found) = archive::scrub(folder, generation, &mut progress)?;
         read += segments;
-        damaged.extend(found);
+        others.extend(found);
     }
     let (blobs, found) = maintenance::scrub(folder, &mut progress)?;
     read += blobs;
@@ -174,7 +202,13 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
             damaged.push(detail);
         }
     }
-    places.truncate(LISTED_MAX);
+    for (path, detail) in others {
+        places.extend(
+            path.strip_prefix(folder.path()).or(path.strip_prefix(target.root())).map(Path::to_owned),
+        );
+        damaged.push(detail);
+    }
+    places.truncate(PLACES_MAX);
     let at_ms = now_ms();
     let scrubbed = ScrubRecord {
         at_ms,
@@ -186,7 +220,6 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
         places,
     };
     observer.step("scrubbed")?;
-    let text = serde_json::to_vec_pretty(&scrubbed).expect("plain values have a JSON form");
-    folder.medium().write(&folder.path().join(FILE), &text)?;
+    folder.put_record(&scrubbed)?;
     Ok(scrubbed)
 }

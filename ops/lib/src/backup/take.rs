@@ -18,7 +18,6 @@ use super::{
     manifest::{
         FILE, FORMAT, FORMAT_WITH_DIGEST, FileEntry, Manifest, MemberEntry, SUM, TRAIL_PREFIX, readable,
     },
-    now_ms,
     objects::{Progress, StoredForms, store},
     target::{Folder, WorkLock, names, remove, rename_durably, sync_folder},
     throttle::Throttle,
@@ -60,6 +59,8 @@ pub struct BackupInfo {
     pub genesis: [u8; 32],
     pub node: u64,
     pub version: String,
+    /// The time with which the backup is dated.
+    pub now_ms: i64,
     /// The program and settings files to include, as (name in the backup, path).
     pub software: Vec<(String, PathBuf)>,
 }
@@ -120,11 +121,15 @@ fn from_checkpoint(
     begun: Instant,
     observer: &dyn Observer,
 ) -> Result<Manifest, BackupError> {
-    let created_ms = now_ms();
     observer.step("digest")?;
     observer.progress(Phase::Digest, 0, 0);
     let opened = DbSnapshot::open(checkpoint_dir)?;
     let (mark, level, (cluster, members)) = (opened.mark.clone(), opened.level, opened.founding.clone());
+    // An idle cluster may be backed up twice in one second.
+    let (mut created_ms, ids) = (info.now_ms, folder.backup_ids()?);
+    while ids.contains(&Manifest::id_of(created_ms, mark.index)) {
+        created_ms += 1_000;
+    }
     if cluster != folder.cluster {
         return Err(BackupError::Refused(format!(
             "the data are of cluster {cluster}, the folder of cluster {}",
@@ -252,7 +257,7 @@ fn is_data_file(name: &str) -> bool {
     name != "LOCK" && name != "LOG" && !name.starts_with("LOG.old")
 }
 
-fn publish(
+pub(super) fn publish(
     folder: &Folder,
     lock: &mut WorkLock,
     manifest: &Manifest,
@@ -271,7 +276,7 @@ fn publish(
         return folder.medium().write(&location.join(FILE), &text);
     }
     let temporary = lock.temporary();
-    fs::create_dir(&temporary).map_err(BackupError::io(&temporary))?;
+    folder.medium().make_folder(&temporary)?;
     for (name, bytes) in [(FILE, text), (SUM, sum)] {
         let path = temporary.join(name);
         fs::write(&path, bytes)

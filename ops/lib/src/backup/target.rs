@@ -10,6 +10,8 @@
 //!     objects/<recipients>/ab/<sha-256>[.age]   backup files, named by their content
 //!     backups/<id>/manifest.json manifest.sha256
 //!     archive/<generation>/<from>-<to>-<chain>.seg[.age]
+//!     sidecars/<generation>/                    facts about each segment (see `sidecar`)
+//!     *.json                                    the retention policy, and the last scrub, rehearsal and pull
 //!     files/<recipients>/ab/<sha-256>[.age]     scans, signatures, printed forms (see `files`)
 //!     tmp/                                      incomplete files; cleared by the next lock holder
 //! ```
@@ -22,10 +24,11 @@ use super::{
     BackupError,
     manifest::{FILE, Manifest, SUM},
     medium::Medium,
+    planted::{self, Planted},
 };
 use crate::volume;
 use okno_bucket::{Bucket, BucketError};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::{
     fs::{self, File},
     io,
@@ -38,6 +41,7 @@ use uuid::Uuid;
 pub const TARGET_FORMAT: u32 = 1;
 const MARKER: &str = "okno-target.json";
 const MARKER_BYTES_MAX: u64 = 64 * 1024;
+const RECORD_BYTES_MAX: u64 = 1024 * 1024;
 
 #[derive(Serialize, Deserialize)]
 struct Marker {
@@ -90,6 +94,8 @@ pub enum Work {
     Archive,
     /// Archiving the files (scans and forms) that are added between backups.
     Files,
+    /// Handing the audit trail over to a standby.
+    Trail,
 }
 
 impl Work {
@@ -98,6 +104,7 @@ impl Work {
             Self::Backup => "backup",
             Self::Archive => "archive",
             Self::Files => "files",
+            Self::Trail => "trail",
         }
     }
 }
@@ -129,6 +136,11 @@ impl Target {
             }
         };
         if medium.stat(&root.join(MARKER))?.is_none() {
+            if let Medium::Bucket(bucket) = medium {
+                bucket
+                    .expect_unversioned()
+                    .map_err(|error| BackupError::Refused(format!("{}: {error}", root.display())))?;
+            }
             if let Some(name) = contents.first() {
                 return Err(BackupError::Refused(format!(
                     "{} holds {name:?}: a target is prepared in an empty directory",
@@ -207,10 +219,35 @@ impl Target {
         Folder { path: self.root.join(cluster.to_string()), medium: self.medium.clone(), cluster }
     }
 
+    /// Returns the folders of the clusters that have a backup and no successor with one.
+    pub fn latest(&self) -> Result<Vec<Folder>, BackupError> {
+        let mut all = Vec::new();
+        for cluster in self.clusters()? {
+            all.extend(self.folder(cluster).newest()?);
+        }
+        let is_replaced = |one: &Manifest| {
+            all.iter().any(|other| other.genesis == one.genesis && other.generation > one.generation)
+        };
+        Ok(all.iter().filter(|one| !is_replaced(one)).map(|one| self.folder(one.cluster)).collect())
+    }
+
     /// Returns the folder of the given cluster. With `None`, the target must hold exactly one cluster.
     pub fn choose(&self, cluster: Option<Uuid>) -> Result<Folder, BackupError> {
         let clusters = self.clusters()?;
-        let list = || clusters.iter().map(Uuid::to_string).collect::<Vec<_>>().join(", ");
+        let list = || {
+            let latest = self.latest().unwrap_or_default();
+            let line = |cluster: &Uuid| match self.folder(*cluster).newest() {
+                Ok(Some(Manifest { cluster_name, generation, time, .. })) => {
+                    let mark =
+                        if latest.iter().any(|one| one.cluster == *cluster) { ", THE LATEST" } else { "" };
+                    format!(
+                        "\n  {cluster}  {cluster_name}, generation {generation}, newest backup of {time}{mark}"
+                    )
+                }
+                _ => format!("\n  {cluster}  no readable backup"),
+            };
+            clusters.iter().map(line).collect::<String>()
+        };
         match (cluster, clusters.as_slice()) {
             (Some(cluster), _) if clusters.contains(&cluster) => Ok(self.folder(cluster)),
             (Some(cluster), _) => Err(BackupError::Refused(format!(
@@ -221,12 +258,17 @@ impl Target {
             (None, [one]) => Ok(self.folder(*one)),
             (None, []) => Err(BackupError::Refused(format!("{} holds no backup", self.root.display()))),
             (None, _) => Err(BackupError::Refused(format!(
-                "{} holds backups of several clusters, name one with --of: {}",
+                "{} holds backups of several clusters, name one with --of:{}",
                 self.root.display(),
                 list()
             ))),
         }
     }
+}
+
+/// A small JSON file in a cluster's folder.
+pub trait Record: Serialize + DeserializeOwned {
+    const FILE: &'static str;
 }
 
 /// One cluster's directory on a target.
@@ -263,6 +305,28 @@ impl Folder {
         self.path.join("tmp")
     }
 
+    /// Reads a record. Returns `None` if it is missing or unreadable.
+    pub fn record<T: Record>(&self) -> Option<T> {
+        serde_json::from_slice(&self.medium.read(&self.path.join(T::FILE), RECORD_BYTES_MAX).ok()??).ok()
+    }
+
+    pub fn put_record<T: Record>(&self, record: &T) -> Result<(), BackupError> {
+        let text = serde_json::to_vec_pretty(record).expect("plain values have a JSON form");
+        self.medium.write(&self.path.join(T::FILE), &text)
+    }
+
+    /// Returns the newest readable backup.
+    pub fn newest(&self) -> Result<Option<Manifest>, BackupError> {
+        for id in self.backup_ids()?.iter().rev() {
+            match Manifest::load(self, id) {
+                Err(error) if error.is_of_bucket() => return Err(error),
+                Err(_) => {}
+                Ok(manifest) => return Ok(Some(manifest)),
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns the ids of the backups, oldest first. In a bucket, a backup exists for as long as its manifest does.
     /// Other names are ignored, because file servers and desktops add their own, such as `@eaDir`.
     pub fn backup_ids(&self) -> Result<Vec<String>, BackupError> {
@@ -273,7 +337,7 @@ impl Folder {
         } else {
             names(&self.backups())?
         };
-        ids.retain(|name| Manifest::is_id(name));
+        ids.retain(|name| Manifest::is_id(name) || planted::is(Planted::ForeignNameIsBackup));
         ids.sort_by(|one, other| Manifest::order(one).cmp(&Manifest::order(other)));
         Ok(ids)
     }
@@ -313,6 +377,12 @@ pub fn make_folder(path: &Path) -> Result<(), BackupError> {
 
 /// Returns the sorted names in a directory. A missing directory counts as empty.
 pub fn names(path: &Path) -> Result<Vec<String>, BackupError> {
+    let mut names = unsorted_names(path)?;
+    names.sort();
+    Ok(names)
+}
+
+pub(super) fn unsorted_names(path: &Path) -> Result<Vec<String>, BackupError> {
     let entries = match fs::read_dir(path) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -322,7 +392,6 @@ pub fn names(path: &Path) -> Result<Vec<String>, BackupError> {
     for entry in entries {
         names.push(entry.map_err(BackupError::io(path))?.file_name().to_string_lossy().into_owned());
     }
-    names.sort();
     Ok(names)
 }
 

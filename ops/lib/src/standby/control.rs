@@ -142,8 +142,20 @@ impl Observed {
                 pair[0].node, pair[1].node
             ));
         }
+        let forked = self.after.heartbeats.iter().find(|beat| beat.is_forked && primary.contains(&beat.node));
+        if let Some(beat) = forked.filter(|_| !consent.accept_loss) {
+            return refuse(format!(
+                "node {} has another history than the target or the standby (HISTORY_FORKED): --accept-loss continues with the \
+                 standby's, and loses what only the nodes have",
+                beat.node
+            ));
+        }
+        let is_unfit = |report: &Report| report.host_problem.is_some() && !report.host_is_fit;
         let problem = |id: &u64| match running.iter().find(|report| report.node == *id) {
             None => Some(format!("member {id} is not running")),
+            Some(report) if is_unfit(report) && !primary.is_empty() && !consent.force => {
+                report.host_problem.as_ref().map(|why| format!("member {id} could not serve: {why}"))
+            }
             Some(report) => match (&report.problem, report.stage) {
                 (Some(_), Stage::Following) if consent.accept_loss => None,
                 (Some(problem), _) => {
@@ -163,6 +175,7 @@ impl Observed {
         if 2 * problems.len() >= members.len() {
             let has_gap = running.iter().any(|report| {
                 report.stage == Stage::Following
+                    && !is_unfit(report)
                     && (report.problem.is_some() || report.files_problem.is_some())
             });
             let advice =

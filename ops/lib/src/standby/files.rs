@@ -1,16 +1,12 @@
-//! A standby member's copies of the files beside the log. Scans and forms follow the replica's journal, and the audit
-//! trail follows the backups. This runs on a thread of its own, so that a large file cannot delay the log.
+//! A standby member's copies of the files beside the log. Scans and forms follow the replica's journal.
+//! This runs on a thread of its own, so that a large file cannot delay the log.
 
 use super::refuse;
 use crate::backup::{
-    BackupError, NoObserver, Phase,
+    BackupError,
     crypt::Identities,
     files::{self, referenced},
-    manifest::Manifest,
-    objects::{Progress, StoredForms, fetch},
-    restore::TRAIL,
-    target::{Folder, Target, make_folder, names, remove, rename_durably},
-    throttle::Throttle,
+    target::{Folder, Target, names},
 };
 use okno_storage::{
     files::{FileError, Files, Id},
@@ -18,7 +14,6 @@ use okno_storage::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::File,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
@@ -37,7 +32,7 @@ const RECENT_MAX: usize = 100;
 const WAIT_MAX: Duration = Duration::from_secs(600);
 /// The time that one turn spends on older files, so that new ones do not wait long.
 const BACKFILL_TIME: Duration = Duration::from_secs(3);
-/// The pause between two partitions once all have been compared, and between looks for a new backup.
+/// The pause between two partitions once all have been compared.
 const COMPARE_PAUSE: Duration = Duration::from_secs(10);
 
 /// What a turn has achieved.
@@ -70,8 +65,6 @@ pub struct FileFollower {
     /// The number of comparisons since the start, and the time of the last one.
     comparisons: usize,
     compared: Instant,
-    /// The backup whose audit trail is here, and the time of the last look for a newer one.
-    trail: Option<(String, Instant)>,
 }
 
 fn stored<T>(path: &Path, outcome: Result<T, FileError>) -> Result<T, BackupError> {
@@ -96,7 +89,6 @@ impl FileFollower {
             unavailable: BTreeMap::new(),
             comparisons: 0,
             compared: Instant::now(),
-            trail: None,
         })
     }
 
@@ -134,7 +126,6 @@ impl FileFollower {
                 break;
             }
         }
-        self.follow_trail(folder, identities)?;
         let unavailable = self.unavailable.values().sum();
         Ok(FilesState {
             reached: self.waiting.values().fold(self.read, |reached, (index, _)| reached.min(index - 1)),
@@ -207,45 +198,5 @@ impl FileFollower {
             }
         }
         Ok(false)
-    }
-
-    /// Makes the audit trail equal to that of the newest backup. Its files only grow, so their sizes tell them apart.
-    fn follow_trail(&mut self, folder: &Folder, identities: &Identities) -> Result<(), BackupError> {
-        if self.trail.as_ref().is_some_and(|(_, looked)| looked.elapsed() < COMPARE_PAUSE) {
-            return Ok(());
-        }
-        let Some(newest) = folder.backup_ids()?.pop() else { return Ok(()) };
-        if self.trail.as_ref().is_none_or(|(id, _)| *id != newest) {
-            let (manifest, forms) = (Manifest::load(folder, &newest)?, StoredForms::on(folder)?);
-            let (trail, temporary) = (self.data.join(TRAIL), self.data.join("trail.new"));
-            let (sealed, observer) = (manifest.encrypted().then_some(identities), &NoObserver);
-            let mut progress =
-                Progress { observer, throttle: Throttle::new(0), phase: Phase::Read, done: 0, total: 0 };
-            make_folder(&trail)?;
-            for (name, file) in manifest.trail() {
-                if !trail.join(name).metadata().is_ok_and(|found| found.len() == file.size) {
-                    remove(&temporary)?;
-                    fetch(
-                        folder,
-                        sealed,
-                        &manifest.recipients_name,
-                        file,
-                        &forms,
-                        Some(&temporary),
-                        &mut progress,
-                    )?;
-                    File::open(&temporary)
-                        .and_then(|file| file.sync_all())
-                        .map_err(BackupError::io(&temporary))?;
-                    rename_durably(&temporary, &trail.join(name))?;
-                }
-            }
-            let kept: BTreeSet<&str> = manifest.trail().map(|(name, _)| name).collect();
-            for name in names(&trail)?.iter().filter(|name| !kept.contains(name.as_str())) {
-                remove(&trail.join(name))?;
-            }
-        }
-        self.trail = Some((newest, Instant::now()));
-        Ok(())
     }
 }

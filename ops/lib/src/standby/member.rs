@@ -15,7 +15,9 @@ use super::{
     local::{Local, Promoted, Seat},
     refuse,
     replica::{self, Replica},
-    site::{Cut, Fence, Report, Site, Sites, Stage},
+    site::{Cut, Fence, Heartbeat, Report, Site, Sites, Stage},
+    trail,
+    witness::{Request, Witness},
 };
 use crate::backup::{
     BackupError, NoObserver,
@@ -47,6 +49,8 @@ pub const FILES_TURNS: u32 = 10;
 const REPORT_AGE_MAX: Duration = Duration::from_secs(30);
 /// The pause before a backup that could not be read is read again.
 const SEED_PAUSE: Duration = Duration::from_secs(30);
+/// The pause between looks for a new backup's audit trail.
+const TRAIL_PAUSE: Duration = Duration::from_secs(10);
 
 pub struct Plan {
     pub seat: Seat,
@@ -58,6 +62,8 @@ pub struct Plan {
     pub options: RocksOptions,
     /// The shortest time to wait for a primary that does not answer.
     pub lease: Duration,
+    /// True if the member grants leases to the primary.
+    pub is_witness: bool,
 }
 
 /// The outcome of one turn.
@@ -83,6 +89,17 @@ struct Shared {
 pub struct Standby {
     plan: Plan,
     shared: Mutex<Shared>,
+    witness: Mutex<Witness>,
+    trail: Mutex<TrailCopy>,
+}
+
+/// The state of the member's copy of the audit trail. Its lock admits one writer.
+#[derive(Default)]
+struct TrailCopy {
+    /// The backup whose trail is here, and the time of the last look for a newer one.
+    backup: Option<(String, Instant)>,
+    /// True once a promotion has added the records that the primary handed over.
+    is_final: bool,
 }
 
 /// The state of the thread that follows the log.
@@ -105,8 +122,11 @@ impl Standby {
     /// Locks the data directory, and touches neither the database nor the target.
     pub fn open(plan: Plan) -> Result<(Arc<Self>, Follower), BackupError> {
         let local = Local::open(&plan.data, plan.seat.clone())?;
-        let shared = Shared { report: report_of(&plan.seat), ..Shared::default() };
-        let standby = Arc::new(Self { plan, shared: Mutex::new(shared) });
+        let witness = (plan.is_witness && !plan.lease.is_zero()).then_some(local.record.directory);
+        let shared =
+            Mutex::new(Shared { report: Report { witness, ..report_of(&plan.seat) }, ..Shared::default() });
+        let witness = Mutex::new(Witness::open(&plan.data)?);
+        let standby = Arc::new(Self { plan, shared, witness, trail: Mutex::default() });
         let follower = Follower {
             standby: standby.clone(),
             local,
@@ -142,8 +162,43 @@ impl Standby {
         self.shared().reader.clone()
     }
 
-    pub fn set_host_problem(&self, problem: Option<String>) {
-        self.shared().report.host_problem = problem;
+    /// Reports the worst finding about the host, with true if it is a fault. Also tests the writes that a promotion needs.
+    pub fn check_host(&self, finding: Option<(bool, String)>) {
+        let refused = self.folder().ok().and_then(|folder| generation::test_writes(&folder).err());
+        let finding = refused
+            .map(|error| (true, format!("a promotion could not write to the target: {error}")))
+            .or(finding);
+        let report = &mut self.shared().report;
+        report.host_is_fit = finding.as_ref().is_none_or(|(is_fault, _)| !is_fault);
+        report.host_problem = finding.map(|(_, text)| text);
+    }
+
+    fn witness(&self) -> MutexGuard<'_, Witness> {
+        self.witness.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Answers a node of the primary with the lease that it may count from the start of its request. It never touches the
+    /// target.
+    pub fn grant(&self, request: &Request) -> Option<Duration> {
+        let is_meant =
+            request.cluster == self.plan.seat.of && self.shared().report.witness == Some(request.directory);
+        (is_meant && self.witness().grant(self.plan.lease, request.unarchived)).then_some(self.plan.lease)
+    }
+
+    /// Brings the audit trail up to date. With a fence, it adds what the primary has handed over.
+    fn follow_trail(&self, folder: &Folder, fence: Option<u64>) -> Result<(), BackupError> {
+        let mut copy = self.trail.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_recent = copy.backup.as_ref().is_some_and(|(_, looked)| looked.elapsed() < TRAIL_PAUSE);
+        if fence.is_none() && (copy.is_final || is_recent) {
+            return Ok(());
+        }
+        let Some(newest) = folder.backup_ids()?.pop() else { return Ok(()) };
+        if fence.is_some() || copy.backup.as_ref().is_none_or(|(id, _)| *id != newest) {
+            copy.is_final = fence.is_some();
+            trail::follow(&self.plan.data, folder, &self.plan.identities, fence)?;
+        }
+        copy.backup = Some((newest, Instant::now()));
+        Ok(())
     }
 
     /// Writes the member's report to the target.
@@ -159,7 +214,9 @@ impl Standby {
                 Some(follower) => follower,
                 None => follower.insert(FileFollower::open(&self.plan.data, &self.plan.files_key, reader)?),
             };
-            follower.turn(&self.folder()?, &self.plan.identities)
+            let folder = self.folder()?;
+            let state = follower.turn(&folder, &self.plan.identities)?;
+            self.follow_trail(&folder, None).map(|()| state)
         };
         let outcome = turn();
         let mut shared = self.shared();
@@ -176,6 +233,7 @@ impl Standby {
     fn reached(&self, position: &AppliedPosition) {
         let report = &mut self.shared().report;
         (report.index, report.current_ms) = (position.index, report.current_ms.max(position.time_ms));
+        report.chain = hex::encode(position.chain);
     }
 }
 
@@ -327,6 +385,14 @@ impl Follower {
         }
         self.turns = self.turns.wrapping_add(1);
         replayed?;
+        for beat in &sites.heartbeats {
+            if replica.differs(beat.applied, &beat.chain)? {
+                return refuse(format!(
+                    "node {} of the primary has another entry {} than the standby",
+                    beat.node, beat.applied
+                ));
+            }
+        }
         // An idle primary commits rarely, but its heartbeats say that there is nothing more.
         let newest = sites.heartbeats.iter().max_by_key(|beat| (beat.applied, beat.at_ms));
         if let Some(beat) = newest.filter(|beat| beat.applied <= replica.position().index) {
@@ -346,6 +412,7 @@ impl Follower {
     ) -> Result<Turn, BackupError> {
         let standby = self.standby.clone();
         let Plan { seat, identities, .. } = &standby.plan;
+        standby.witness().fence()?;
         let decision = match sites.cuts.get(&seat.cluster) {
             Some(decision) => *decision,
             None => match self.propose(replica, &site.0, sites, fence, end)? {
@@ -365,6 +432,9 @@ impl Follower {
         if standby.shared().files_reached < cut && self.files_turns <= FILES_TURNS {
             return Ok(Turn::Continue);
         }
+        if let Err(error) = standby.follow_trail(&site.0, Some(fence.number)) {
+            tracing::warn!(%error, "this member lacks the newest records of the audit trail");
+        }
         replica.follow_ledger(&self.local, Some(&Target::of(&site.0)))?;
         if !site.take_seat(seat.cluster, seat.node, self.local.record.directory)? {
             return refuse(format!(
@@ -375,7 +445,8 @@ impl Follower {
         }
         let claimed = generation::claim(&site.0, replica.generation(), seat.cluster, cut)?;
         if claimed.unrecorded {
-            return refuse("the target cannot record the new cluster's generation: it is full or read-only");
+            generation::test_writes(&site.0)?;
+            return refuse("the target has not recorded the new cluster's generation");
         }
         replica.decide(&mut self.local, decision, claimed.generation)?;
         replica.become_node(&self.local, false).map(|()| Turn::Promoted)
@@ -406,7 +477,15 @@ impl Follower {
         let expired = seen.elapsed() >= leases.fold(plan.lease, Duration::max) / 10 * 11;
         let all_closed = !closed.is_empty() && closed.len() == primary.len();
         if !all_closed {
-            match sites.unguarded(fence.standby) {
+            let directory = self.local.record.directory;
+            let trusts_another = |beat: &&Heartbeat| {
+                beat.witnesses.get(&fence.standby).is_some_and(|all| !all.contains(&directory))
+            };
+            let other = sites.heartbeats.iter().find(trusts_another);
+            let other = other.map(|beat| {
+                format!("node {} takes grants from an earlier data directory of this member", beat.node)
+            });
+            match sites.unguarded(fence.standby).or(other) {
                 _ if !expired => return Ok(None),
                 Some(why) if !sites.forced.contains(&fence.standby) => {
                     return refuse(format!("the primary has not closed, and {why}"));
@@ -422,13 +501,36 @@ impl Follower {
         {
             return Err(damage.unwrap_or_else(|| replica::gap(reach, ahead.index)));
         }
+        // The promotion can be cancelled only until the cut, so everything that may fail is tried before it.
+        generation::test_writes(folder)?;
         let acknowledged = closed.into_iter().max().unwrap_or(0);
+        if all_closed && reach >= acknowledged {
+            // No cut lies before this entry, unless a loss is accepted.
+            replica
+                .replay(folder, acknowledged, &plan.identities, |position| self.standby.reached(position))?;
+            let mut has_forked = false;
+            for beat in primary.iter().filter_map(|(_, beat)| *beat) {
+                has_forked |= beat.is_forked
+                    || replica.differs(beat.closed.map_or(0, |(_, index)| index), &beat.closed_chain)?;
+            }
+            return match (has_forked, self.standby.follow_trail(folder, Some(fence.number))) {
+                (false, Ok(())) => Ok(Some(Cut::Lossless(reach))),
+                _ if accepted => Ok(Some(Cut::At(reach))),
+                (true, _) => {
+                    refuse("the primary has another history than the standby, so a switchover loses its work")
+                }
+                (_, Err(error)) => refuse(format!("the audit trail cannot be carried over: {error}")),
+            };
+        }
+        let unarchived = self.standby.witness().promises.unarchived;
         match damage {
-            _ if all_closed && reach >= acknowledged => Ok(Some(Cut::Lossless(reach))),
             _ if accepted && (expired || reach < end) => Ok(Some(Cut::At(reach))),
             Some(damage) => Err(damage),
             None if reach < end => Err(replica::gap(reach, end)),
-            None if reach >= acknowledged => Ok(Some(Cut::At(reach))),
+            None if reach < unarchived && expired => refuse(format!(
+                "the primary worked without its target up to entry {unarchived}, but its archive ends at {reach}"
+            )),
+            None if reach >= acknowledged.max(unarchived) => Ok(Some(Cut::At(reach))),
             None if !expired => Ok(None),
             None => {
                 refuse(format!("the primary closed at entry {acknowledged}, but its archive ends at {reach}"))

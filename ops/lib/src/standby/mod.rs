@@ -1,10 +1,10 @@
-//! A warm standby at a second site (ADR 0027). The two sites never talk to each other; they share only a backup target.
+//! A warm standby at a second site (ADR 0027). The two sites share a backup target, and talk to each other only for [`witness`].
 //!
 //! - [`site`]: the small files on the target through which the sites coordinate.
 //! - [`settings`]: the `[standby]` section.
 //! - [`local`]: a standby member's data directory.
 //! - `replica`: its database, which a backup seeds and the archive extends.
-//! - [`files`]: its copies of scans, forms and the audit trail.
+//! - [`files`]: its copies of scans and forms; [`trail`]: its copy of the audit trail.
 //! - [`member`]: following the archive, and finishing a promotion.
 //! - [`watch`]: the primary's side, with the lease and the standby's health.
 //! - [`control`]: the operator's commands on the target.
@@ -21,7 +21,9 @@ pub mod offline;
 mod replica;
 pub mod settings;
 pub mod site;
+pub mod trail;
 pub mod watch;
+pub mod witness;
 
 pub use replica::TOMBSTONE_PART;
 pub use settings::StandbySection;

@@ -6,6 +6,7 @@ use super::{
     refuse,
     replica::{self, Replica},
     site::Cut,
+    witness::Witness,
 };
 use crate::{
     backup::{
@@ -121,6 +122,10 @@ pub fn promote_alone<E: From<BackupError>>(
     let replica =
         Replica::open(&local, &low_memory_options())?.ok_or_else(|| refused("has no database yet"))?;
     confirm(&local.record.seat, replica.position().index, replica.position().time_ms)?;
+    // The primary may still serve on this member's last grant.
+    let mut witness = Witness::open(data)?;
+    witness.fence()?;
+    std::thread::sleep(witness.promises.lease / 10 * 11);
     let generation = recovered_generation(replica.generation(), local.record.seat.node);
     Ok(finish(local, &replica, None, generation)?)
 }

@@ -99,6 +99,15 @@ impl Replica {
         self.lineage.generation
     }
 
+    /// Returns true if the replica has another entry at `index` than one whose hash chain is `chain`.
+    pub fn differs(&self, index: u64, chain: &str) -> Result<bool, BackupError> {
+        if chain.is_empty() || !(1..=self.position().index).contains(&index) {
+            return Ok(false);
+        }
+        let rows = self.reader().view().journal(index - 1, 1)?;
+        Ok(rows.first().is_some_and(|row| hex::encode(row.chain) != chain))
+    }
+
     /// Returns the archive's last index, or 0. Fails if the archive ends here with another hash chain.
     pub fn archive_end(&mut self, folder: &Folder) -> Result<u64, BackupError> {
         let Some(last) = archive::last_segment(folder, self.lineage.generation, self.segment)? else {

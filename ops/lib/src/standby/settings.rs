@@ -24,6 +24,9 @@ section! {
         /// promotion waits this long for an old site that does not answer.
         lease: Duration = Duration::from_secs(45),
             between(Duration::from_secs(3), Duration::from_secs(3_600)).or(Duration::ZERO, "the node never closes");
+        /// Let the standby's members confirm the lease too, so that the primary serves without its backup target. Nothing is
+        /// archived meanwhile, so losing the primary then loses all work since the target failed. Set it on both sites.
+        witness: bool = false;
         /// The lag or silence of a standby's member above which the primary raises an alarm.
         lag_max: Duration = LAG_MAX, at_least(Duration::from_secs(3));
     }

@@ -40,6 +40,17 @@ pub struct Heartbeat {
     pub elsewhere: bool,
     /// The number of the fence for which the node has closed, and an index that covers all that it has acknowledged.
     pub closed: Option<(u64, u64)>,
+    /// The hash chain at `applied`, and (`closed_chain`) at the index of `closed`. Earlier releases leave them empty.
+    #[serde(default)]
+    pub chain: String,
+    #[serde(default)]
+    pub closed_chain: String,
+    /// True if the node has closed because its history has forked.
+    #[serde(default)]
+    pub is_forked: bool,
+    /// For each standby whose grants the node accepts, the data directories of its members.
+    #[serde(default)]
+    pub witnesses: BTreeMap<Uuid, BTreeSet<Uuid>>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,6 +97,15 @@ pub struct Report {
     pub files_problem: Option<String>,
     /// A fault in the host's settings or certificates, which would show only after a promotion.
     pub host_problem: Option<String>,
+    /// True if `host_problem` is only a warning, such as a certificate that expires soon.
+    #[serde(default)]
+    pub host_is_fit: bool,
+    /// The hash chain at `index`; empty if it is unknown.
+    #[serde(default)]
+    pub chain: String,
+    /// The id of the member's data directory, if the member is a witness.
+    #[serde(default)]
+    pub witness: Option<Uuid>,
 }
 
 /// The beginning of a promotion. It closes the primary.

@@ -2,13 +2,15 @@
 //!
 //! A node that knows no standby only reads, and nothing here ever closes it. Once it has seen one, it remembers that in
 //! `standbys.json`, and holds a lease: it may serve only for `standby.lease` after it *began* a reading that showed no
-//! fence. A standby waits that long after it has *seen* the fence, so the two never serve together.
+//! fence. A standby waits that long after it has *seen* the fence, so the two never serve together. With
+//! `standby.witness`, a grant from every member of the standby counts like a reading.
 
 use super::{
     StandbySection, between_ms,
     local::{load, save},
     refuse,
     site::{Heartbeat, Report, Site, Sites},
+    witness::Request,
 };
 use crate::backup::{
     BackupError, format_time, generation, now_ms,
@@ -65,6 +67,16 @@ pub struct Health {
     pub lag: Option<Duration>,
     pub behind: Vec<String>,
     pub silent: Vec<String>,
+    /// The targets without which the node serves, on the word of a standby.
+    pub witnessed: Vec<String>,
+}
+
+/// A member that may grant a lease.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grantor {
+    pub node: u64,
+    pub address: String,
+    directory: Uuid,
 }
 
 /// What the node remembers across restarts. Targets are named by their directory or URL.
@@ -75,6 +87,9 @@ struct Known {
     /// Each standby's target and members.
     standbys: BTreeMap<Uuid, (String, BTreeSet<u64>)>,
     fences: BTreeMap<String, Fenced>,
+    /// All members of each standby whose grants count. A heartbeat has named them.
+    #[serde(default)]
+    witnesses: BTreeMap<Uuid, Vec<Grantor>>,
 }
 
 #[derive(Default)]
@@ -83,6 +98,8 @@ struct State {
     /// For each target, the time at which its last successful reading began.
     read_at: BTreeMap<String, Duration>,
     errors: BTreeMap<String, String>,
+    /// For each granting directory, the end of its last grant.
+    granted: BTreeMap<Uuid, Duration>,
     /// For each member, its last report and the time at which that changed. A member without one is timed from when it
     /// was first expected.
     heard: BTreeMap<(Uuid, u64), (Option<Report>, Duration)>,
@@ -94,7 +111,10 @@ pub struct Own {
     pub node: u64,
     pub members: Vec<u64>,
     pub applied: u64,
+    pub chain: String,
     pub closed: Option<(u64, u64)>,
+    pub closed_chain: String,
+    pub is_forked: bool,
 }
 
 /// One node's knowledge of its standbys. All times are on one monotonic clock of the caller's choice.
@@ -124,7 +144,8 @@ impl Watch {
     pub fn open(data: &Path, cluster: Uuid, settings: StandbySection) -> Result<Self, BackupError> {
         let file = data.join(FILE);
         let known = load::<Known>(&file)?.filter(|known| known.cluster == cluster);
-        let known = known.unwrap_or_else(|| Known { cluster, ..Known::default() });
+        let mut known = known.unwrap_or_else(|| Known { cluster, ..Known::default() });
+        known.witnesses.retain(|_, _| settings.witness);
         let (saved, state) = (Mutex::new(known.clone()), Mutex::new(State { known, ..State::default() }));
         Ok(Self { file, cluster, settings, state, saved })
     }
@@ -145,7 +166,8 @@ impl Watch {
         let (site, sites) = read.inspect_err(|error| {
             self.state().errors.insert(name.clone(), error.to_string());
         })?;
-        self.state().learn(&name, &sites, now);
+        let wanted = if self.settings.witness { grantors(&sites) } else { BTreeMap::new() };
+        self.state().learn(&name, &sites, now, &wanted);
         let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
         let known = self.state().known.clone();
         if *saved != known {
@@ -157,7 +179,8 @@ impl Watch {
         if here.is_empty() && sites.fence().is_none() {
             return Ok(false);
         }
-        let (at_ms, Own { node, members, applied, closed }) = (now_ms(), own());
+        let (at_ms, Own { node, members, applied, chain, closed, closed_chain, is_forked }) =
+            (now_ms(), own());
         let heartbeat = Heartbeat {
             node,
             at_ms,
@@ -167,8 +190,48 @@ impl Watch {
             lease_ms: u64::try_from(self.settings.lease.as_millis()).unwrap_or(u64::MAX),
             elsewhere: !elsewhere.is_empty(),
             closed: closed.filter(|_| sites.fence().is_some()),
+            chain,
+            closed_chain,
+            is_forked,
+            witnesses: wanted
+                .iter()
+                .map(|(id, all)| (*id, all.iter().map(|one| one.directory).collect()))
+                .collect(),
         };
-        site.beat(&heartbeat).map(|()| true)
+        site.beat(&heartbeat)?;
+        self.state().known.witnesses.extend(wanted);
+        Ok(true)
+    }
+
+    /// Returns the members to ask for a grant, each with its request.
+    pub fn requests(&self, now: Duration, applied: u64) -> Vec<(Grantor, Request)> {
+        let (state, mut all) = (self.state(), Vec::new());
+        for (standby, (place, _)) in &state.known.standbys {
+            let unarchived = if self.has_read(&state, place, now) { 0 } else { applied };
+            let request = |one: &Grantor| {
+                (one.clone(), Request { cluster: self.cluster, directory: one.directory, unarchived })
+            };
+            all.extend(state.known.witnesses.get(standby).into_iter().flatten().map(request));
+        }
+        all
+    }
+
+    /// Notes a grant for a request that began at `asked`.
+    pub fn granted(&self, by: &Grantor, asked: Duration, lease: Duration) {
+        self.state().granted.insert(by.directory, asked + lease.min(self.settings.lease));
+    }
+
+    fn has_read(&self, state: &State, place: &str, now: Duration) -> bool {
+        let lease = self.settings.lease;
+        lease.is_zero() || state.read_at.get(place).is_some_and(|at| now.saturating_sub(*at) < lease)
+    }
+
+    /// Returns the target of a known standby that is not among `places`. The node would close for it.
+    pub fn lost_place(data: &Path, places: &[Place]) -> Option<(Uuid, String)> {
+        let is_named = |name: &String| places.iter().any(|place| place.root().display().to_string() == *name);
+        let known = load::<Known>(&data.join(FILE)).ok()??;
+        let standbys = known.standbys.into_iter().filter(|_| known.fences.is_empty());
+        standbys.map(|(standby, (place, _))| (standby, place)).find(|(_, place)| !is_named(place))
     }
 
     /// Fails if a known standby has become a cluster although there is no fence. That happens if this cluster's folder
@@ -187,13 +250,13 @@ impl Watch {
     }
 
     pub fn gate(&self, now: Duration) -> Gate {
-        let (state, lease) = (self.state(), self.settings.lease);
+        let state = self.state();
         if let Some(fenced) = state.known.fences.values().max_by_key(|fenced| fenced.cut) {
             return Gate::Fenced(fenced.clone());
         }
         let has_ended =
-            |place: &String| state.read_at.get(place).is_none_or(|at| now.saturating_sub(*at) >= lease);
-        match state.known.standbys.iter().find(|(_, (place, _))| !lease.is_zero() && has_ended(place)) {
+            |standby, place: &String| !self.has_read(&state, place, now) && !state.is_granted(standby, now);
+        match state.known.standbys.iter().find(|(standby, (place, _))| has_ended(*standby, place)) {
             None => Gate::Open,
             Some((standby, (place, _))) => Gate::Unconfirmed(format!(
                 "standby {standby} may have been promoted, because this node cannot read {place}: {}",
@@ -207,8 +270,21 @@ impl Watch {
 
     pub fn health(&self, now: Duration) -> Health {
         let (mut state, lag_max) = (self.state(), self.settings.lag_max);
+        let mut health = Health { known: state.known.standbys.len(), ..Health::default() };
+        for (standby, (place, _)) in
+            state.known.standbys.iter().filter(|_| self.settings.witness && state.known.fences.is_empty())
+        {
+            match (self.has_read(&state, place, now), state.is_granted(standby, now)) {
+                (false, true) => {
+                    health.witnessed.push(format!("{place} cannot be read, and nothing is archived"))
+                }
+                (true, false) => {
+                    health.behind.push(format!("not every member of standby {standby} answers as a witness"))
+                }
+                _ => {}
+            }
+        }
         let State { known, heard, .. } = &mut *state;
-        let mut health = Health { known: known.standbys.len(), ..Health::default() };
         for (standby, (_, members)) in known.standbys.iter().filter(|_| known.fences.is_empty()) {
             for node in members {
                 let (report, changed) = heard.entry((*standby, *node)).or_insert((None, now));
@@ -227,9 +303,30 @@ impl Watch {
     }
 }
 
+/// Returns the members of each standby in which all are witnesses.
+fn grantors(sites: &Sites) -> BTreeMap<Uuid, Vec<Grantor>> {
+    let of = |standby: Uuid| {
+        let member = |node: u64| {
+            let report = sites.reports_of(standby).find(|report| report.node == node)?;
+            Some(Grantor { node, address: report.members.get(&node)?.clone(), directory: report.witness? })
+        };
+        Some((standby, sites.members_of(standby).into_iter().map(member).collect::<Option<_>>()?))
+    };
+    sites.standbys().into_iter().filter_map(of).collect()
+}
+
 impl State {
-    fn learn(&mut self, place: &str, sites: &Sites, now: Duration) {
-        let Known { standbys, fences, .. } = &mut self.known;
+    fn is_granted(&self, standby: &Uuid, now: Duration) -> bool {
+        let holds = |one: &Grantor| self.granted.get(&one.directory).is_some_and(|until| now < *until);
+        self.known.witnesses.get(standby).is_some_and(|all| !all.is_empty() && all.iter().all(holds))
+    }
+
+    fn learn(&mut self, place: &str, sites: &Sites, now: Duration, wanted: &BTreeMap<Uuid, Vec<Grantor>>) {
+        let Known { standbys, fences, witnesses, .. } = &mut self.known;
+        // Other witnesses count only after the next heartbeat has named them.
+        witnesses.retain(|id, all| {
+            standbys.get(id).is_some_and(|(at, _)| at != place) || wanted.get(id) == Some(all)
+        });
         // Only an explicit decision ends a standby or a fence. An emptied or replaced target does not.
         standbys.retain(|standby, _| !sites.is_forgotten(*standby));
         fences.retain(|_, fenced| !sites.is_forgotten(fenced.standby));

@@ -30,7 +30,7 @@ pub(super) fn run(shared: &Shared) -> Result<(), StorageError> {
     let mut options = CompactOptions::default();
     // Ordinary compactions must go on, or writes would stall.
     options.set_exclusive_manual_compaction(false);
-    options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
+    options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
     for cf in Cf::ALL {
         shared.db.flush_cf(shared.family(cf)).map_err(engine_error)?;
     }

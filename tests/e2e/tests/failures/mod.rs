@@ -3,6 +3,7 @@
 mod backup;
 mod erased_restore;
 mod failover;
+mod false_history;
 mod panics;
 mod power;
 mod quarantine;

@@ -139,3 +139,39 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     assert_eq!(officer.case(&person).await.unwrap_err().class(), okno_client::Class::Refused);
     cluster.check_download(1, &scan).await.unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_witness_keeps_the_site_open_and_a_switchover_carries_the_audit_trail() {
+    let mut cluster = Cluster::prepare(1);
+    let first = cluster.prepare_primary().await;
+    let (way, nothing) = (cluster.scratch().join("mounted"), cluster.scratch().join("nothing"));
+    fs::create_dir(&nothing).unwrap();
+    mount(&way, &cluster.shared_target());
+    cluster.set("backup", "target", way.to_str().unwrap());
+    cluster.set("standby", "lease", "6s");
+    cluster.set("standby", "witness", true);
+    cluster.start_all();
+    cluster.wait_ready().await;
+    queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    let second = cluster.prepare_standby(&[11], &first);
+    cluster.start_site(&second);
+    cluster.wait_standby().await;
+
+    mount(&way, &nothing);
+    cluster.wait_for_alarm(1, "SITE_UNARCHIVED", WITHIN).await;
+    let case = cluster.officer().open(1).await.expect("the site serves without its target");
+    cluster.kill(11);
+    wait_readiness(&cluster, 1, false, "may have been promoted").await;
+    cluster.start_node(11);
+    mount(&way, &cluster.shared_target());
+    wait_readiness(&cluster, 1, true, "").await;
+    cluster.wait_standby().await;
+
+    let promoted = cluster.standby(&["promote", "--switchover"]).await.done();
+    assert_eq!((&promoted["lossless"], &promoted["audit_trail_carried"]), (&true.into(), &true.into()));
+    cluster.kill(1);
+    let records =
+        okno_e2e::members::oknoctl(&cluster, &["--as", "auditor", "audit", "records", "--case", &case]).await;
+    assert!(format!("{:?}", records.answers).contains("OpenCase"), "{records:?}");
+}

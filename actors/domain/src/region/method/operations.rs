@@ -43,6 +43,8 @@ methods! {
             callers[auditor admin] roles[] outside[] admin[RunCluster];
         SetLogFilter "Изменение фильтра журнала" "Changing the log filter" SettingsChanged Nothing Online [Always]
             callers[admin] roles[] outside[] admin[RunCluster];
+        AcceptClock "Подтверждение времени" "Confirming the time" SettingsChanged Nothing Online [Always]
+            callers[admin] roles[] outside[] admin[RunCluster];
         ListCallers "Просмотр сертификатов клиентов" "Viewing callers' certificates" Reads Nothing Online [Always]
             callers[auditor admin] roles[] outside[] admin[RunCluster];
         GetSupportData "Выгрузка данных для поддержки" "Exporting support data" Exported Nothing Online [Stream Always]

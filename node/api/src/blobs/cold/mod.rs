@@ -330,6 +330,11 @@ async fn check(backend: &Arc<NodeBackend>) {
     let blobs = &backend.files;
     loop {
         let problem = blobs.with_bucket(|store| store.0.check()).await.err().map(|error| error.to_string());
+        let versioned = blobs.with_bucket(|store| store.0.expect_unversioned()).await.err();
+        blobs.alarms.set(
+            okno_infra::alarms::kinds::BUCKET_VERSIONED,
+            versioned.filter(|_| problem.is_none()).map(|error| error.to_string()),
+        );
         if problem.is_none() {
             blobs.report(Activity::Read, None);
             // A bucket that comes back may have lost objects.

@@ -139,8 +139,8 @@ pub async fn monitor(
 
 /// Sets and clears this node's alarms according to the cluster layer's status.
 fn update_alarms(status: &ClusterStatus, alarms: &Alarms) {
-    const FOLLOWED: [&str; 4] =
-        [kinds::CLOCK_DEVIATES, kinds::CLOCK_STEP, kinds::HASH_DIFFERS, kinds::HASH_TIE];
+    const FOLLOWED: [&str; 5] =
+        [kinds::NODE_CLONED, kinds::CLOCK_DEVIATES, kinds::CLOCK_STEP, kinds::HASH_DIFFERS, kinds::HASH_TIE];
     for kind in FOLLOWED {
         let content: Vec<&str> = status
             .alarms

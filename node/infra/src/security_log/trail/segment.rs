@@ -187,8 +187,9 @@ impl Trail {
         let mut seen = Known::new();
         for entry in fs::read_dir(archive).map_err(at(archive))? {
             let directory = entry.map_err(at(archive))?.path();
-            let node =
-                directory.file_name().and_then(|name| name.to_str()?.strip_prefix("node-")?.parse().ok());
+            let node = directory
+                .file_name()
+                .and_then(|name| name.to_str()?.strip_prefix("node-")?.split('_').next()?.parse().ok());
             let Some(node) = node else { continue };
             let files = match chain::rotated_files(&directory) {
                 Ok(files) => files,

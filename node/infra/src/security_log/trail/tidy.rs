@@ -17,9 +17,10 @@ use std::{
 
 /// The index of a growing segment is extended when it lacks this many bytes.
 const REINDEX_BYTES: u64 = 4 << 20;
-/// The directory of hard links for a backup, and the age at which it is taken for a leftover.
+/// The directory of hard links for a backup, and the age at which it is taken for a leftover. A first backup may
+/// run for days.
 const LINKS: &str = "backup";
-const LINKS_AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
+const LINKS_AGE_MAX: Duration = Duration::from_secs(14 * 24 * 3_600);
 
 /// Returns the name of each node's newest segment, which may still grow.
 fn newest(listing: &Listing) -> BTreeMap<u64, &SegmentName> {
@@ -109,7 +110,7 @@ impl Trail {
         Ok(())
     }
 
-    /// Returns every segment as its file name in the trail's directory and a path that stays valid for a day, even
+    /// Returns every segment as its file name in the trail's directory and a path that stays valid for two weeks, even
     /// if the segment is rotated or removed. The files may grow.
     pub fn files_for_backup(&self) -> Result<Vec<(String, PathBuf)>, SecurityLogError> {
         self.make_directory()?;

@@ -14,7 +14,9 @@ use okno_api::{
     wire::timestamp,
 };
 use okno_domain::entity::RefusalClass;
-use okno_ops::backup::{BackupError, Observer, Phase, manifest::Manifest, retention::BackupState};
+use okno_ops::backup::{
+    BackupError, Observer, Phase, coverage::Live, manifest::Manifest, retention::BackupState,
+};
 use okno_proto::v1::{self, create_backup_response::Update};
 use parking_lot::Mutex;
 use std::{
@@ -194,19 +196,28 @@ async fn list_backups(
     let language = context.language;
     let service = service.ok_or_else(no_target)?;
     let list = move || {
-        let (mut targets, mut backups, mut failed) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut targets, mut failed) = (Vec::new(), Vec::new());
+        let mut response = v1::ListBackupsResponse { served_by: backend.node_id, ..Default::default() };
         for tasks in service.each() {
             let target = tasks.target().display().to_string();
-            match tasks.list() {
-                Ok(listed) => backups.extend(listed.into_iter().map(|(id, latest)| match latest {
-                    Ok((manifest, state)) => {
-                        v1::Backup { target: target.clone(), ..message(&manifest, state) }
-                    }
-                    Err(error) => unreadable(&target, id, &error),
-                })),
+            match tasks.inventory() {
+                Ok(found) => {
+                    response.restorable.extend(found.messages(&target));
+                    let faults =
+                        found.faults(&Live { now_ms: okno_ops::backup::now_ms(), ..Live::default() });
+                    response
+                        .faults
+                        .extend(faults.into_iter().map(|fault| format!("{target}: {}", fault.text)));
+                    response.backups.extend(found.backups.into_iter().map(|(id, read)| match read {
+                        Ok((manifest, state)) => {
+                            v1::Backup { target: target.clone(), ..message(&manifest, state) }
+                        }
+                        Err(error) => unreadable(&target, id, &error),
+                    }));
+                }
                 // One unavailable target must not hide the backups on the other.
                 Err(error) => {
-                    backups.push(unreadable(&target, String::new(), &error));
+                    response.backups.push(unreadable(&target, String::new(), &error));
                     failed.push(error);
                 }
             }
@@ -214,12 +225,12 @@ async fn list_backups(
         }
         match failed.first().filter(|_| failed.len() == targets.len()) {
             Some(error) => Err(failure(error, language)),
-            None => Ok((targets.join(", "), backups)),
+            None => Ok(v1::ListBackupsResponse { target: targets.join(", "), ..response }),
         }
     };
-    let listed = tokio::task::spawn_blocking(list).await;
-    let (target, backups) = listed.map_err(|error| Failure::Internal { detail: error.to_string() })??;
-    Ok(v1::ListBackupsResponse { served_by: backend.node_id, target, backups })
+    tokio::task::spawn_blocking(list)
+        .await
+        .map_err(|error| Failure::Internal { detail: error.to_string() })?
 }
 
 fn unreadable(target: &str, id: String, error: &BackupError) -> v1::Backup {

@@ -23,6 +23,8 @@ use tonic::Status;
 
 /// The size of one chunk of a support bundle's part, well below the message size limit.
 const CHUNK_BYTES: usize = 256 * 1024;
+/// How far a confirmed time may be from the node's clock.
+const CLOCK_APART_MAX: Duration = Duration::from_secs(300);
 /// The time without gossip after which a member's alarms count as unknown. Gossip arrives with every
 /// heartbeat.
 const GOSSIP_AGE_MS_MAX: u64 = 10_000;
@@ -101,7 +103,7 @@ type SupportSources = (Arc<Ops>, Option<Arc<RocksHome>>, Arc<tokio::sync::Semaph
 pub fn routes(routes: &mut Routes, ops: &Arc<Ops>, home: Option<Arc<RocksHome>>) {
     // Only one support bundle is collected at a time, because it reads files and database statistics.
     let gathering = Arc::new(tokio::sync::Semaphore::new(1));
-    routes.online().unary(list_alarms);
+    routes.online().unary(list_alarms).unary(accept_clock);
     routes.online().with((ops.clone(), home, gathering)).stream(get_support_data);
     routes
         .online()
@@ -181,6 +183,27 @@ async fn set_log_filter(
         filter: found.filter,
         until: found.until.map(Into::into),
     })
+}
+
+async fn accept_clock(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::AcceptClockRequest,
+) -> Result<v1::AcceptClockResponse, Failure> {
+    let (own, told) = (SystemTime::now(), message.now.and_then(|now| SystemTime::try_from(now).ok()));
+    let apart = told.map(|told| own.duration_since(told).unwrap_or_else(|behind| behind.duration()));
+    let shown = humantime::format_rfc3339_seconds(own);
+    if apart.is_none_or(|apart| apart > CLOCK_APART_MAX) {
+        let russian = format!("часы узла показывают {shown}: сначала исправьте неверные часы");
+        return Err(Failure::field(
+            "now",
+            &russian,
+            &format!("the node's clock shows {shown}: correct the wrong clock first"),
+        ));
+    }
+    backend.record_operated(&context, &format!("clock {shown}"))?;
+    let changed = tokio::task::block_in_place(|| backend.time.confirm(&backend.cluster));
+    Ok(v1::AcceptClockResponse { served_by: backend.node_id, time: Some(own.into()), changed })
 }
 
 async fn list_callers(

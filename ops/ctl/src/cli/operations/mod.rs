@@ -1,6 +1,7 @@
 //! The commands that deploy, watch and change a cluster.
 
 pub(super) mod alarms;
+pub(super) mod clock;
 pub(super) mod cluster;
 pub(super) mod deploy;
 pub(super) mod doctor;

@@ -4,22 +4,24 @@
 use super::{
     backup_extract::{self, ExtractArgs},
     bucket::BucketArgs,
+    copies::{self, PullArgs, RehearseArgs},
+    coverage::{self, Surveyed},
 };
 use crate::cli::{
     Failure, Session,
-    output::{self, Format, key_values, table, timestamp},
+    confirm::ask_offline,
+    output::{self, Format, key_values, size, table, timestamp},
     progress::Bar,
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{Backup, ListBackupsRequest, ListBackupsResponse, create_backup_response::Update};
 use okno_ops::backup::{
-    BackupError, archive,
+    BackupError, NoObserver,
     crypt::Identities,
-    files::{follow, maintenance},
+    files::maintenance,
     manifest,
-    objects::StoredForms,
-    retention::{self, BackupState, Policy, prune},
-    scrub::{Damage, scrub},
+    retention::{BackupState, Policy, prune},
+    scrub::scrub,
     target::{Folder, Target, Work},
     verify::verify,
 };
@@ -61,7 +63,13 @@ pub enum BackupCommand {
     /// nodes pick it up
     Scrub(TargetArgs),
     /// Delete backups outside the retention policy, and files and archived log that are no longer needed
+    ///
+    /// Without --keep-… flags it uses the policy that the cluster has recorded on the target. On a terminal it asks first.
     Prune(PruneArgs),
+    /// Bring a copy of a target up to date, on a host that the nodes cannot reach; never copies a deletion or a change
+    Pull(PullArgs),
+    /// Restore the newest moment into a scratch directory, delete it again, and record the result for the nodes
+    Rehearse(RehearseArgs),
 }
 
 /// Selects a backup target and one cluster's backups on it.
@@ -81,6 +89,41 @@ impl TargetArgs {
     pub fn folder(&self) -> Result<Folder, Failure> {
         Ok(self.bucket.open(&self.target)?.choose(self.of)?)
     }
+
+    /// Like [`Self::folder`], but passes over the clusters that a restore or a promotion has replaced.
+    pub fn latest_folder(&self) -> Result<Folder, Failure> {
+        match &self.bucket.open(&self.target)?.latest()?[..] {
+            [only] if self.of.is_none() => Ok(only.clone()),
+            _ => self.folder(),
+        }
+    }
+}
+
+#[derive(Debug, Args)]
+pub struct KeepArgs {
+    /// Number of most recent backups to keep [built in: 2]
+    #[arg(long)]
+    keep_last: Option<usize>,
+    /// Number of days for which to keep each day's newest backup [built in: 7]
+    #[arg(long)]
+    keep_daily: Option<usize>,
+    /// Number of weeks for which to keep each week's newest backup [built in: 5]
+    #[arg(long)]
+    keep_weekly: Option<usize>,
+    /// Number of months for which to keep each month's newest backup [built in: 12]
+    #[arg(long)]
+    keep_monthly: Option<usize>,
+}
+
+impl KeepArgs {
+    pub fn over(&self, policy: Policy) -> Policy {
+        Policy {
+            last: self.keep_last.unwrap_or(policy.last),
+            daily: self.keep_daily.unwrap_or(policy.daily),
+            weekly: self.keep_weekly.unwrap_or(policy.weekly),
+            monthly: self.keep_monthly.unwrap_or(policy.monthly),
+        }
+    }
 }
 
 #[derive(Debug, Args)]
@@ -89,9 +132,9 @@ pub struct VerifyArgs {
     place: TargetArgs,
     /// Id of the backup; defaults to the newest
     id: Option<String>,
-    /// File with the secret key of an encrypted backup (as age-keygen writes it)
+    /// File with the secret key of an encrypted backup (as age-keygen writes it); may be repeated
     #[arg(long = "identity", value_name = "FILE")]
-    secret: Option<PathBuf>,
+    secret: Vec<PathBuf>,
     /// Directory in which to assemble the snapshot temporarily; needs as much space as the database
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     scratch: PathBuf,
@@ -101,18 +144,8 @@ pub struct VerifyArgs {
 pub struct PruneArgs {
     #[command(flatten)]
     place: TargetArgs,
-    /// Number of most recent backups to keep
-    #[arg(long, default_value_t = Policy::default().last)]
-    keep_last: usize,
-    /// Number of days for which to keep each day's newest backup
-    #[arg(long, default_value_t = Policy::default().daily)]
-    keep_daily: usize,
-    /// Number of weeks for which to keep each week's newest backup
-    #[arg(long, default_value_t = Policy::default().weekly)]
-    keep_weekly: usize,
-    /// Number of months for which to keep each month's newest backup
-    #[arg(long, default_value_t = Policy::default().monthly)]
-    keep_monthly: usize,
+    #[command(flatten)]
+    keep: KeepArgs,
     /// Only show what would be deleted
     #[arg(long)]
     dry_run: bool,
@@ -131,7 +164,7 @@ impl From<BackupError> for Failure {
 }
 
 /// Runs a subcommand that works directly on a target. Returns `None` if the subcommand needs a node.
-pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Failure>> {
+pub fn offline(command: &BackupCommand, format: Format, yes: bool) -> Option<Result<(), Failure>> {
     match command {
         BackupCommand::Init { target, bucket } => Some(init(target, bucket, format)),
         BackupCommand::List { target: Some(target), of, bucket } => {
@@ -140,7 +173,9 @@ pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Fai
         BackupCommand::Verify(args) => Some(verify_one(args, format)),
         BackupCommand::Extract(args) => Some(backup_extract::run(args, format)),
         BackupCommand::Scrub(place) => Some(scrub_target(place, format)),
-        BackupCommand::Prune(args) => Some(prune_target(args, format)),
+        BackupCommand::Prune(args) => Some(prune_target(args, format, yes)),
+        BackupCommand::Pull(args) => Some(copies::pull(args, format)),
+        BackupCommand::Rehearse(args) => Some(copies::rehearse(args, format)),
         BackupCommand::Now | BackupCommand::MissingFiles | BackupCommand::List { target: None, .. } => None,
     }
 }
@@ -158,6 +193,8 @@ pub async fn run(session: &Session, command: BackupCommand) -> Result<(), Failur
         | BackupCommand::Verify(_)
         | BackupCommand::Extract(_)
         | BackupCommand::Scrub(_)
+        | BackupCommand::Pull(_)
+        | BackupCommand::Rehearse(_)
         | BackupCommand::Prune(_) => Ok(()),
     }
 }
@@ -212,7 +249,7 @@ fn details(backup: &Backup) -> String {
             }
             .to_owned(),
         ),
-        ("bytes", format!("{}, {} of them new", backup.bytes, backup.new_bytes)),
+        ("size", format!("{}, {} of it new", size(backup.bytes), size(backup.new_bytes))),
         ("encrypted", if backup.encrypted { "yes" } else { "NO" }.to_owned()),
         ("seconds", format!("{:.1}", backup.seconds)),
     ])
@@ -223,7 +260,17 @@ fn by_target(response: &ListBackupsResponse) -> String {
     let table = |of_one: &[Backup]| {
         // An older node has one target, and names it only once.
         let target = of_one.first().map(|backup| &backup.target).filter(|target| !target.is_empty());
-        format!("{}\n\n{}", target.unwrap_or(&response.target), backups(of_one))
+        let target = target.unwrap_or(&response.target);
+        let ranges = Vec::from_iter(response.restorable.iter().filter(|one| one.target == *target).cloned());
+        let prefix = format!("{target}: ");
+        let faults = Vec::from_iter(
+            response.faults.iter().filter_map(|one| one.strip_prefix(&prefix).map(str::to_owned)),
+        );
+        // An older node does not say what is restorable.
+        let is_told = !ranges.is_empty() || !faults.is_empty() || of_one.is_empty();
+        let restorable =
+            if is_told { format!("\n\n{}", coverage::text(&ranges, &faults)) } else { String::new() };
+        format!("{target}\n\n{}{restorable}", backups(of_one))
     };
     let tables: Vec<String> = response.backups.chunk_by(|a, b| a.target == b.target).map(table).collect();
     if tables.is_empty() { table(&[]) } else { tables.join("\n\n") }
@@ -240,13 +287,13 @@ fn backups(backups: &[Backup]) -> String {
             b.id.clone(),
             timestamp(b.created.as_ref()),
             b.index.to_string(),
-            b.bytes.to_string(),
-            b.new_bytes.to_string(),
+            size(b.bytes),
+            size(b.new_bytes),
             if b.encrypted { "yes" } else { "no" }.to_owned(),
             state,
         ]
     });
-    table(["BACKUP", "CREATED", "UP TO", "BYTES", "NEW", "ENCRYPTED", "STATE"], rows)
+    table(["BACKUP", "CREATED", "UP TO", "SIZE", "NEW", "ENCRYPTED", "STATE"], rows)
 }
 
 fn init(target: &std::path::Path, bucket: &BucketArgs, format: Format) -> Result<(), Failure> {
@@ -260,30 +307,20 @@ fn init(target: &std::path::Path, bucket: &BucketArgs, format: Format) -> Result
 
 fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
     let folder = place.folder()?;
-    let mut rows = Vec::new();
-    let mut values = Vec::new();
-    let listed = manifest::list(&folder)?;
-    let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-    let damage = Damage::on(&folder)?;
-    let newest = listed.last().map(|(id, _)| id.clone());
-    let mut last_from = 0;
-    for (id, manifest) in listed {
-        match manifest {
-            Ok(m) => {
-                let state = retention::state(&folder, &m, &stored, &damage);
-                let last = archive::last_segment(&folder, m.generation, last_from)?;
-                // A rehearsal measures the archive's lag against this time.
-                let read_ms = std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
-                last_from = last.as_ref().map_or(0, |name| name.from);
-                let archived = last.map_or(0, |name| name.to).max(m.index);
-                let files_to = follow::reached(&folder).max(m.index);
+    // A rehearsal measures the archive's lag against this time.
+    let (surveyed, read_ms) = (Surveyed::of(&folder)?, okno_ops::backup::now_ms());
+    let (found, mut rows, mut values) = (&surveyed.found, Vec::new(), Vec::new());
+    let newest = found.backups.last().map(|(id, _)| id);
+    for (id, read) in &found.backups {
+        match read {
+            Ok((m, state)) => {
+                let (archived, files_to) = (found.reach(m).index, found.files_to.max(m.index));
                 // Missing files can be counted only for the newest backup. Errors are ignored here, because
                 // the scrub reports damage.
-                let counted =
-                    (newest.as_ref() == Some(&id)).then(|| maintenance::lacking(&folder, &m, usize::MAX));
+                let counted = (newest == Some(id)).then(|| maintenance::lacking(&folder, m, usize::MAX));
                 let lacking = counted.and_then(Result::ok);
                 rows.push([
-                    id,
+                    id.clone(),
                     m.time.clone(),
                     m.index.to_string(),
                     archived.to_string(),
@@ -291,31 +328,37 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
                         Some(count @ 1..) => format!("{files_to}, {count} LACKING"),
                         _ => files_to.to_string(),
                     },
-                    m.bytes().to_string(),
+                    size(m.bytes()),
                     if m.encrypted() { "yes" } else { "no" }.to_owned(),
                     state.name().to_owned(),
                 ]);
-                let complete = state == BackupState::Complete;
-                let details = json!({
+                let complete = *state == BackupState::Complete;
+                values.push(json!({
                     "manifest": m, "complete": complete, "state": state.name(), "archived_to": archived, "files_to": files_to,
                     "files_lacking": lacking, "archive_read_ms": read_ms, "bytes": m.bytes(), "encrypted": m.encrypted(),
-                });
-                values.push(details);
+                }));
             }
             Err(error) => {
                 values.push(json!({"id": id, "problem": error.to_string()}));
                 let empty = String::new;
-                rows.push([id, empty(), empty(), empty(), empty(), empty(), empty(), error.to_string()]);
+                rows.push([
+                    id.clone(),
+                    empty(),
+                    empty(),
+                    empty(),
+                    empty(),
+                    empty(),
+                    empty(),
+                    error.to_string(),
+                ]);
             }
         }
     }
-    match format {
-        Format::Json => output::line(&json!({"cluster": folder.cluster, "backups": values}).to_string()),
-        Format::Table => output::line(&table(
-            ["BACKUP", "STATE OF", "UP TO", "ARCHIVE TO", "FILES TO", "BYTES", "ENCRYPTED", "STATE"],
-            rows,
-        )),
-    }
+    let header = ["BACKUP", "STATE OF", "UP TO", "ARCHIVE TO", "FILES TO", "SIZE", "ENCRYPTED", "STATE"];
+    output::line(&match format {
+        Format::Json => surveyed.add_to(json!({"cluster": folder.cluster, "backups": values})),
+        Format::Table => format!("{}\n\n{}", table(header, rows), surveyed.text()),
+    });
     Ok(())
 }
 
@@ -326,8 +369,12 @@ pub fn newest(folder: &Folder) -> Result<String, Failure> {
     last.map(|(id, _)| id).ok_or_else(|| Failure::Broken("there is no backup".to_owned()))
 }
 
-pub fn identities(path: Option<&PathBuf>) -> Result<Identities, Failure> {
-    Ok(path.map(|path| Identities::load(path)).transpose()?.unwrap_or_default())
+pub fn identities(paths: &[PathBuf]) -> Result<Identities, Failure> {
+    let mut all = Identities::default();
+    for path in paths {
+        all.add(Identities::load(path)?);
+    }
+    Ok(all)
 }
 
 fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
@@ -336,25 +383,32 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
         Some(id) => id.clone(),
         None => newest(&folder)?,
     };
-    let identities = identities(args.secret.as_ref())?;
+    let identities = identities(&args.secret)?;
     let bar = Bar::new(format);
     let found = verify(&folder, &id, &identities, &args.scratch, &bar);
     bar.end();
-    let found = found?;
+    let (found, surveyed) = (found?, Surveyed::of(&folder)?);
+    // A gap behind an older backup loses nothing that a newer one restores.
+    let sound = if newest(&folder)? == id { surveyed.expect_sound() } else { Ok(()) };
     match format {
-        Format::Json => output::line(
-            &json!({
-                "backup": found.id, "files": found.files, "bytes": found.bytes, "index": found.index,
-                "archived_to": found.archived_to, "whole": found.blobs.lacking == 0,
-                "blobs": found.blobs.files, "blob_bytes": found.blobs.bytes, "blobs_lacking": found.blobs.lacking,
-                "blobs_in_bucket": found.blobs.in_bucket,
-            })
-            .to_string(),
-        ),
+        Format::Json => output::line(&surveyed.add_to(json!({
+            "backup": found.id, "files": found.files, "bytes": found.bytes, "index": found.index,
+            "archived_to": found.archived_to, "whole": found.blobs.lacking == 0 && sound.is_ok(),
+            "blobs": found.blobs.files, "blob_bytes": found.blobs.bytes, "blobs_lacking": found.blobs.lacking,
+            "blobs_in_bucket": found.blobs.in_bucket,
+        }))),
         Format::Table => output::line(&format!(
-            "backup {} is whole: {} files, {} bytes; it can be restored to any entry from {} to {}\n\
-             with it {} scans, signatures and forms, {} bytes",
-            found.id, found.files, found.bytes, found.index, found.archived_to, found.blobs.files, found.blobs.bytes
+            "backup {} {}: {} files, {}; it can be restored to any entry from {} to {}\n\
+             with it {} scans, signatures and forms, {}\n\n{}",
+            found.id,
+            if sound.is_ok() { "is whole" } else { "was read" },
+            found.files,
+            size(found.bytes),
+            found.index,
+            found.archived_to,
+            found.blobs.files,
+            size(found.blobs.bytes),
+            surveyed.text()
         )),
     }
     if format == Format::Table && found.blobs.in_bucket > 0 {
@@ -364,7 +418,7 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
         ));
     }
     match found.blobs.lacking {
-        0 => Ok(()),
+        0 => sound,
         count => Err(Failure::Broken(format!(
             "{count} files that it names are not on the target: the archive has yet to write them, or its node lacks them (`oknoctl backup missing-files`)"
         ))),
@@ -376,31 +430,41 @@ fn scrub_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
     let bar = Bar::new(format);
     let found = scrub(&folder, 0, &bar);
     bar.end();
-    let found = found?;
-    match format {
-        Format::Json => output::line(&serde_json::to_string(&found).expect("plain values have a JSON form")),
-        Format::Table => {
-            output::line(&format!(
-                "{} files, {} bytes read; {} damaged",
-                found.files, found.bytes, found.damaged
-            ));
-        }
-    }
+    let (found, surveyed) = (found?, Surveyed::of(&folder)?);
+    output::line(&match format {
+        Format::Json => surveyed.add_to(json!(found)),
+        Format::Table => format!(
+            "{} files, {} read; {} damaged\n\n{}",
+            found.files,
+            size(found.bytes),
+            found.damaged,
+            surveyed.text()
+        ),
+    });
     match found.alarm_text() {
         Some(trouble) => Err(Failure::Broken(trouble)),
-        None => Ok(()),
+        None => surveyed.expect_sound(),
     }
 }
 
-fn prune_target(args: &PruneArgs, format: Format) -> Result<(), Failure> {
+fn prune_target(args: &PruneArgs, format: Format, yes: bool) -> Result<(), Failure> {
     let folder = args.place.folder()?;
     let held = folder.lock_exclusive(Work::Backup, &format!("oknoctl, process {}", std::process::id()))?;
-    let policy = Policy {
-        last: args.keep_last,
-        daily: args.keep_daily,
-        weekly: args.keep_weekly,
-        monthly: args.keep_monthly,
-    };
+    let recorded: Option<Policy> = folder.record();
+    let policy @ Policy { last, daily, weekly, monthly } = args.keep.over(recorded.unwrap_or_default());
+    let doomed =
+        if args.dry_run { Vec::new() } else { prune(&folder, &held, &policy, true, &NoObserver)?.backups };
+    if !doomed.is_empty() {
+        let whose = if recorded == Some(policy) {
+            "the cluster's policy"
+        } else {
+            "NOT a policy that the cluster has recorded"
+        };
+        let kept = format!(
+            "The last {last}, {daily} daily, {weekly} weekly and {monthly} monthly backups stay, which is {whose}."
+        );
+        ask_offline(&format!("{kept} These are deleted:\n{}", doomed.join("\n")), yes)?;
+    }
     let bar = Bar::new(format);
     let pruned = prune(&folder, &held, &policy, args.dry_run, &bar);
     bar.end();
@@ -419,8 +483,8 @@ fn prune_target(args: &PruneArgs, format: Format) -> Result<(), Failure> {
                 output::line(&format!("backup {id} {verb}"));
             }
             output::line(&format!(
-                "{} files, {} scans and forms, and {} archive segments {verb}, {} bytes",
-                pruned.objects, pruned.blobs, pruned.segments, pruned.bytes
+                "{} files, {} scans and forms, and {} archive segments {verb}, {}",
+                pruned.objects, pruned.blobs, pruned.segments, size(pruned.bytes)
             ));
         }
     }

@@ -21,9 +21,9 @@ pub struct ExtractArgs {
     place: TargetArgs,
     /// Id of the backup; defaults to the newest
     id: Option<String>,
-    /// File with the secret key of an encrypted backup (as age-keygen writes it)
+    /// File with the secret key of an encrypted backup (as age-keygen writes it); may be repeated
     #[arg(long = "identity", value_name = "FILE")]
-    secret: Option<PathBuf>,
+    secret: Vec<PathBuf>,
     /// Directory to write to; it must be absent or empty
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
@@ -32,7 +32,7 @@ pub struct ExtractArgs {
 pub fn run(args: &ExtractArgs, format: Format) -> Result<(), Failure> {
     let folder = args.place.folder()?;
     let id = args.id.clone().map_or_else(|| newest(&folder), Ok)?;
-    let identities = identities(args.secret.as_ref())?;
+    let identities = identities(&args.secret)?;
     let bar = Bar::new(format);
     let extracted = extract(&folder, &id, &identities, &args.to, &bar);
     bar.end();

@@ -3,6 +3,8 @@
 pub(super) mod backup;
 pub(super) mod backup_extract;
 pub(super) mod bucket;
+mod copies;
+mod coverage;
 pub(super) mod dropped;
 pub(super) mod recover;
 pub(super) mod restore;

@@ -1,14 +1,18 @@
 //! `oknoctl recover`: forces a new single-node cluster from the data directory of the only surviving member.
 //! It runs offline.
 
-use super::restore::raise_level_advice;
+use super::{bucket::BucketArgs, restore::raise_level_advice};
 use crate::cli::{Failure, Format};
 use clap::Args;
 use okno_ops::backup::{
     files::referenced,
-    ledger::{Origin, Pending},
+    fork::Fork,
+    generation,
+    ledger::{Ledger, Origin, Pending},
+    target::Target,
     verify::DbSnapshot,
 };
+use okno_ops::standby::{control::restore_warnings, site::Site};
 use okno_proto::address::Address;
 use okno_storage::{
     error::StorageError,
@@ -31,6 +35,12 @@ pub struct RecoverArgs {
     /// New address at which other nodes will reach this node, if it changes
     #[arg(long, value_name = "HOST:PORT", value_parser = Address::for_others)]
     peer_address: Option<Address>,
+    /// Directory or bucket URL of the backup target. It gives an unused generation and all erasures, which data that was
+    /// reverted to a snapshot needs
+    #[arg(long, value_name = "DIR|URL")]
+    target: Option<PathBuf>,
+    #[command(flatten)]
+    bucket: BucketArgs,
 }
 
 /// Maps a storage error to a failure. An unusable directory is a usage error. Corrupted data and disk errors
@@ -81,8 +91,24 @@ fn print_missing(missing: Option<&[String]>) {
 pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
     let mut survivor = Survivor::open(&args.data_dir, &RocksOptions::default()).map_err(|e| failure(&e))?;
     let report = survivor.inspect().map_err(|e| failure(&e))?;
+    let folder = args
+        .target
+        .as_ref()
+        .map(|target| args.bucket.open(target))
+        .transpose()?
+        .map(|one| one.folder(report.cluster));
+    if let Some(fork) = Fork::open(&args.data_dir, report.cluster)?.filter(|_| folder.is_none()) {
+        return Err(Failure::Usage(format!(
+            "--target is missing, and without it numbers could repeat: {}",
+            fork.reason()
+        )));
+    }
+    let mut generation = match &folder {
+        Some(folder) => generation::next(folder, report.generation)?.generation,
+        None => recovered_generation(report.generation, report.node_id),
+    };
     let Some(confirmed) = args.confirm else {
-        print_plan(&report, missing(args, &survivor).as_deref(), format);
+        print_plan(&report, generation, missing(args, &survivor).as_deref(), format);
         return Ok(());
     };
     if confirmed != report.cluster {
@@ -92,12 +118,23 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
         )));
     }
     // The other members may have erased records that this one still has. The node reads their ledger when it starts.
-    Pending::create(
-        &args.data_dir,
-        Origin { cluster: report.cluster, index: report.applied, has_ledger: false },
-    )?;
+    // A fork reuses log indexes, so with a target every erasure is repeated.
+    let (cluster, index) = (Uuid::new_v4(), if folder.is_some() { 0 } else { report.applied });
+    let pending =
+        Pending::create(&args.data_dir, Origin { cluster: report.cluster, index, has_ledger: false })?;
+    if let Some(folder) = &folder {
+        pending.add(&Ledger::on(&Target::of(folder), &survivor.record().genesis_chain()))?;
+        let claimed = generation::claim(folder, report.generation, cluster, report.log_last)?;
+        if claimed.unrecorded {
+            generation::test_writes(folder)?;
+        }
+        generation = claimed.generation;
+        restore_warnings(&Site(folder.clone()).read()?)
+            .iter()
+            .for_each(|warning| eprintln!("ATTENTION: {warning}"));
+    }
     let made = survivor
-        .recover(Uuid::new_v4(), Uuid::new_v4(), args.peer_address.clone().map(String::from))
+        .recover_as((cluster, generation), Uuid::new_v4(), args.peer_address.clone().map(String::from))
         .map_err(|e| failure(&e))?;
     let (identity, missing) = (&made.identity, missing(args, &survivor));
     match format {
@@ -135,7 +172,7 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
     Ok(())
 }
 
-fn print_plan(report: &SurvivorReport, missing: Option<&[String]>, format: Format) {
+fn print_plan(report: &SurvivorReport, next: u64, missing: Option<&[String]>, format: Format) {
     let SurvivorReport {
         cluster,
         node_id,
@@ -155,11 +192,10 @@ fn print_plan(report: &SurvivorReport, missing: Option<&[String]>, format: Forma
             })
         ),
         Format::Table => println!(
-            "nothing was changed. It would make a cluster of node {node_id} alone, with a new cluster id, generation {}\n\
+            "nothing was changed. It would make a cluster of node {node_id} alone, with a new cluster id, generation {next}\n\
              last index that would be recovered {log_last} (term {log_last_term}); applied here so far {applied}\n\
              what nodes {given_up:?} hold beyond that is given up, and these ids for ever\n\
-             to do it: --confirm {cluster}",
-            recovered_generation(*generation, *node_id),
+             to do it: --confirm {cluster}"
         ),
     }
     if format == Format::Table {

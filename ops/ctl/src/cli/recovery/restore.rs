@@ -43,9 +43,9 @@ pub struct RestoreArgs {
     /// such as 2026-11-22T08:30:00+07:00
     #[arg(long, default_value = "end")]
     until: Until,
-    /// File with the secret key of an encrypted backup (as age-keygen writes it)
+    /// File with the secret key of an encrypted backup (as age-keygen writes it); may be repeated
     #[arg(long = "identity", value_name = "FILE")]
-    secret: Option<PathBuf>,
+    secret: Vec<PathBuf>,
     /// All members of the new cluster: 1=host:port,2=host:port,…
     #[arg(long, required = true, value_name = "ID=HOST:PORT")]
     members: Vec<String>,
@@ -63,7 +63,7 @@ pub struct RestoreArgs {
     /// Do not verify the backup's programs and settings, so that a damaged one does not prevent the restore
     #[arg(long)]
     skip_software: bool,
-    /// Restore up to a gap in the archive, and lose everything after it
+    /// Restore up to a gap or damage in the archive, and lose everything after it
     #[arg(long)]
     accept_loss: bool,
     /// Only rehearse: write nothing to the target. The new nodes must never do real work or get the real
@@ -130,7 +130,7 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
             "--new-cluster: the old cluster's id; a restored cluster is a new one".into(),
         ));
     }
-    let identities = identities(args.secret.as_ref())?;
+    let identities = identities(&args.secret)?;
     let plan = Plan {
         folder: &folder,
         backup: args.backup.as_deref(),

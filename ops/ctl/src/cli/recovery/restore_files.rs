@@ -43,9 +43,9 @@ pub struct RestoreFilesArgs {
     /// Directory or bucket URL of the backup target; the files of all clusters on it are searched
     #[arg(long, value_name = "DIR|URL")]
     from: PathBuf,
-    /// File with the secret key of an encrypted backup (as age-keygen writes it)
+    /// File with the secret key of an encrypted backup (as age-keygen writes it); may be repeated
     #[arg(long = "identity", value_name = "FILE")]
-    secret: Option<PathBuf>,
+    secret: Vec<PathBuf>,
     #[command(flatten)]
     bucket: BucketArgs,
 }
@@ -162,7 +162,7 @@ impl Uploader {
 pub async fn run(session: &Session, args: RestoreFilesArgs) -> Result<(), Failure> {
     let target = args.bucket.open(&args.from)?;
     let folders = target.clusters()?.into_iter().map(|cluster| target.folder(cluster)).collect();
-    let identities = identities(args.secret.as_ref())?;
+    let identities = identities(&args.secret)?;
     let begun = Instant::now();
     let Missing { node, endpoint, referenced, piece, files } = missing(session).await?;
     let (client, runtime) = (session.client.clone(), Handle::current());

@@ -10,7 +10,7 @@ use crate::cli::{
 };
 use clap::{Args, Subcommand};
 use okno_ops::{
-    backup::{format_time, now_ms},
+    backup::{format_time, inventory::Inventory, now_ms},
     members,
     standby::{
         TURN, between_ms,
@@ -18,6 +18,7 @@ use okno_ops::{
         offline::{self, NewCluster},
         settings::LAG_MAX,
         site::{Cut, Report, Site, Sites, Stage},
+        trail::HandedOver,
         watch::trouble,
     },
 };
@@ -104,9 +105,9 @@ pub struct PromoteArgs {
 pub struct RehearseArgs {
     #[command(flatten)]
     site: SiteArgs,
-    /// File with the secret key of an encrypted backup (as age-keygen writes it)
+    /// File with the secret key of an encrypted backup (as age-keygen writes it); may be repeated
     #[arg(long = "identity", value_name = "FILE")]
-    secret: Option<PathBuf>,
+    secret: Vec<PathBuf>,
     /// Empty directory with room for the database
     #[arg(long, value_name = "DIR")]
     into: PathBuf,
@@ -189,6 +190,10 @@ fn status(site: &Site, lag_max: Duration, format: Format) -> Result<(), Failure>
     if rows.is_empty() {
         problems.push(format!("cluster {} has no standby", site.0.cluster));
     }
+    let forked = sites.heartbeats.iter().filter(|beat| beat.is_forked && sites.fence().is_none());
+    problems.extend(
+        forked.map(|beat| format!("node {} of the primary has closed with HISTORY_FORKED", beat.node)),
+    );
     let heard_ms = sites.heard_ms();
     if sites.fence().is_none() && heard_ms.is_some_and(|ms| between_ms(ms, now_ms()) > lag_max) {
         problems.extend(control::successor(site, &sites)?);
@@ -240,6 +245,13 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
         let observed = observe(&site, sites, standby)?;
         if observed.after.fence().is_none() {
             observed.check(&site, standby, consent)?;
+            if !observed.running_primary().is_empty() && !consent.accept_loss {
+                // The new site has no backup of its own at first.
+                let advice = "take a backup with `oknoctl backup now`, or add --accept-loss";
+                Inventory::of(&site.0)?
+                    .loss(0)
+                    .map_or(Ok(()), |loss| Err(Failure::Broken(format!("{loss}: {advice}"))))?;
+            }
             let current_ms = observed.after.reports_of(standby).map(|report| report.current_ms).max();
             let what = format!(
                 "Standby {standby} has the data up to {}. It takes over, and cluster {of} never serves again.",
@@ -263,13 +275,23 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
         sites.reports_of(standby).any(|report| report.node == *node && report.stage == Stage::Serving)
     });
     let lossless = matches!(sites.cuts.get(&standby), Some(Cut::Lossless(_)));
+    let has_trail =
+        lossless && site.0.record::<HandedOver>().is_some_and(|handed| handed.fence == fence.number);
     let seconds = began.elapsed().as_secs_f64();
     let json = json!({
         "cluster": standby, "from_cluster": of, "index": sites.cut(), "serving": serving, "waiting": waiting,
-        "lossless": lossless, "begun_here": is_own, "seconds": seconds,
+        "lossless": lossless, "audit_trail_carried": has_trail, "begun_here": is_own, "seconds": seconds,
     });
     print(format, &json, || {
-        let lost = if lossless { "nothing" } else { "whatever the old site had not archived" };
+        let lost = match (lossless, has_trail) {
+            (true, true) => "nothing",
+            (true, false) => {
+                "no work, but the audit records since the last backup: keep the old site's data directories"
+            }
+            (false, _) => {
+                "whatever the old site had not archived, and the audit records since the last backup"
+            }
+        };
         let rest = if waiting.is_empty() {
             String::new()
         } else {
@@ -358,7 +380,7 @@ fn rehearse(args: &RehearseArgs, format: Format) -> Result<(), Failure> {
     let [member] = <[_; 1]>::try_from(members::parse(&args.member).map_err(usage)?)
         .map_err(|_| usage("expected one member".to_owned()))?;
     let folder = args.site.bucket.open(&args.site.target)?.choose(args.site.of)?;
-    let (identities, bar) = (identities(args.secret.as_ref())?, Bar::new(format));
+    let (identities, bar) = (identities(&args.secret)?, Bar::new(format));
     let rehearsed = offline::rehearse(&folder, &identities, &args.into, member, &bar);
     bar.end();
     let rehearsed = rehearsed?;

@@ -33,6 +33,11 @@ pub fn reached(folder: &Folder) -> u64 {
     String::from_utf8_lossy(&bytes.unwrap_or_default()).trim().parse().unwrap_or(0)
 }
 
+pub(super) fn set_reached(folder: &Folder, index: u64) -> Result<(), BackupError> {
+    folder.medium().make_folder(&folder.files())?;
+    folder.medium().write(&watermark_path(folder), format!("{index}\n").as_bytes())
+}
+
 /// The state of the file archive's writer between turns.
 #[derive(Debug, Default)]
 pub struct FileArchiver {
@@ -75,8 +80,7 @@ impl FileArchiver {
         let now = self.waiting.values().min().map_or(self.read, |first| first - 1);
         if now > before {
             copier.lock.confirm()?;
-            copier.folder.medium().make_folder(&copier.folder.files())?;
-            copier.folder.medium().write(&watermark_path(copier.folder), format!("{now}\n").as_bytes())?;
+            set_reached(copier.folder, now)?;
         }
         self.backfill(copier)?;
         Ok(now)

@@ -2,8 +2,8 @@
 //! verifying that a backup has all its files.
 
 use super::{
-    locations_in, open,
-    partition::{self, FileState, Partition},
+    follow, locations_in, open,
+    partition::{self, FileState, IndexEntry, Partition},
     referenced,
 };
 use crate::backup::{
@@ -13,8 +13,10 @@ use crate::backup::{
     manifest::Manifest,
     medium,
     objects::{self, CopyError, HashingWriter, Progress, sum},
+    pull::Puller,
     retention::Pruned,
-    target::Folder,
+    target::{Folder, Target, WorkLock},
+    throttle::Throttle,
 };
 use okno_storage::{files::Id, state::StateView};
 use std::{collections::BTreeSet, io};
@@ -113,6 +115,77 @@ pub fn scrub(folder: &Folder, progress: &mut Progress<'_>) -> Result<(u64, Vec<S
         }
     }
     Ok((count, damaged))
+}
+
+/// Brings a pulled copy's files up to date. Its indexes keep their own stored forms, and no reference is ever lowered.
+pub(in crate::backup) fn pull(
+    source: &Folder,
+    copy: &Folder,
+    oldest: u64,
+    puller: &mut Puller<'_>,
+    lock: &mut WorkLock,
+) -> Result<(), BackupError> {
+    let reached = follow::reached(source);
+    for from in partition::all(source)? {
+        let (to, mut theirs) = match from.index() {
+            Err(error @ BackupError::Damaged { .. }) => {
+                puller.problem(error.to_string());
+                continue;
+            }
+            index => (from.twin_in(source, copy), index?),
+        };
+        theirs.retain(|_, entry| entry.referenced_at >= oldest);
+        // The copy has no other writer, so the lock may be held while files are copied.
+        to.change(|own, _| {
+            for (id, IndexEntry { referenced_at, state }) in theirs {
+                let entry = own.entry(id).or_insert(IndexEntry { referenced_at, state: FileState::Wanted });
+                entry.referenced_at = entry.referenced_at.max(referenced_at);
+                if let (false, FileState::Intact(form)) = (entry.is_intact(), &state)
+                    && puller.copy(&from.file_path(&id), lock, |found| found == form)?.is_some()
+                {
+                    entry.state = state;
+                }
+            }
+            Ok(())
+        })?;
+    }
+    if reached > follow::reached(copy) { follow::set_reached(copy, reached) } else { Ok(()) }
+}
+
+/// Decrypts one file of each partition that a restored state references. Returns their number. Old files may be only in a
+/// former cluster's folder, and the newest may not be archived yet.
+pub fn sample(
+    folder: &Folder,
+    view: &StateView,
+    identities: &Identities,
+    observer: &dyn Observer,
+) -> Result<u64, BackupError> {
+    let mut progress =
+        Progress { observer, throttle: Throttle::new(0), phase: Phase::Blobs, done: 0, total: 0 };
+    let (target, mut count) = (Target::of(folder), 0);
+    let folders = Vec::from_iter(target.clusters()?.into_iter().map(|cluster| target.folder(cluster)));
+    let reached = follow::reached(folder).max(folder.newest()?.map_or(0, |newest| newest.index));
+    let recent = view
+        .journal(reached, usize::MAX)?
+        .into_iter()
+        .filter_map(|row| referenced::id_of(row.entity.as_ref()?));
+    let recent = BTreeSet::from_iter(recent);
+    for first in 0..=u8::MAX {
+        let mut ids = referenced::in_partition(view, first)?.local;
+        ids.retain(|id| !recent.contains(id));
+        let Some(id) = (uuid::Uuid::new_v4().as_u128() as usize).checked_rem(ids.len()).map(|at| ids[at])
+        else {
+            continue;
+        };
+        let mut size = Err(BackupError::damaged(format!("file {}", hex::encode(id)), "is missing"));
+        for folder in &folders {
+            for place in super::locations(folder, &id)? {
+                size = size.or_else(|_| plain_size(folder, &place, &id, identities, &mut progress));
+            }
+        }
+        count += size.map(|_| 1)?;
+    }
+    Ok(count)
 }
 
 /// Counts the files of a backup that have no intact copy according to the indexes. Only accurate for the

@@ -84,6 +84,12 @@ impl Partition {
         Self { medium: folder.medium().clone(), path, encrypted: set != PLAIN }
     }
 
+    /// Returns the same partition in another folder than its `own`.
+    pub fn twin_in(&self, own: &Folder, other: &Folder) -> Self {
+        let path = other.path().join(self.path.strip_prefix(own.path()).unwrap_or(&self.path));
+        Self { medium: other.medium().clone(), path, encrypted: self.encrypted }
+    }
+
     pub fn is_of(&self, set: &str) -> bool {
         self.path.parent().is_some_and(|up| up.ends_with(set))
     }

@@ -9,12 +9,13 @@
 //! acquires it first checks whether the work has been done in the meantime. A node without a target never
 //! takes part, and nodes with separate targets each maintain their own.
 //!
-//! The tasks block and run on four dedicated threads ([`BackupTasks::run_backups`], [`BackupTasks::run_archive`],
-//! [`BackupTasks::run_file_archive`], [`BackupTasks::run_scrubs`]). A hung target therefore delays nothing else, and the
+//! The tasks block and run on dedicated threads, one for each `run_` method. A hung target therefore delays nothing else, and the
 //! process exits without waiting for these threads. Each target of a node has tasks of its own ([`Targets`]).
 
 mod files;
+mod history;
 mod rank;
+mod survey;
 mod targets;
 
 pub use rank::{MemberView, rank};
@@ -25,15 +26,15 @@ use super::{
     archive::{self, ArchiveStatus, Archiver, LogSource},
     crypt::Recipients,
     files::copy::FileSource,
-    manifest::{self, Manifest},
+    inventory::Inventory,
+    manifest::Manifest,
     medium::Medium,
     now_ms,
-    objects::StoredForms,
     retention::{self, Pruned},
-    scrub::{self, Damage, ScrubRecord},
+    scrub::{self, ScrubRecord},
     settings::BackupSection,
     take::{BackupInfo, Options, Source, take},
-    target::{Folder, Place, Target, Work},
+    target::{Folder, Place, Target, Work, WorkLock},
     throttle,
 };
 use okno_storage::state::StateView;
@@ -76,13 +77,29 @@ pub enum BackupAlarm {
     Overdue,
     Damaged,
     ArchiveBehind,
+    Gap,
+    Upkeep,
 }
 
 /// The interface through which the backup tasks access their node.
 pub trait Node: LogSource + Source {
     fn cluster(&self) -> Uuid;
     fn generation(&self) -> u64;
+    /// Returns the initial value h₀ of the hash chain.
+    fn genesis(&self) -> [u8; 32];
     fn member_view(&self) -> MemberView;
+    /// Returns the time that the cluster's clocks agree on, in milliseconds since the Unix epoch.
+    fn now_ms(&self) -> i64;
+    /// Returns true while a step of the clocks may still turn out to be false.
+    fn doubts_time(&self) -> bool;
+    /// Returns an index that covers all that the cluster has committed, once it is applied here. Returns `None` without a
+    /// leader.
+    fn read_index(&self) -> Option<u64>;
+    /// Closes the node, because its cluster's history has forked.
+    fn fork(&self, proof: String);
+    fn is_forked(&self) -> bool;
+    /// Returns the free and the total bytes of a directory's file system.
+    fn space(&self, directory: &std::path::Path) -> Option<(u64, u64)>;
     fn info(&self) -> BackupInfo;
     /// Returns the files of the audit trail, as (name in the trail's directory, path). They may grow meanwhile.
     fn trail(&self) -> Result<Vec<(String, PathBuf)>, BackupError> {
@@ -121,6 +138,13 @@ pub struct Figures {
     pub scrub_age: Option<f64>,
     /// The number of damaged files that the last scrub found.
     pub damaged: f64,
+    /// The ends of the newest period that can be restored without a gap, in Unix seconds.
+    pub restorable_from: Option<f64>,
+    pub restorable_to: Option<f64>,
+    /// The age and the duration of the last successful rehearsal of a restore, in seconds.
+    pub rehearsal_age: Option<f64>,
+    pub rehearsal_duration: Option<f64>,
+    pub free_bytes: Option<f64>,
 }
 
 #[derive(Default)]
@@ -130,7 +154,7 @@ struct State {
     failed: u64,
     /// The time of the last backup attempt, which delays the next by up to `RETRY_AFTER`. `None` if that
     /// attempt succeeded or there was none.
-    tried: Option<Instant>,
+    tried: Option<i64>,
     /// A description of the archive's gap, if it has one. Archiving resumes only after a new backup.
     gap: Option<String>,
     archived: u64,
@@ -148,6 +172,8 @@ struct State {
     last_segment: u64,
     /// The time at which the target, if it is a bucket, passed its latest test.
     bucket_checked: Option<Instant>,
+    surveyed: survey::Surveyed,
+    compared: history::Compared,
 }
 
 pub struct BackupTasks<N> {
@@ -204,6 +230,11 @@ impl<N: Node> BackupTasks<N> {
         // The state holds only counters and times, which stay valid even if a thread panicked while holding
         // the lock.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the distance to a reading of the node's clock. A clock that went back shortens a pause, and never extends it.
+    fn since(&self, at_ms: i64) -> Duration {
+        Duration::from_millis(self.node.now_ms().abs_diff(at_ms))
     }
 
     /// Stops all task loops, and cancels any running operation at its next step.
@@ -288,7 +319,7 @@ impl<N: Node> BackupTasks<N> {
             format!("{} lies on the medium of the data: a lost disk takes both", self.target().display())
         });
         self.node.alarm(BackupAlarm::Target, warning);
-        if let Err(error) = self.refresh(&folder) {
+        if let Err(error) = self.refresh(&folder).and_then(|()| self.survey(&folder)) {
             self.node.alarm(BackupAlarm::Target, Some(error.to_string()));
         }
         self.update_age_alarm();
@@ -299,43 +330,41 @@ impl<N: Node> BackupTasks<N> {
             return;
         }
         let known = self.state().newest.as_ref().map(|m| m.id.clone()).unwrap_or_default();
-        self.state().tried = Some(Instant::now());
+        self.state().tried = Some(self.node.now_ms());
         match self.run(&folder, Some(&known), &super::NoObserver) {
             Ok(_) | Err(BackupError::Busy { .. } | BackupError::Stopped) => {}
             Err(error) => tracing::error!(%error, "the backup that was due failed"),
         }
+        // The next check reports a failure.
+        drop(self.survey(&folder));
         self.update_age_alarm();
     }
 
     /// Loads the newest readable manifest from the target, so that it is known even after the node restarts.
     fn refresh(&self, folder: &Folder) -> Result<(), BackupError> {
-        let ids = folder.backup_ids()?;
         let known = self.state().newest.as_ref().map(|m| m.id.clone());
-        for id in ids.iter().rev() {
-            if known.as_ref() == Some(id) {
-                return Ok(());
-            }
-            match Manifest::load(folder, id) {
-                Ok(manifest) => {
-                    self.state().newest = Some(manifest);
-                    return Ok(());
-                }
-                Err(error) if error.is_of_bucket() => return Err(error),
-                Err(_) => {}
-            }
+        if folder.backup_ids()?.pop() == known {
+            return Ok(());
         }
-        self.state().newest = None;
+        let (newest, mut state) = (folder.newest()?, self.state());
+        // This node may have finished a backup meanwhile.
+        if state.newest.as_ref().map(|m| &m.id) == known.as_ref()
+            && newest.as_ref().map(|m| &m.id) != known.as_ref()
+        {
+            (state.newest, state.gap, state.surveyed.done) = (newest, None, None);
+        }
         Ok(())
     }
 
-    fn age(newest: &Manifest) -> Duration {
-        Duration::from_millis(u64::try_from(now_ms() - newest.created_ms).unwrap_or_default())
+    /// Returns a backup's age. A date in the future is a fault of its own, which makes a backup due.
+    fn age(&self, newest: &Manifest) -> Duration {
+        Duration::from_millis(u64::try_from(self.node.now_ms() - newest.created_ms).unwrap_or_default())
     }
 
     fn update_age_alarm(&self) {
         let newest = self.state().newest.clone();
         let reason = match newest {
-            Some(newest) if Self::age(&newest) > AGE_MAX => {
+            Some(newest) if self.age(&newest) > AGE_MAX => {
                 Some(format!("the newest backup is of {}", newest.created))
             }
             // A new cluster is allowed some time without a backup.
@@ -348,14 +377,14 @@ impl<N: Node> BackupTasks<N> {
     fn is_due(&self) -> bool {
         let Some(rank) = rank(&self.node.member_view()) else { return false };
         let state = self.state();
-        if state.tried.is_some_and(|tried| tried.elapsed() < RETRY_AFTER.min(self.settings.every)) {
+        if state.tried.is_some_and(|tried| self.since(tried) < RETRY_AFTER.min(self.settings.every)) {
             return false;
         }
         let delay = BACKUP_RANK_DELAY.min(self.settings.every) * rank;
         match &state.newest {
             None => self.begun.elapsed() >= delay,
-            Some(_) if state.gap.is_some() => true,
-            Some(newest) => Self::age(newest) >= self.settings.every + delay,
+            Some(_) if state.gap.is_some() || !state.surveyed.due.is_empty() => true,
+            Some(newest) => self.age(newest) >= self.settings.every + delay,
         }
     }
 
@@ -383,15 +412,13 @@ impl<N: Node> BackupTasks<N> {
         let observer = Cancellable { stop: &self.stop, inner: observer };
         let mut info = self.node.info();
         let holder = format!("node {}, process {}", info.node, std::process::id());
+        if !self.compare_history(folder)? {
+            return Err(self.unconfirmed());
+        }
         let mut lock = folder.lock_exclusive(Work::Backup, &holder)?;
         if let Some(known) = unless_newer {
             self.refresh(folder)?;
-            if self
-                .state()
-                .newest
-                .as_ref()
-                .is_some_and(|newest| Manifest::order(&newest.id) > Manifest::order(known))
-            {
+            if self.state().newest.as_ref().is_some_and(|newest| newest.id != known) {
                 return Ok(None);
             }
         }
@@ -416,25 +443,64 @@ impl<N: Node> BackupTasks<N> {
                 state.gap = None;
                 state.tried = None;
                 state.newest = Some(manifest.clone());
+                let own = &mut state.surveyed;
+                own.answered.append(&mut own.due);
+                (own.done, own.keys_settled) = (None, true);
                 drop(state);
                 self.update_missing_files_alarm(folder);
-                match retention::prune(folder, &lock, &self.settings.policy(), false, &observer) {
-                    Ok(pruned) if pruned == Pruned::default() => {}
-                    Ok(pruned) => tracing::info!(?pruned, "backups pruned"),
-                    // The backup itself succeeded, and the next one will prune.
-                    Err(error) => tracing::warn!(%error, "backups are not pruned"),
-                }
+                // The backup itself succeeded, and the next one will prune.
+                let error = self
+                    .prune(folder, &lock, &observer)
+                    .err()
+                    .filter(|error| !matches!(error, BackupError::Stopped));
+                self.state().surveyed.prune_error =
+                    error.map(|error| format!("backups are not pruned: {error}"));
             }
             Err(BackupError::Stopped) => {}
             Err(error) => {
                 state.failed += 1;
                 state.missing_files_at = None;
-                state.tried = Some(Instant::now());
+                state.tried = Some(self.node.now_ms());
                 drop(state);
                 self.node.alarm(BackupAlarm::Failed, Some(error.to_string()));
             }
         }
         taken.map(Some)
+    }
+
+    /// Returns true if a standby is being promoted from this target.
+    pub fn is_fenced(&self) -> bool {
+        let sites = self.folder().and_then(|folder| crate::standby::site::Site(folder).read());
+        sites.is_ok_and(|sites| sites.fence().is_some() && sites.cut().is_none())
+    }
+
+    /// Stores the audit records that the newest backup lacks, for the standby that a fence promotes.
+    pub fn hand_over_trail(&self, fence: u64) -> Result<(), BackupError> {
+        let by = (fence, self.node.member_view().own);
+        crate::standby::trail::hand_over(&self.folder()?, by, &self.recipients, &self.node.trail()?)
+    }
+
+    fn unconfirmed(&self) -> BackupError {
+        match self.node.is_forked() {
+            true => BackupError::Unfit {
+                english: "the target holds another history than this cluster's (HISTORY_FORKED)".to_owned(),
+                russian: "в хранилище копий другая история, чем у этого кластера (HISTORY_FORKED)".to_owned(),
+            },
+            false => BackupError::Busy {
+                holder: "the target is ahead of this node, which has no leader".to_owned(),
+            },
+        }
+    }
+
+    fn prune(&self, folder: &Folder, lock: &WorkLock, observer: &dyn Observer) -> Result<(), BackupError> {
+        // The way back from a false time needs a backup from before it.
+        if !self.node.doubts_time() {
+            let pruned = retention::prune(folder, lock, &self.settings.policy(), false, observer)?;
+            if pruned != Pruned::default() {
+                tracing::info!(?pruned, "backups pruned");
+            }
+        }
+        folder.put_record(&self.settings.policy())
     }
 
     /// Scrubs the target whenever a scrub is due, until stopped.
@@ -472,7 +538,10 @@ impl<N: Node> BackupTasks<N> {
             known
         };
         self.node.alarm(BackupAlarm::Damaged, found.as_ref().and_then(ScrubRecord::alarm_text));
-        self.state().scrubbed = found;
+        let mut state = self.state();
+        if state.scrubbed != found {
+            (state.scrubbed, state.surveyed.done) = (found, None);
+        }
     }
 
     /// Archives the log until stopped.
@@ -543,6 +612,10 @@ impl<N: Node> BackupTasks<N> {
     ) -> Result<Option<ArchiveStatus>, BackupError> {
         let folder = self.folder()?;
         let observer = Cancellable { stop: &self.stop, inner: &super::NoObserver };
+        if self.node.is_forked() {
+            *writer = None;
+            return Ok(None);
+        }
         if writer.is_none() {
             let generation = self.node.generation();
             // If the archive has grown, or covers everything applied here, another node is writing it.
@@ -562,6 +635,9 @@ impl<N: Node> BackupTasks<N> {
             };
             let Some(rank) = rank(member_view) else { return Ok(None) };
             if rank > 0 && (reaches || self.lag(&self.state()) < ARCHIVE_RANK_DELAY * rank) {
+                return Ok(None);
+            }
+            if !self.compare_history(&folder)? {
                 return Ok(None);
             }
             let holder = format!("node {}, process {}", member_view.own, std::process::id());
@@ -587,26 +663,8 @@ impl<N: Node> BackupTasks<N> {
         state.caught_up.unwrap_or(self.begun).elapsed()
     }
 
-    /// Lists the backups on the target, oldest first. Each id comes with its manifest and state, or with the
-    /// error from reading it.
-    #[expect(clippy::type_complexity, reason = "one list, made here and shown at once")]
-    pub fn list(
-        &self,
-    ) -> Result<Vec<(String, Result<(Manifest, retention::BackupState), BackupError>)>, BackupError> {
-        let folder = Target::open(self.place.clone())?.folder(self.node.cluster());
-        let listed = manifest::list(&folder)?;
-        let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-        let damage = Damage::on(&folder)?;
-        Ok(listed
-            .into_iter()
-            .map(|(id, manifest)| {
-                let listed_backup = manifest.map(|manifest| {
-                    let state = retention::state(&folder, &manifest, &stored, &damage);
-                    (manifest, state)
-                });
-                (id, listed_backup)
-            })
-            .collect())
+    pub fn inventory(&self) -> Result<Inventory, BackupError> {
+        Inventory::of(&Target::open(self.place.clone())?.folder(self.node.cluster()))
     }
 
     pub fn target(&self) -> &std::path::Path {
@@ -616,8 +674,18 @@ impl<N: Node> BackupTasks<N> {
     pub fn metrics(&self) -> Figures {
         let state = self.state();
         let newest = state.newest.as_ref();
+        let (seconds, own) = (|ms: i64| ms as f64 / 1e3, &state.surveyed);
+        let rehearsed = own.rehearsed.as_ref().filter(|receipt| receipt.error.is_none());
         Figures {
-            age: newest.map(|newest| Self::age(newest).as_secs_f64()),
+            restorable_from: own.unbroken.and_then(|(from, _)| from.time_ms).map(seconds),
+            restorable_to: own
+                .unbroken
+                .and_then(|(from, to)| to.time_ms.or(newest.map(|one| one.time_ms)).max(from.time_ms))
+                .map(seconds),
+            rehearsal_age: rehearsed.map(|receipt| self.since(receipt.at_ms).as_secs_f64()),
+            rehearsal_duration: rehearsed.map(|receipt| receipt.seconds),
+            free_bytes: own.free_bytes.map(|bytes| bytes as f64),
+            age: newest.map(|newest| self.age(newest).as_secs_f64()),
             last_duration: newest.map_or(0.0, |newest| newest.seconds),
             bytes: newest.map_or(0.0, |newest| newest.bytes() as f64),
             new_bytes: newest.map_or(0.0, |newest| newest.new_bytes as f64),

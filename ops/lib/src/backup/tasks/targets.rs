@@ -87,6 +87,7 @@ impl<N: Node> Targets<N> {
     /// Returns the figures of the target that is worse off, and the sums of the counters.
     pub fn metrics(&self) -> Figures {
         let older = |one: Option<f64>, other: Option<f64>| one.into_iter().chain(other).reduce(f64::max);
+        let least = |one: Option<f64>, other: Option<f64>| one.into_iter().chain(other).reduce(f64::min);
         let combined = self.0.iter().map(|tasks| tasks.metrics()).reduce(|one, other| Figures {
             age: older(one.age, other.age),
             last_duration: one.last_duration.max(other.last_duration),
@@ -99,6 +100,11 @@ impl<N: Node> Targets<N> {
             archiving: one.archiving.max(other.archiving),
             scrub_age: older(one.scrub_age, other.scrub_age),
             damaged: one.damaged + other.damaged,
+            restorable_from: older(one.restorable_from, other.restorable_from),
+            restorable_to: least(one.restorable_to, other.restorable_to),
+            rehearsal_age: older(one.rehearsal_age, other.rehearsal_age),
+            rehearsal_duration: older(one.rehearsal_duration, other.rehearsal_duration),
+            free_bytes: least(one.free_bytes, other.free_bytes),
         });
         combined.unwrap_or_default()
     }
@@ -134,6 +140,27 @@ impl<N: Node> Node for OnTarget<N> {
     }
     fn generation(&self) -> u64 {
         self.node.generation()
+    }
+    fn genesis(&self) -> [u8; 32] {
+        self.node.genesis()
+    }
+    fn now_ms(&self) -> i64 {
+        self.node.now_ms()
+    }
+    fn doubts_time(&self) -> bool {
+        self.node.doubts_time()
+    }
+    fn read_index(&self) -> Option<u64> {
+        self.node.read_index()
+    }
+    fn fork(&self, proof: String) {
+        self.node.fork(proof);
+    }
+    fn is_forked(&self) -> bool {
+        self.node.is_forked()
+    }
+    fn space(&self, directory: &Path) -> Option<(u64, u64)> {
+        self.node.space(directory)
     }
     fn member_view(&self) -> MemberView {
         self.node.member_view()

@@ -1,19 +1,16 @@
 //! Tests of targets in a bucket. Those that use `empty_place` also run against a real server in `make test-extended`.
 
-use super::*;
+use super::{host::Lone, *};
 use crate::backup::{
     BackupSection,
-    files::{copy::FileSource, follow::FileArchiver},
+    files::follow::FileArchiver,
     scrub::scrub,
-    take::Source,
-    tasks::{self, BackupAlarm, MemberView, Targets},
+    tasks::{BackupAlarm, Targets},
 };
 use okno_bucket::{
     Bucket, BucketSection,
     stand_in::{Fault, StandIn, empty_place},
 };
-use okno_storage::state::StateView;
-use std::{collections::BTreeMap, sync::Mutex};
 
 pub(super) fn in_bucket(encrypted: bool, section: &BucketSection) -> Fixture {
     let target = Target::init(Bucket::new(section).expect("valid settings")).expect("prepared");
@@ -173,95 +170,27 @@ fn init_refuses_a_bucket_that_is_unsafe_or_in_other_use() {
     assert!(refusal("").contains("holds \"p\""));
 }
 
-type Alarms = Arc<Mutex<BTreeMap<BackupAlarm, String>>>;
-
-/// A single node for the backup tasks, which records its alarms and the log that it is asked to retain.
-struct Lone {
-    node: Arc<Mutex<Node>>,
-    info: BackupInfo,
-    alarms: Alarms,
-    retained: Arc<AtomicUsize>,
-}
-
-impl Lone {
-    fn node(&self) -> std::sync::MutexGuard<'_, Node> {
-        self.node.lock().expect("no panic")
-    }
-}
-
-impl LogSource for Lone {
-    fn applied(&self) -> u64 {
-        self.node().applied()
-    }
-    fn entries(&self, from: u64, to: u64, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
-        self.node().entries(from, to, bytes_max)
-    }
-    fn positions(&self, after: u64, limit: usize) -> Result<Vec<Position>, StorageError> {
-        self.node().positions(after, limit)
-    }
-}
-
-impl Source for Lone {
-    fn checkpoint(&self, into: &Path) -> Result<(), StorageError> {
-        self.node().engine.checkpoint(into)
-    }
-}
-
-impl tasks::Node for Lone {
-    fn cluster(&self) -> Uuid {
-        CLUSTER
-    }
-    fn generation(&self) -> u64 {
-        1
-    }
-    fn member_view(&self) -> MemberView {
-        MemberView { own: 1, leader: Some(1), connected: vec![1] }
-    }
-    fn info(&self) -> BackupInfo {
-        self.info.clone()
-    }
-    fn data(&self) -> PathBuf {
-        self.node().work.clone()
-    }
-    fn store(&self) -> Option<&dyn FileSource> {
-        None
-    }
-    fn view(&self) -> StateView {
-        self.node().state.reader().view()
-    }
-    fn retain_log(&self, behind: u64) {
-        self.retained.store(behind as usize, Ordering::Relaxed);
-    }
-    fn alarm(&self, trouble: BackupAlarm, reason: Option<String>) {
-        let mut alarms = self.alarms.lock().expect("no panic");
-        alarms.remove(&trouble);
-        alarms.extend(reason.map(|reason| (trouble, reason)));
-    }
-}
-
 #[test]
 fn a_directory_goes_on_while_the_bucket_beside_it_fails() {
     let (server, fixture) = (StandIn::start(), Fixture::new(false));
     Target::init(server.bucket("p")).expect("prepared");
     let (target, bucket) = (fixture.target.root().to_owned(), server.section("p"));
     let settings = BackupSection { target, bucket, same_medium: true, ..BackupSection::default() };
-    let (info, alarms, retained) = (fixture.info(), Alarms::default(), Arc::<AtomicUsize>::default());
-    let node = Arc::new(Mutex::new(fixture.node));
-    let lone = Lone { node: node.clone(), info, alarms: alarms.clone(), retained: retained.clone() };
-    let targets = Targets::new(lone, &settings).expect("valid settings");
+    let lone = Lone::new(fixture);
+    let targets = Targets::new(lone.clone(), &settings).expect("valid settings");
     assert_eq!(targets.oldest(), None, "a backup may be under way");
     let first = targets.create(&NoObserver).expect("taken on both");
     assert_eq!(targets.oldest(), Some((first.time_ms, false)));
     let mut writers = [None, None];
     // Returns the index after which the node must retain the log, and the text of the alarm about the targets.
     let mut turn = || {
-        node.lock().expect("no panic").grow(5);
+        lone.fixture().node.grow(5);
         for (tasks, writer) in targets.each().iter().zip(&mut writers) {
             tasks.archive_turn(writer, &mut true);
             tasks.check();
         }
-        let alarm = alarms.lock().expect("no panic").get(&BackupAlarm::Target).cloned().unwrap_or_default();
-        (retained.load(Ordering::Relaxed) as u64 - first.index, alarm)
+        let alarm = lone.alarm_text(BackupAlarm::Target);
+        (lone.told().retained - first.index, alarm)
     };
     assert_eq!(turn().0, 5);
     for (fault, cause) in
@@ -275,7 +204,10 @@ fn a_directory_goes_on_while_the_bucket_beside_it_fails() {
         );
     }
     let error = targets.create(&NoObserver).expect_err("the bucket is full").to_string();
-    assert!(error.contains("is full") && targets.each()[0].list().expect("listed").len() == 2, "{error}");
+    assert!(
+        error.contains("is full") && targets.each()[0].inventory().expect("listed").backups.len() == 2,
+        "{error}"
+    );
     server.set_fault(Fault::None);
     // The lease that could not be released would expire by itself.
     server.lose(&format!("p/{CLUSTER}/archive.lock"));
@@ -305,20 +237,35 @@ fn foreign_names_and_unreadable_backups_stop_no_work_on_a_share() {
     drop(lock);
 
     fs::create_dir(folder.backups().join("29990101T000000Z-1")).expect("created");
-    let (target, info, index) = (fixture.target.root().to_owned(), fixture.info(), fixture.node.index());
+    let (target, index) = (fixture.target.root().to_owned(), fixture.node.index());
     let settings =
         BackupSection { target, same_medium: true, every: Duration::from_nanos(1), ..Default::default() };
-    let node = Arc::new(Mutex::new(fixture.node));
-    let lone = Lone { node, info, alarms: Alarms::default(), retained: Arc::default() };
-    Targets::new(lone, &settings).expect("valid settings").each()[0].check();
+    let lone = Lone::new(fixture);
+    lone.told().now_ms = first.created_ms + 1_000;
+    Targets::new(lone.clone(), &settings).expect("valid settings").each()[0].check();
     assert_eq!(manifest::readable(&folder).expect("listed").last().map(|newest| newest.index), Some(index));
 }
 
 #[test]
-fn backups_of_one_second_are_ordered_by_index() {
+fn backups_are_ordered_by_index_whatever_their_dates() {
     let fixture = Fixture::new(false);
     let (folder, ids) =
-        (fixture.folder(), ["20260101T000000Z-6", "20260101T000000Z-11", "20260101T000001Z-2"]);
+        (fixture.folder(), ["20260101T000001Z-2", "20260101T000000Z-6", "20260101T000000Z-11"]);
     ids.iter().for_each(|id| fs::create_dir_all(folder.backups().join(id)).expect("created"));
     assert_eq!(folder.backup_ids().expect("listed"), ids);
+}
+
+#[test]
+fn throttling_is_retried_and_versions_are_refused_or_named() {
+    let server = StandIn::start();
+    server.set_fault(Fault::Throttles);
+    assert_eq!(server.bucket("p").check(), Ok(()));
+    server.set_fault(Fault::None);
+    let lone = Lone::new(in_bucket(false, &server.section("p")));
+    server.set_fault(Fault::KeepsVersions);
+    assert!(Target::init(server.bucket("new")).unwrap_err().to_string().contains("keeps versions"));
+    let settings = BackupSection { bucket: server.section("p"), ..BackupSection::default() };
+    Targets::new(lone.clone(), &settings).unwrap().each()[0].check();
+    assert!(lone.alarm_text(BackupAlarm::Upkeep).contains("keeps versions"));
+    assert_eq!(lone.fixture().folder().backup_ids().unwrap().len(), 1, "backups go on");
 }

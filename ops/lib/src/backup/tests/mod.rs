@@ -3,10 +3,14 @@
 
 mod archives;
 mod buckets;
+mod coverage;
 mod dropped;
 mod files;
+mod generated;
+mod host;
 mod increments;
 mod ledgers;
+mod pulls;
 mod restores;
 mod scrubs;
 mod software;
@@ -74,12 +78,7 @@ struct Node {
 
 impl Node {
     fn new(directory: &Path, cluster: Uuid) -> Self {
-        let engine = RocksEngine::open(directory.join("db"), &low_memory_options()).expect("opens");
-        let shared: Arc<dyn Engine> = Arc::new(engine.clone());
-        let log = LogStore::open(shared.clone()).expect("opens");
-        let state = StateStore::open(shared, no_genesis()).expect("opens");
-        let files = Files::open(directory, Key::of([7; 32])).expect("opens");
-        let mut node = Self { engine, log, state, work: directory.to_owned(), files };
+        let mut node = Self::open(directory, &directory.join("db"));
         let members = members()
             .into_iter()
             .map(|m| MemberRecord {
@@ -92,6 +91,15 @@ impl Node {
         found.system = Some(SystemOp::Found { cluster, members });
         node.append(&[found]);
         node
+    }
+
+    fn open(directory: &Path, database: &Path) -> Self {
+        let engine = RocksEngine::open(database, &low_memory_options()).expect("opens");
+        let shared: Arc<dyn Engine> = Arc::new(engine.clone());
+        let log = LogStore::open(shared.clone()).expect("opens");
+        let state = StateStore::open(shared, no_genesis()).expect("opens");
+        let files = Files::open(directory, Key::of([7; 32])).expect("opens");
+        Self { engine, log, state, work: directory.to_owned(), files }
     }
 
     fn append(&mut self, commits: &[Commit]) {
@@ -203,6 +211,7 @@ impl Fixture {
             genesis: [0; 32],
             node: 2,
             version: "0.0.0".into(),
+            now_ms: super::now_ms(),
             software: vec![("okno".into(), program)],
         }
     }
@@ -237,9 +246,12 @@ impl Fixture {
     }
 
     fn restore(&self, until: Until, into: &str) -> Result<Restored, BackupError> {
-        let folder = self.folder();
-        let plan = Plan {
-            folder: &folder,
+        restore(&self.plan(&self.folder(), until, into), &NoObserver)
+    }
+
+    fn plan<'a>(&'a self, folder: &'a Folder, until: Until, into: &str) -> Plan<'a> {
+        Plan {
+            folder,
             backup: None,
             until,
             identities: &self.identities,
@@ -248,8 +260,7 @@ impl Fixture {
             into: (1..=3).map(|id| (id, self.root.join(into).join(id.to_string()))).collect(),
             skip_software: false,
             accept_loss: false,
-        };
-        restore(&plan, &NoObserver)
+        }
     }
 
     /// Returns all files on the target except the lock files.

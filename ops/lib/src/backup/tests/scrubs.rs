@@ -71,8 +71,7 @@ fn a_flipped_byte_a_missing_file_and_a_torn_manifest_are_found_without_a_key() {
         assert_eq!(state_of(&damage), BackupState::Complete, "written anew since");
         assert!(found.alarm_text().expect("told").contains("SHA-256 as stored"), "{found:?}");
         assert_eq!(scrub_corrupted(&manifest).damaged, 1);
-        // Without the key, a scrub cannot verify the content of an encrypted segment.
-        assert_eq!(scrub_corrupted(&segment).damaged, u64::from(!encrypted));
+        assert_eq!(scrub_corrupted(&segment).damaged, 1);
         fs::rename(&object, fixture.root.join("away")).expect("moved");
         let found = scrub::scrub(&fixture.folder(), 0, &NoObserver).expect("read");
         assert!(found.alarm_text().expect("told").contains("is missing"), "{found:?}");

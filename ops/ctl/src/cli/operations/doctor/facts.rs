@@ -74,9 +74,7 @@ impl<'a> Facts<'a> {
                 )
             }
             Area::Backups => {
-                let newest = self
-                    .least("okno_backup_age_seconds")
-                    .map(|age| format!("the newest is {} old", span(age)));
+                let newest = self.least("okno_backup_age_seconds").map(|age| self.backups(age));
                 let first = self
                     .most("okno_backup_taken_total")
                     .map(|_| "the first backup is not complete yet".to_owned());
@@ -113,6 +111,27 @@ impl<'a> Facts<'a> {
             }
             Area::Data | Area::Security => (true, String::new()),
         }
+    }
+
+    fn backups(&self, age: f64) -> String {
+        let time = |seconds: f64| okno_ops::backup::format_time(seconds as i64 * 1_000);
+        let ends = self
+            .most("okno_backup_restorable_from_timestamp_seconds")
+            .zip(self.most("okno_backup_restorable_to_timestamp_seconds"));
+        let period = ends
+            .map(|(from, to)| format!("restorable from {} to {}; ", time(from), time(to)))
+            .unwrap_or_default();
+        let checked = self
+            .least("okno_backup_scrub_age_seconds")
+            .map_or("listed".to_owned(), |age| format!("checksummed {} ago", span(age)));
+        let restored = match self
+            .least("okno_backup_rehearsal_age_seconds")
+            .zip(self.most("okno_backup_rehearsal_duration_seconds"))
+        {
+            Some((age, took)) => format!("restored {} ago in {}", span(age), span(took)),
+            None => "never restored".to_owned(),
+        };
+        format!("{period}the newest is {} old; {checked}, {restored}", span(age))
     }
 
     fn members(&self) -> String {

@@ -179,14 +179,7 @@ fn dash() -> String {
 }
 
 fn bytes(value: f64) -> String {
-    let mut value = value;
-    for unit in ["B", "KiB", "MiB", "GiB"] {
-        if value < 1_024.0 {
-            return format!("{value:.0} {unit}");
-        }
-        value /= 1_024.0;
-    }
-    format!("{value:.1} TiB")
+    crate::cli::output::size(value as u64)
 }
 
 fn age(seconds: f64) -> String {

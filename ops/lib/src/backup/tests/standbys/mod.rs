@@ -1,5 +1,7 @@
 //! Tests of a standby and of the primary's lease, turn by turn on a real database and target.
 
+mod planned;
+
 use super::{BEGUN_MS, CLUSTER, Fixture, Node, buckets::in_bucket, commit, flip};
 use crate::{
     backup::{
@@ -38,15 +40,15 @@ const SHORT: Duration = Duration::from_millis(1);
 const LONG: Duration = Duration::from_secs(3_600);
 
 /// One host of a standby.
-struct Host {
+pub(super) struct Host {
     data: PathBuf,
     standby: Arc<Standby>,
-    follower: Follower,
+    pub follower: Follower,
     files: Option<FileFollower>,
 }
 
 impl Host {
-    fn turn(&mut self) -> Turn {
+    pub fn turn(&mut self) -> Turn {
         let turn = self.follower.turn();
         self.standby.files_turn(&mut self.files);
         self.standby.publish().expect("the target takes a report");
@@ -75,7 +77,7 @@ impl Host {
 
 impl Node {
     /// Commits the part that an erased record keeps.
-    fn bury(&mut self, key: &str) {
+    pub(super) fn bury(&mut self, key: &str) {
         let (mut made, tag) =
             (commit(key, self.index(), CommitId::NONE, BEGUN_MS), RecordTag { kind: 1, version: 1 });
         let value = || Some(Value { tag, body: Body::Inline("gone".into()) });
@@ -93,15 +95,19 @@ impl Fixture {
         }
     }
 
-    fn site(&self) -> Site {
+    pub(super) fn site(&self) -> Site {
         Site(self.folder())
     }
 
     /// Starts or restarts a member of a standby whose members are 11 to 13, and lets it catch up.
     fn host(&self, cluster: Uuid, node: u64) -> Host {
+        self.host_with(cluster, node, |_| {})
+    }
+
+    pub(super) fn host_with(&self, cluster: Uuid, node: u64, change: impl FnOnce(&mut Plan)) -> Host {
         let data = self.root.join(format!("{cluster}-{node}"));
         let members = (11..=13).map(|id| (id, format!("b{id}.test:7401"))).collect();
-        let plan = Plan {
+        let mut plan = Plan {
             seat: Seat { of: CLUSTER, cluster, node, members },
             place: self.shared_place(),
             data: data.clone(),
@@ -109,7 +115,9 @@ impl Fixture {
             files_key: self.root.join("files.key"),
             options: low_memory_options(),
             lease: Duration::ZERO,
+            is_witness: false,
         };
+        change(&mut plan);
         let (standby, follower) = Standby::open(plan).expect("the directory is a standby's");
         let mut host = Host { data, standby, follower, files: None };
         if host.turn() == Turn::Continue {
@@ -118,26 +126,35 @@ impl Fixture {
         host
     }
 
-    fn watch(&self, lease: Duration) -> Watch {
+    pub(super) fn watch(&self, lease: Duration) -> Watch {
         Watch::open(&self.node.work, CLUSTER, StandbySection { lease, ..StandbySection::default() })
             .expect("opens")
     }
 
     /// Runs one turn of the primary's only node. With `closed`, it acknowledges the first fence.
-    fn beat(&self, watch: &Watch, now: Duration, closed: bool) {
+    pub(super) fn beat(&self, watch: &Watch, now: Duration, closed: bool) {
         let applied = self.node.index();
-        let own = || Own { node: 1, members: vec![1], applied, closed: closed.then_some((1, applied)) };
+        let (closed, chain) = (closed.then_some((1, applied)), hex::encode(self.node.state.position().chain));
+        let own = || Own {
+            node: 1,
+            members: vec![1],
+            applied,
+            closed,
+            closed_chain: chain.clone(),
+            chain,
+            is_forked: false,
+        };
         watch.turn(&self.shared_place(), now, own).expect("the target is there");
     }
 
     /// Commits cases and archives them as a segment of their own.
-    fn work(&mut self, cases: u64) -> u64 {
+    pub(super) fn work(&mut self, cases: u64) -> u64 {
         self.node.grow(cases);
         self.archiver().turn(&self.node, &NoObserver).expect("archived");
         self.node.index()
     }
 
-    fn promote(&self, standby: Uuid, consent: Consent) -> Result<bool, String> {
+    pub(super) fn promote(&self, standby: Uuid, consent: Consent) -> Result<bool, String> {
         let seen = self.site().read().expect("read");
         control::begin(&self.site(), &seen, standby, consent).map(|(_, own)| own).map_err(|e| e.to_string())
     }
@@ -154,13 +171,13 @@ impl Fixture {
     }
 
     /// Writes the erasure of a case to the ledger of `cluster`.
-    fn note_erasure(&self, cluster: Uuid, after: u64, index: u64, case: &str) {
+    pub(super) fn note_erasure(&self, cluster: Uuid, after: u64, index: u64, case: &str) {
         let (entity, ground, summary) = (format!("case/{case}"), "request".into(), serde_json::Value::Null);
         let erased = Erased { index, entity, at_ms: 0, ground, act: String::new(), summary };
         Ledger::on(&self.target, &[0; 32]).append(cluster, after, &[erased]).expect("written");
     }
 
-    fn segment(&self, number: usize) -> PathBuf {
+    pub(super) fn segment(&self, number: usize) -> PathBuf {
         self.folder().archive(1).join(archive::segments(&self.folder(), 1).expect("listed")[number].text())
     }
 }

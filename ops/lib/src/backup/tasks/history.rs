@@ -1,0 +1,135 @@
+//! Detects a forked history: the target or a standby has entries of this cluster's generation that the cluster lacks. That
+//! happens when the nodes are reverted to snapshots, or when a clone of them writes to the same target.
+//!
+//! The target is read first, and then the cluster is asked how far it has committed. In the other order, a healthy cluster
+//! that has gone on would be accused.
+
+use super::{BackupTasks, Node};
+use crate::{
+    backup::{
+        BackupError, archive,
+        ledger::Ledger,
+        planted::{self, Planted},
+        target::{Folder, Target},
+    },
+    standby::site::Site,
+};
+use std::time::{Duration, Instant};
+
+/// The interval between comparisons, and (`RETRY_AFTER`) the pause while the cluster has no leader.
+const INTERVAL: Duration = Duration::from_secs(3);
+const RETRY_AFTER: Duration = Duration::from_millis(100);
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// The number of the newest segments that are compared.
+const SEGMENTS_MAX: usize = 200;
+
+/// An entry that somebody has seen in this cluster's history.
+struct Mark {
+    index: u64,
+    /// The beginning of the hash chain after the entry; empty if it is unknown.
+    chain: String,
+    witness: String,
+}
+
+/// How far the comparisons have got.
+#[derive(Default)]
+pub(super) struct Compared {
+    /// True once a comparison has ended, or has failed to read the target.
+    is_tried: bool,
+    /// When the target last answered, even with an error.
+    answered: Option<Instant>,
+    /// The first index of the newest segment, and the end of the ledger, as last compared.
+    segment: u64,
+    ledger: u64,
+}
+
+impl<N: Node> BackupTasks<N> {
+    /// Compares the histories until stopped.
+    pub fn run_history(&self) {
+        loop {
+            // An unavailable target has its own alarm.
+            let outcome = self.folder().and_then(|folder| self.compare_history(&folder));
+            let is_waiting = matches!(outcome, Ok(false)) && !self.node.is_forked();
+            let mut state = self.state();
+            state.compared.is_tried |= !is_waiting;
+            state.compared.answered = Some(Instant::now());
+            drop(state);
+            if !self.pause(if is_waiting { RETRY_AFTER } else { INTERVAL }) {
+                return;
+            }
+        }
+    }
+
+    pub fn has_compared(&self) -> bool {
+        self.state().compared.is_tried
+    }
+
+    /// Returns true if the target has not answered within `first` after the start, or else for a minute. A hung share stops
+    /// every thread that could say so.
+    pub fn is_silent(&self, first: Duration) -> bool {
+        self.state().compared.answered.map_or(self.begun.elapsed() > first, |at| at.elapsed() > SILENCE_MAX)
+    }
+
+    /// Returns true if the target holds nothing but this cluster's history. Tells the node if it proves the opposite.
+    pub(crate) fn compare_history(&self, folder: &Folder) -> Result<bool, BackupError> {
+        if self.node.is_forked() {
+            return Ok(false);
+        }
+        let (marks, segment, ledger) = self.marks(folder)?;
+        let mut known = self.node.applied();
+        if marks.iter().any(|mark| mark.index > known) {
+            let Some(committed) = self.node.read_index() else { return Ok(false) };
+            known = committed;
+        }
+        for Mark { index, chain, witness } in
+            marks.into_iter().filter(|mark| mark.index > 0 && !planted::is(Planted::ForkIsLag))
+        {
+            let proof = if index > known {
+                format!("{witness} has entry {index}, but the cluster has only {known} entries")
+            } else if !hex::encode(archive::position_at(&self.node, index)?.chain).starts_with(&chain) {
+                format!("{witness} has another entry {index} than the cluster")
+            } else {
+                continue;
+            };
+            self.node.fork(format!("{proof} (on {})", self.target().display()));
+            return Ok(false);
+        }
+        let compared = &mut self.state().compared;
+        (compared.segment, compared.ledger) = (segment, ledger);
+        Ok(true)
+    }
+
+    /// Returns the marks, and the new values of [`Compared`].
+    fn marks(&self, folder: &Folder) -> Result<(Vec<Mark>, u64, u64), BackupError> {
+        let (generation, cluster) = (self.node.generation(), self.node.cluster());
+        let (segment, ledger) = {
+            let compared = &self.state().compared;
+            (compared.segment, compared.ledger)
+        };
+        let (current, shorter) = archive::list(folder, generation, segment)?;
+        let segment = current.last().map_or(0, |last| last.from);
+        let newest =
+            [current, shorter].into_iter().flat_map(|names| names.into_iter().rev().take(SEGMENTS_MAX));
+        let mut marks = Vec::from_iter(newest.map(|name| Mark {
+            index: name.to,
+            chain: name.chain,
+            witness: "the archive".to_owned(),
+        }));
+        self.refresh(folder)?;
+        let backup = self.state().newest.clone().filter(|newest| newest.generation == generation);
+        marks.extend(backup.map(|one| Mark {
+            index: one.index,
+            chain: one.chain,
+            witness: format!("backup {}", one.id),
+        }));
+        let ledger = Ledger::on(&Target::of(folder), &self.node.genesis()).reached(cluster, ledger)?;
+        marks.push(Mark { index: ledger, chain: String::new(), witness: "the erasure ledger".to_owned() });
+        let sites = Site(folder.clone()).read()?;
+        // A standby that has taken over has a history of its own.
+        for report in sites.reports.iter().filter(|_| sites.cut().is_none()) {
+            let witness = format!("member {} of standby {}", report.node, report.standby);
+            marks.push(Mark { index: report.index, chain: report.chain.clone(), witness });
+        }
+        Ok((marks, segment, ledger))
+    }
+}

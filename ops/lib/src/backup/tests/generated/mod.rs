@@ -1,0 +1,129 @@
+//! Generated histories of a node, its target, a pulled copy and a standby. The oracle is a real restore.
+//!
+//! `OKNO_RECOVERY_SEEDS=FIRST..END` chooses the seeds. A failure prints its seed and a shrunk list of steps.
+
+mod oracle;
+mod steps;
+
+use super::{host::Lone, standbys::Host, *};
+use crate::backup::{
+    BackupSection,
+    planted::{ACTIVE, Planted},
+    tasks::BackupTasks,
+};
+use okno_storage::files::Id;
+use rand::{Rng, SeedableRng, seq::SliceRandom};
+use rand_chacha::ChaCha8Rng;
+use std::collections::{BTreeMap, BTreeSet};
+use steps::{STEPS, Step};
+
+const LENGTH: usize = 16;
+
+/// What the cluster held after one entry.
+#[derive(Clone)]
+struct Entry {
+    chain: [u8; 32],
+    digest: [u8; 32],
+    time_ms: i64,
+    scans: BTreeSet<Id>,
+}
+
+struct World {
+    host: Lone,
+    settings: BackupSection,
+    tasks: Arc<BackupTasks<Lone>>,
+    archiver: Option<Archiver>,
+    standby: Option<Host>,
+    copy: Option<Target>,
+    /// The secret key of each recipient set.
+    keys: BTreeMap<String, String>,
+    /// The history that the target has, by index.
+    model: BTreeMap<u64, Entry>,
+    scans: BTreeSet<Id>,
+    erasures: Vec<u64>,
+    snapshot: Option<(u64, BTreeSet<Id>)>,
+    /// True once the node was reverted to before something that the target has.
+    is_reverted: bool,
+    /// True if bytes were changed since the last scrub.
+    needs_scrub: bool,
+    restores: usize,
+}
+
+type Verdict = Result<(), String>;
+
+fn ensure(holds: bool, what: impl FnOnce() -> String) -> Verdict {
+    if holds { Ok(()) } else { Err(what()) }
+}
+
+fn history(seed: u64) -> Vec<(Step, usize)> {
+    let mut random = ChaCha8Rng::seed_from_u64(seed);
+    // Each history has only some of the faults, so that it repeats and combines them.
+    let enabled = Vec::from_iter(STEPS.iter().filter(|(_, weight)| *weight > 2 || random.gen_bool(0.45)));
+    let mut step = || {
+        (
+            enabled.choose_weighted(&mut random, |(_, weight)| *weight).expect("some").0,
+            random.gen_range(0..1_000),
+        )
+    };
+    (0..LENGTH).map(|_| step()).collect()
+}
+
+/// Returns the number of real restores.
+fn run(steps: &[(Step, usize)]) -> Result<usize, String> {
+    let mut world = World::new(steps.first().is_none_or(|(_, choice)| choice % 4 > 0));
+    for (step, choice) in steps {
+        world.take(*step, *choice)?;
+    }
+    world.finish().map(|()| world.restores)
+}
+
+fn shrunk(mut steps: Vec<(Step, usize)>) -> Vec<(Step, usize)> {
+    for at in (0..steps.len()).rev() {
+        let shorter = [&steps[..at], &steps[at + 1..]].concat();
+        if run(&shorter).is_err() {
+            steps = shorter;
+        }
+    }
+    steps
+}
+
+#[test]
+fn every_claimed_moment_really_restores() {
+    let seeds = std::env::var("OKNO_RECOVERY_SEEDS").unwrap_or_else(|_| "0..30".to_owned());
+    let [first, end] =
+        <[_; 2]>::from(seeds.split_once("..").expect("FIRST..END")).map(|text| text.parse::<u64>().unwrap());
+    let (mut restores, mut failures) = (0, Vec::new());
+    for seed in first..end {
+        match run(&history(seed)) {
+            Ok(count) => restores += count,
+            Err(why) if failures.len() < 5 => {
+                failures.push(format!("seed {seed}: {why}\n  {:?}", shrunk(history(seed))))
+            }
+            Err(_) => break,
+        }
+    }
+    println!("{} histories, {restores} restores", end - first);
+    assert!(failures.is_empty() && restores > 0, "{}", failures.join("\n"));
+}
+
+#[test]
+fn each_planted_fault_is_found() {
+    use Planted::*;
+    for (fault, step, expected) in [
+        (FutureIsFresh, Step::ClockAhead, "no backup was taken"),
+        (ForkIsLag, Step::Revert, "the revert is not detected"),
+        (GapIsSkipped, Step::DeleteSegment, "does not restore"),
+        (ForeignNameIsBackup, Step::AddForeignFiles, "@eaDir"),
+        (NewKeysWait, Step::ChangeKey, "the key in the settings"),
+        (SegmentIsUnchecked, Step::TruncateSegment, "does not restore"),
+    ] {
+        ACTIVE.set(Some(fault));
+        // Histories without the step are skipped only to save time.
+        let mut histories =
+            (0..400).map(history).filter(|steps| steps.iter().filter(|(one, _)| *one == step).count() > 1);
+        assert!(
+            histories.any(|steps| run(&steps).is_err_and(|why| why.contains(expected))),
+            "{fault:?} goes unnoticed"
+        );
+    }
+}

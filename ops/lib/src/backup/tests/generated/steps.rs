@@ -1,0 +1,374 @@
+//! The steps of a generated history: the node's work, and the faults of the target, the clock and the operator.
+
+use super::*;
+use crate::backup::{files::follow::FileArchiver, inventory::Inventory, pull, scrub::scrub};
+
+pub(super) const MINUTE_MS: i64 = 60_000;
+pub(super) const HOUR_MS: i64 = 60 * MINUTE_MS;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Step {
+    Work,
+    WorkUnarchived,
+    Upload,
+    RemoveScan,
+    Erase,
+    Check,
+    PassDay,
+    Restart,
+    AbortBackup,
+    ChangeKey,
+    ClockAhead,
+    AddForeignFiles,
+    DeleteSegment,
+    TruncateSegment,
+    FlipSegment,
+    DeleteObject,
+    FlipObject,
+    BreakManifest,
+    Wipe,
+    Prune,
+    Pull,
+    Snapshot,
+    Revert,
+    Follow,
+    Judge,
+}
+
+/// The steps with their weights. Those above 2 are in every history.
+pub(super) const STEPS: [(Step, u32); 25] = {
+    use Step::*;
+    [
+        (Work, 8),
+        (WorkUnarchived, 1),
+        (Upload, 2),
+        (RemoveScan, 1),
+        (Erase, 2),
+        (Check, 3),
+        (PassDay, 3),
+        (Restart, 2),
+        (AbortBackup, 1),
+        (ChangeKey, 2),
+        (ClockAhead, 2),
+        (AddForeignFiles, 1),
+        (DeleteSegment, 2),
+        (TruncateSegment, 2),
+        (FlipSegment, 2),
+        (DeleteObject, 1),
+        (FlipObject, 2),
+        (BreakManifest, 1),
+        (Wipe, 1),
+        (Prune, 2),
+        (Pull, 2),
+        (Snapshot, 2),
+        (Revert, 2),
+        (Follow, 1),
+        (Judge, 2),
+    ]
+};
+
+impl World {
+    pub fn new(is_encrypted: bool) -> Self {
+        let host = Lone::new(Fixture::new(false));
+        let settings =
+            BackupSection { keep_last: 1, keep_daily: 2, keep_weekly: 0, keep_monthly: 0, ..host.settings() };
+        let mut world = Self {
+            tasks: host.start(settings.clone()),
+            host,
+            settings,
+            archiver: None,
+            standby: None,
+            copy: None,
+            keys: BTreeMap::new(),
+            model: BTreeMap::new(),
+            scans: BTreeSet::new(),
+            erasures: Vec::new(),
+            snapshot: None,
+            is_reverted: false,
+            needs_scrub: false,
+            restores: 0,
+        };
+        if is_encrypted {
+            world.change_key();
+        }
+        world.commit();
+        world.check();
+        world.take_snapshot();
+        world
+    }
+
+    pub fn folder(&self) -> Folder {
+        Target::open(&self.settings.target).unwrap().folder(CLUSTER)
+    }
+
+    pub fn index(&self) -> u64 {
+        self.host.fixture().node.index()
+    }
+
+    pub fn identities(&self) -> Identities {
+        Identities::parse(&self.keys.values().cloned().collect::<String>()).unwrap_or_default()
+    }
+
+    /// Records the entry that `change` commits, unless it belongs to a fork.
+    fn record(&mut self, change: impl FnOnce(&mut Node, &mut BTreeSet<Id>)) {
+        let node = &mut self.host.fixture().node;
+        change(node, &mut self.scans);
+        let (at, digest) = (node.state.position(), node.digest());
+        if !self.is_reverted {
+            self.model.insert(
+                at.index,
+                Entry { chain: at.chain, digest, time_ms: at.time_ms, scans: self.scans.clone() },
+            );
+        }
+    }
+
+    pub fn commit(&mut self) {
+        self.host.told().now_ms += STEP_MS;
+        let now_ms = self.host.told().now_ms;
+        self.record(|node, _| {
+            let (mut made, tag) = (
+                commit(&format!("case/{now_ms}"), node.index(), CommitId::NONE, now_ms),
+                RecordTag { kind: 1, version: 1 },
+            );
+            made.events = vec![Record { tag, body: now_ms.to_string().into() }];
+            made.root = Some(Value { tag, body: Body::Inline("root".into()) });
+            node.append(&[made]);
+        });
+    }
+
+    pub fn archive(&mut self) {
+        self.tasks.archive_turn(&mut self.archiver, &mut true);
+        let fixture = self.host.fixture();
+        if self.archiver.is_some() && fixture.folder().newest().is_ok_and(|newest| newest.is_some()) {
+            fixture.follow(&mut FileArchiver::default(), 1);
+        }
+    }
+
+    /// Lets five minutes pass, in which the node looks at its target.
+    pub fn check(&mut self) {
+        self.host.told().now_ms += 5 * MINUTE_MS;
+        drop(self.tasks.compare_history(&self.folder()));
+        self.tasks.check();
+    }
+
+    fn restart(&mut self) {
+        self.archiver = None;
+        self.tasks = self.host.start(self.settings.clone());
+    }
+
+    fn change_key(&mut self) {
+        let secret = Identities::generate();
+        let recipients = Recipients::parse(&Identities::parse(&secret).unwrap().recipients()).unwrap();
+        self.settings.recipients = recipients.texts().to_vec();
+        self.keys.insert(recipients.name(), secret);
+        (self.host.fixture().recipients, self.standby) = (recipients, None);
+        self.restart();
+    }
+
+    fn take_snapshot(&mut self) {
+        let fixture = self.host.fixture();
+        let path = fixture.root.join("snapshot");
+        crate::backup::target::remove(&path).unwrap();
+        fixture.node.engine.checkpoint(&path).unwrap();
+        self.snapshot = Some((fixture.node.index(), self.scans.clone()));
+    }
+
+    /// Puts the snapshot back. With `keeps_memory`, the node's tasks go on as they were.
+    fn revert(&mut self, keeps_memory: bool) -> Verdict {
+        // The fixture's blob store is not part of the snapshot.
+        let Some((index, scans)) = self.snapshot.take().filter(|(_, scans)| scans.is_subset(&self.scans))
+        else {
+            return Ok(());
+        };
+        let (folder, ledger) =
+            (self.folder(), crate::backup::ledger::Ledger::on(&self.host.fixture().target, &[0; 32]));
+        let witnessed = [
+            archive::last_segment(&folder, 1, 0).unwrap().map_or(0, |last| last.to),
+            folder.newest().unwrap().map_or(0, |newest| newest.index),
+            ledger.reached(CLUSTER, 0).unwrap(),
+            self.site().read().unwrap().reports.iter().map(|report| report.index).max().unwrap_or(0),
+        ];
+        self.is_reverted = witnessed.into_iter().any(|seen| seen > index);
+        // A target that has lost its evidence, and a copy that keeps it, are beyond this model.
+        if !self.is_reverted
+            && (self.copy.is_some()
+                || Inventory::of(&folder).unwrap().loss(0).is_some()
+                || !self.erasures.is_empty())
+        {
+            return Ok(());
+        }
+        let mut fixture = self.host.fixture();
+        let path = fixture.root.join(format!("reverted-{}", Uuid::new_v4()));
+        fs::rename(fixture.root.join("snapshot"), &path).unwrap();
+        fixture.node = Node::open(&fixture.node.work, &path);
+        drop(fixture);
+        self.scans = scans;
+        if !self.is_reverted {
+            self.model.retain(|known, _| *known <= index);
+        }
+        if !keeps_memory || !self.is_reverted {
+            self.restart();
+        }
+        // The nodes may work before the target answers, and so pass its last index. The ledger has no chain to show that.
+        let has_chain = [0, 1, 3].iter().any(|at| witnessed[*at] > index);
+        for _ in 0..self.index() % 3 * 4 * u64::from(has_chain) {
+            self.commit();
+        }
+        self.check();
+        let is_detected = self.host.told().fork.is_some();
+        ensure(is_detected || !self.is_reverted, || "the revert is not detected".to_owned())
+    }
+
+    pub fn site(&self) -> crate::standby::site::Site {
+        crate::standby::site::Site(self.folder())
+    }
+
+    /// Victims are chosen by their place in the history, since ciphertext is random.
+    fn segment(&self, choice: usize) -> Option<PathBuf> {
+        let all = archive::segments(&self.folder(), 1).unwrap();
+        Some(self.folder().archive(1).join(all.get(choice % all.len().max(1))?.text()))
+    }
+
+    fn backup(&self, choice: usize) -> Option<Manifest> {
+        let all = manifest::readable(&self.folder()).unwrap();
+        all.get(choice % all.len().max(1)).cloned()
+    }
+
+    fn object(&self, choice: usize) -> Option<PathBuf> {
+        let backup = self.backup(choice)?;
+        let file = backup.files().nth(choice / 7 % backup.files().count())?;
+        let path = crate::backup::objects::path(
+            &self.folder(),
+            &backup.recipients_name,
+            backup.encrypted(),
+            &file.sha256,
+        );
+        path.exists().then_some(path)
+    }
+
+    fn flip(&mut self, path: Option<PathBuf>, choice: usize) {
+        if let Some((path, size @ 1..)) =
+            path.map(|path| (path.clone(), path.metadata().unwrap().len() as usize))
+        {
+            flip(&path, choice % size);
+            self.needs_scrub = true;
+        }
+    }
+
+    pub fn scrub(&mut self) {
+        if std::mem::take(&mut self.needs_scrub) && self.folder().path().exists() {
+            scrub(&self.folder(), 0, &NoObserver).unwrap();
+            // File times are coarse, and a repair must be seen to be later than the scrub.
+            let record = fs::File::open(self.folder().path().join("scrubbed.json"))
+                .unwrap()
+                .metadata()
+                .unwrap()
+                .modified()
+                .unwrap();
+            std::thread::sleep(
+                (record + Duration::from_millis(12))
+                    .duration_since(std::time::SystemTime::now())
+                    .unwrap_or_default(),
+            );
+        }
+    }
+
+    pub fn take(&mut self, step: Step, choice: usize) -> Verdict {
+        let (folder, root) = (self.folder(), self.host.fixture().root.clone());
+        match step {
+            Step::Work | Step::WorkUnarchived => {
+                (0..=choice % 3).for_each(|_| self.commit());
+                if step == Step::Work {
+                    self.archive();
+                }
+                // Most rounds end their segment.
+                self.archiver.iter_mut().filter(|_| choice % 5 > 0).for_each(Archiver::reset);
+            }
+            Step::Upload => {
+                let text = format!("scan {}", Uuid::new_v4());
+                self.record(|node, scans| scans.extend([node.upload(&text)]));
+                self.archive();
+            }
+            Step::RemoveScan => {
+                if let Some(id) = self.scans.pop_first() {
+                    self.record(|node, _| node.remove(&id));
+                }
+            }
+            Step::Erase if !self.is_reverted => {
+                let case = format!("erased-{}", self.index());
+                self.record(|node, _| node.bury(&format!("case/{case}")));
+                let (after, index) = (self.erasures.last().copied().unwrap_or(0), self.index());
+                self.host.fixture().note_erasure(CLUSTER, after, index, &case);
+                self.erasures.push(index);
+            }
+            Step::Check => self.check(),
+            Step::PassDay => {
+                self.host.told().now_ms += 24 * HOUR_MS;
+                self.commit();
+                self.check();
+            }
+            Step::Restart => self.restart(),
+            Step::AbortBackup => drop(self.tasks.create(&StopAt::new(choice % 40))),
+            Step::ChangeKey => self.change_key(),
+            Step::ClockAhead => {
+                self.commit();
+                self.host.told().now_ms += 200 * HOUR_MS;
+                self.check();
+                self.host.told().now_ms -= 200 * HOUR_MS;
+            }
+            Step::AddForeignFiles => {
+                let all = Vec::from_iter(walkdir::WalkDir::new(root.join("target")).into_iter().flatten());
+                for one in
+                    all.iter().filter(|one| one.file_type().is_dir() && !one.path().ends_with("@eaDir"))
+                {
+                    fs::create_dir_all(one.path().join("@eaDir")).unwrap();
+                    fs::write(one.path().join(".DS_Store"), "x").unwrap();
+                }
+            }
+            Step::DeleteSegment => {
+                self.segment(choice).iter().for_each(|path| fs::remove_file(path).unwrap())
+            }
+            Step::TruncateSegment => self
+                .segment(choice)
+                .iter()
+                .for_each(|path| fs::write(path, &"cut"[..choice % 2 * 3]).unwrap()),
+            Step::FlipSegment => self.flip(self.segment(choice), choice),
+            Step::DeleteObject => self.object(choice).iter().for_each(|path| fs::remove_file(path).unwrap()),
+            Step::FlipObject => self.flip(self.object(choice), choice),
+            Step::BreakManifest => self
+                .backup(choice)
+                .iter()
+                .for_each(|one| flip(&folder.backups().join(&one.id).join(manifest::FILE), choice % 100)),
+            Step::Wipe => crate::backup::target::remove(folder.path()).unwrap(),
+            Step::Prune => {
+                let policy = Policy { last: 1, daily: choice % 3, weekly: 0, monthly: 0 };
+                prune(
+                    &folder,
+                    &folder.lock_exclusive(Work::Backup, "operator").unwrap(),
+                    &policy,
+                    false,
+                    &NoObserver,
+                )
+                .unwrap();
+            }
+            Step::Pull => {
+                let copy = self.copy.get_or_insert_with(|| Target::init(&root.join("copy")).unwrap());
+                let options = pull::Options {
+                    policy: self.settings.policy(),
+                    now_ms: self.host.told().now_ms,
+                    before_ms: None,
+                };
+                pull::pull(&Target::of(&folder), copy, &options, &NoObserver)
+                    .map_err(|error| format!("the pull fails: {error}"))?;
+            }
+            Step::Snapshot if !self.is_reverted => self.take_snapshot(),
+            Step::Revert if !self.is_reverted => self.revert(choice.is_multiple_of(2))?,
+            Step::Follow if !self.is_reverted && folder.path().exists() => self.follow(),
+            Step::Judge => self.judge(choice)?,
+            Step::Erase | Step::Snapshot | Step::Revert | Step::Follow => {}
+        }
+        ensure(self.is_reverted || self.host.told().fork.is_none(), || {
+            format!("a healthy node closes: {:?}", self.host.told().fork)
+        })
+    }
+}

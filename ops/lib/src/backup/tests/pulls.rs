@@ -1,0 +1,88 @@
+//! Tests of the pulled copy against a source that an attacker controls.
+
+use super::*;
+use crate::backup::{
+    inventory::Inventory,
+    pull::{Options, Outcome, Pulled, pull},
+};
+
+const DAY_MS: i64 = 86_400_000;
+const POLICY: Policy = Policy { last: 1, daily: 2, weekly: 0, monthly: 0 };
+
+fn pulled(from: &Target, to: &Target, days: i64, before_ms: Option<i64>) -> Outcome {
+    let options = Options { policy: POLICY, now_ms: crate::backup::now_ms() + days * DAY_MS, before_ms };
+    pull(from, to, &options, &NoObserver).expect("pulled")
+}
+
+fn with_copy() -> (Fixture, Target) {
+    let mut fixture = Fixture::new(true);
+    fixture.node.upload("scan");
+    fixture.take();
+    fixture.work(5);
+    let copy = Target::init(&fixture.root.join("copy")).unwrap();
+    assert_eq!(pulled(&fixture.target, &copy, 0, None).problems, [""; 0]);
+    (fixture, copy)
+}
+
+#[test]
+fn the_copy_outlives_whatever_happens_to_the_source() {
+    let (mut fixture, copy) = with_copy();
+    assert!(fixture.folder().record::<Pulled>().is_some_and(|pulled| pulled.problem.is_none()));
+    fixture.files().iter().for_each(|path| fs::write(path, "ransom").unwrap());
+    assert_eq!(pulled(&fixture.target, &copy, 0, None).files, 0);
+    fs::remove_dir_all(fixture.folder().path()).unwrap();
+    let outcome = pulled(&fixture.target, &copy, 400, None);
+    assert!(
+        outcome.pruned.is_empty() && outcome.problems[0].contains("no backup has arrived"),
+        "{outcome:?}"
+    );
+    fixture.target = copy;
+    assert_eq!(fixture.restore(Until::End, "out").unwrap().digest, fixture.node.digest());
+    assert_eq!(fixture.verify(&fixture.folder().backup_ids().unwrap()[0]).unwrap().blobs.files, 1);
+}
+
+#[test]
+fn forged_backups_displace_nothing_and_a_cut_off_sets_them_aside() {
+    let (mut fixture, copy) = with_copy();
+    let (index, digest, folder) = (fixture.node.index(), fixture.node.digest(), fixture.folder());
+    let real = folder.newest().unwrap().unwrap();
+    let cut_off = std::time::SystemTime::now() - Duration::from_secs(60);
+    for path in copy.medium().sizes(copy.root()).unwrap().keys() {
+        fs::File::open(path).unwrap().set_modified(cut_off - Duration::from_secs(60)).unwrap();
+    }
+    let mut lock = folder.lock_exclusive(Work::Backup, "attacker").unwrap();
+    for day in 1..20 {
+        let (created_ms, index) = (real.created_ms + day * DAY_MS, 1_000 + day as u64);
+        let forged = Manifest {
+            id: Manifest::id_of(created_ms, index),
+            created_ms,
+            time_ms: created_ms,
+            index,
+            ..real.clone()
+        };
+        crate::backup::take::publish(&folder, &mut lock, &forged, &NoObserver).unwrap();
+    }
+    let longer = archive::SegmentName { from: 1, to: 5_000, chain: "0".repeat(16), encrypted: true };
+    fs::write(folder.archive(1).join(longer.text()), "forged").unwrap();
+    fixture.note_erasure(CLUSTER, 0, 900, "everybody");
+    assert_eq!(pulled(&fixture.target, &copy, 1, None).pruned, [""; 0]);
+
+    fixture.target = Target::init(&fixture.root.join("clean")).unwrap();
+    let before_ms = cut_off.duration_since(std::time::UNIX_EPOCH).unwrap().as_millis() as i64;
+    let outcome = pulled(&copy, &fixture.target, 1, Some(before_ms));
+    assert_eq!((outcome.backups, outcome.set_aside.len(), outcome.problems), (vec![real.id], 1, vec![]));
+    let restored = fixture.restore(Until::End, "out").unwrap();
+    assert_eq!((restored.index, restored.digest, restored.erasures.len()), (index, digest, 0));
+}
+
+#[test]
+fn the_copy_expires_by_its_own_policy_and_takes_nothing_twice() {
+    let (mut fixture, copy) = with_copy();
+    for day in 1..=4 {
+        fixture.work(3);
+        fixture.take();
+        assert_eq!(pulled(&fixture.target, &copy, day, None).backups.len(), 1);
+    }
+    let again = pulled(&fixture.target, &copy, 4, None);
+    assert_eq!((again.files, Inventory::of(&copy.folder(CLUSTER)).unwrap().usable().count()), (0, 2));
+}

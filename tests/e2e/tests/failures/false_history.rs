@@ -1,0 +1,134 @@
+//! A false time and a reverted node are detected, and each has a way back.
+
+use okno_drills::clock::Library;
+use okno_e2e::{cluster::Cluster, erased, eventually, members::oknoctl, plan::Launch, queue, sites::WITHIN};
+use std::{path::Path, process::Command};
+
+const DAY_MS: i64 = 24 * 3_600 * 1_000;
+
+async fn start(cluster: &mut Cluster) {
+    cluster.start_all();
+    cluster.wait_ready().await;
+}
+
+/// Waits until the target can restore all that the node has applied.
+async fn wait_archived(cluster: &Cluster) {
+    let (target, applied) =
+        (cluster.shared_target().display().to_string(), cluster.status(1).await.unwrap().applied_index);
+    eventually("the archive", WITHIN, async || {
+        let listed = oknoctl(cluster, &["backup", "list", "--target", &target]).await.result()?;
+        let reached = listed["restorable"].as_array().and_then(|all| all.last()?["to"]["index"].as_u64());
+        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+        if reached >= Some(applied) { Ok(()) } else { Err(format!("{reached:?}")) }
+    })
+    .await;
+}
+
+fn refound(cluster: &mut Cluster, answer: &serde_json::Value) {
+    cluster.refound(1, answer["cluster"].as_str().unwrap().parse().unwrap());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_accepted_false_time_erases_nothing_and_a_restore_undoes_it() {
+    let mut cluster = Cluster::prepare(1);
+    let clock = Library::build(cluster.scratch()).clock(1);
+    cluster.set_launch(
+        1,
+        clock
+            .environment()
+            .into_iter()
+            .fold(Launch::default(), |launch, (name, value)| launch.env(&name, value)),
+    );
+    cluster.prepare_primary().await;
+    start(&mut cluster).await;
+    queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    oknoctl(&cluster, &["--yes", "privacy", "term", "draft", "30d"]).await.done();
+    let draft = erased::open(&cluster.officer()).await;
+    wait_archived(&cluster).await;
+
+    cluster.terminate(1).await;
+    clock.set(40 * DAY_MS);
+    start(&mut cluster).await;
+    assert!(cluster.wait_for_alarm(1, "TIME_JUMPED", WITHIN).await.contains("nobody has confirmed"));
+    assert!(
+        oknoctl(&cluster, &["clock", "accept"]).await.error.contains("FIELD_INVALID"),
+        "this host knows better"
+    );
+    // The retention task scans within a second of the start, and again after five.
+    tokio::time::sleep(std::time::Duration::from_secs(7)).await;
+    clock.set(0);
+    let reason = cluster.wait_for_alarm(1, "TIME_AHEAD", WITHIN).await;
+    let before = reason.split("entry ").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
+
+    cluster.terminate(1).await;
+    cluster.wipe(1);
+    let (target, entry) = (cluster.shared_target().display().to_string(), cluster.entry(1));
+    let (members, to) = (format!("1={}", entry.peers), format!("1={}", entry.data.display()));
+    let restore = ["restore", "--from", &target, "--until", before, "--members", &members, "--to", &to];
+    let restored = oknoctl(&cluster, &restore).await.done();
+    assert_eq!(restored["erasures_pending"], false);
+    refound(&mut cluster, &restored);
+    start(&mut cluster).await;
+    cluster.officer().add(&draft, "д-1").await.expect("the draft is there, and writes go on");
+    assert_eq!(oknoctl(&cluster, &["clock", "accept"]).await.code, 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reverted_node_stays_closed_until_it_is_recovered_with_its_target() {
+    let mut cluster = Cluster::prepare(1);
+    cluster.prepare_primary().await;
+    start(&mut cluster).await;
+    queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    let person = erased::open(&cluster.officer()).await;
+    wait_archived(&cluster).await;
+    cluster.terminate(1).await;
+    let (data, snapshot, target) =
+        (cluster.entry(1).data.clone(), cluster.scratch().join("snapshot"), cluster.shared_target());
+    assert!(Command::new("cp").arg("-a").args([&data, &snapshot]).status().unwrap().success());
+    start(&mut cluster).await;
+    erased::erase(&cluster, &person).await;
+    erased::wait_recorded(&target, &person).await;
+    wait_archived(&cluster).await;
+    cluster.terminate(1).await;
+    cluster.wipe(1);
+    std::fs::rename(&snapshot, &data).unwrap();
+
+    // The target is away at first, so the node serves and passes the target's last index.
+    let away = target.with_extension("away");
+    let rename = |from: &Path, to: &Path| std::fs::rename(from, to).unwrap();
+    rename(&target, &away);
+    start(&mut cluster).await;
+    for visitor in 1..=15 {
+        cluster.officer().open(visitor).await.unwrap();
+    }
+    rename(&away, &target);
+    assert!(cluster.wait_for_alarm(1, "HISTORY_FORKED", WITHIN).await.contains("has another entry"));
+    cluster.terminate(1).await;
+    rename(&target, &away);
+    cluster.start_all();
+    cluster.wait_for_alarm(1, "HISTORY_FORKED", WITHIN).await;
+    assert!(!cluster.readiness(1).await.unwrap().0);
+    cluster.terminate(1).await;
+    rename(&away, &target);
+    let reopened =
+        okno_e2e::cluster::okno(&["reopen", "--config", cluster.entry(1).settings.to_str().unwrap()]);
+    assert!(
+        reopened.status.success()
+            && std::fs::read_to_string(data.join("security.log")).unwrap().contains("okno reopen")
+    );
+    cluster.start_all();
+    cluster.wait_for_alarm(1, "HISTORY_FORKED", WITHIN).await;
+    cluster.terminate(1).await;
+
+    let id = cluster.file.cluster_id.to_string();
+    let recover = ["recover", "--data-dir", data.to_str().unwrap(), "--confirm", &id];
+    assert_eq!(oknoctl(&cluster, &recover).await.code, 2);
+    let recovered =
+        oknoctl(&cluster, &[&recover[..], &["--target", target.to_str().unwrap()]].concat()).await.done();
+    assert_eq!(recovered["generation"], 10);
+    refound(&mut cluster, &recovered);
+    start(&mut cluster).await;
+    erased::check_hidden(&cluster, 1, &person).await.unwrap();
+}
