@@ -39,6 +39,8 @@ pub struct Fault {
 }
 
 pub struct Bench {
+    /// The time that the drill's steps have added to its limit.
+    pub(crate) allowed: std::rc::Rc<std::cell::Cell<Duration>>,
     pub options: Options,
     /// The source of all random choices of the drill.
     pub rng: ChaCha8Rng,
@@ -65,6 +67,7 @@ pub struct Bench {
 impl Bench {
     pub(crate) fn new(options: Options) -> Self {
         Self {
+            allowed: Default::default(),
             rng: ChaCha8Rng::seed_from_u64(options.seed),
             options,
             began: Instant::now(),
@@ -125,6 +128,11 @@ impl Bench {
 
     pub fn cluster(&mut self) -> &mut Cluster {
         self.cluster.as_mut().expect("a drill starts its cluster first")
+    }
+
+    /// Extends the drill's time limit by that of a step, so that the step's own limit decides.
+    pub fn allow(&self, step: Duration) {
+        self.allowed.set(self.allowed.get() + step);
     }
 
     /// Returns the drill's temporary directory, which is deleted at the end.
@@ -203,6 +211,7 @@ impl Bench {
 
     /// Waits for `writes` more writes to be acknowledged. Panics on timeout.
     pub async fn progress(&mut self, writes: u64, within: Duration) {
+        self.allow(within);
         let aim = self.acknowledged() + writes;
         crate::harness::eventually(&format!("{writes} more writes"), within, async || {
             let have = self.acknowledged();
@@ -219,6 +228,7 @@ impl Bench {
 
     /// Like [`Bench::recovered`], but measured from any instant, such as the end of a fault.
     pub async fn served_since(&mut self, moment: Instant, within: Duration) -> Duration {
+        self.allow(within);
         let until = Instant::now() + within;
         loop {
             let first = self.load.as_ref().expect("under load").first_write_after(moment);
@@ -241,6 +251,7 @@ impl Bench {
     /// the time of the call. Records and returns the time since the fault as the time without full
     /// redundancy.
     pub async fn redundant(&mut self, fault: Fault, within: Duration) -> Duration {
+        self.allow(within);
         let members: Vec<u64> =
             self.cluster().ids().into_iter().filter(|node| !self.absent.contains_key(node)).collect();
         let cluster = self.cluster.as_ref().expect("started");

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::time::{Duration, Instant};
 
-/// The timeout of a drill, not counting its power outage.
+/// The timeout of a drill, not counting its power outage and the steps that [`Bench::allow`] adds.
 pub const DRILL_WITHIN: Duration = Duration::from_secs(150);
 
 /// A progress notification to the caller of [`run`].
@@ -62,7 +62,7 @@ pub fn run(drills: &[&Drill], options: &Options, mut notify: impl FnMut(Progress
             // Wait for any other cluster on this host first, so that the wait does not count against the
             // drill.
             drop(cluster::exclusive_lock());
-            run_one(drill, options)
+            run_one(drill, options, DRILL_WITHIN)
         } else {
             let mut report = blank(drill, options);
             report.verdict = Outcome::Skipped;
@@ -79,7 +79,15 @@ fn blank(drill: &Drill, options: &Options) -> DrillReport {
     DrillReport::begin(drill.name, drill.faults, options.seed, drill.scenario.to_owned(), drill.expected)
 }
 
-fn run_one(drill: &Drill, options: &Options) -> DrillReport {
+fn keep_logs(cluster: &cluster::Cluster, drill: &str) -> std::io::Result<std::path::PathBuf> {
+    let folder = tempfile::Builder::new().prefix(&format!("okno-{drill}-logs-")).tempdir()?.keep();
+    for node in cluster.ids() {
+        std::fs::write(folder.join(format!("node-{node}.log")), cluster.log(node))?;
+    }
+    Ok(folder)
+}
+
+fn run_one(drill: &Drill, options: &Options, within: Duration) -> DrillReport {
     let began = Instant::now();
     let mut report = blank(drill, options);
     let mut problems = Vec::new();
@@ -90,17 +98,30 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
         .build()
         .expect("a runtime can be made");
     let mut bench = Bench::new(options.clone());
-    let limit = DRILL_WITHIN + options.wait;
+    let (allowed, mut unfinished) = (bench.allowed.clone(), None);
+    let limit = || within + options.wait + allowed.get();
     let procedure = async {
         let run = AssertUnwindSafe((drill.run)(&mut bench)).catch_unwind();
-        let ended = tokio::time::timeout(limit, run).await;
+        let overdue = async {
+            while let Some(left) = limit().checked_sub(began.elapsed()) {
+                tokio::time::sleep(left).await;
+            }
+        };
+        let ended = tokio::select! {
+            ended = run => Some(ended),
+            () = overdue => None,
+        };
         match ended {
-            Ok(Ok(())) => {}
-            Ok(Err(panic)) => match panic.downcast_ref::<NoFault>() {
+            Some(Ok(())) => {}
+            Some(Err(panic)) => match panic.downcast_ref::<NoFault>() {
                 Some(NoFault(why)) => bench.missed(why),
                 None => problems.push(text_of(&*panic)),
             },
-            Err(_) => problems.push(format!("the drill did not end within {limit:?}")),
+            // The cluster is in the middle of a fault, which the final checks would take for a loss.
+            None => {
+                return unfinished =
+                    Some(format!("the drill could not finish within {:?}, so it proves nothing", limit()));
+            }
         }
         // Run the final checks even if the drill itself failed.
         let checks = AssertUnwindSafe(finish::checks(&mut bench, &mut report)).catch_unwind().await;
@@ -110,6 +131,18 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
     };
     runtime.block_on(procedure);
     conclude(&bench, &mut report, problems);
+    if let Some(why) = unfinished {
+        let is_broken = report.invariants.iter().any(|verdict| !verdict.held);
+        let rest = if is_broken { format!(". {}", report.explanation) } else { String::new() };
+        (report.verdict, report.explanation) =
+            (if is_broken { Outcome::Broken } else { Outcome::Interrupted }, why + &rest);
+    }
+    if let Some(cluster) = bench.cluster.as_ref().filter(|_| report.verdict != Outcome::Held) {
+        report.explanation.push_str(&match keep_logs(cluster, drill.name) {
+            Ok(folder) => format!(". The nodes' logs are in {}", folder.display()),
+            Err(error) => format!(". The nodes' logs could not be kept: {error}"),
+        });
+    }
     let dropped = std::panic::catch_unwind(AssertUnwindSafe(|| {
         let _context = runtime.enter();
         drop(bench);
@@ -248,6 +281,20 @@ mod tests {
         }));
         assert_eq!(both.verdict, Outcome::Broken);
         assert!(both.explanation.contains("a file is lost") && both.explanation.contains("survived"));
+    }
+
+    #[test]
+    fn a_drill_that_runs_out_of_time_says_so_and_its_steps_extend_the_limit() {
+        let options = Options { wait: Duration::ZERO, ..Options::default() };
+        let endless = drill(|bench| {
+            bench.allow(Duration::from_millis(30));
+            Box::pin(std::future::pending())
+        });
+        let report = run_one(&endless, &options, Duration::from_millis(10));
+        assert_eq!(
+            (report.verdict, &*report.explanation),
+            (Outcome::Interrupted, "the drill could not finish within 40ms, so it proves nothing")
+        );
     }
 
     #[test]

@@ -47,7 +47,7 @@ pub const RESTORED_MEETS_OLD: Drill = Drill {
 };
 
 /// The timeout for a backup under load, or for restoring a small cluster.
-const BACKUP_WITHIN: Duration = Duration::from_secs(60);
+pub(super) const BACKUP_WITHIN: Duration = Duration::from_secs(60);
 /// A first backup copies the programs at the lowest priority, so it is slow on a busy host.
 const FIRST_BACKUP_WITHIN: Duration = Duration::from_secs(300);
 /// How long a restored node is observed among the old cluster's nodes.
@@ -56,7 +56,7 @@ const WATCHED: Duration = Duration::from_secs(5);
 const KILLS: u64 = 3;
 
 /// Runs `oknoctl` in English, because the drills look for words in its refusals.
-async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Result<Value, String> {
+pub(super) async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Result<Value, String> {
     crate::harness::members::oknoctl(cluster, &[&["--lang", "en"], arguments].concat()).await.result()
 }
 
@@ -73,6 +73,7 @@ pub(super) async fn begin(bench: &mut Bench, rate: &str) -> String {
 
 /// Takes a backup and returns its id, retrying while a node is busy with a backup of its own.
 pub(super) async fn take(bench: &mut Bench) -> String {
+    bench.allow(FIRST_BACKUP_WITHIN);
     let cluster = bench.cluster();
     let made =
         eventually("a backup", FIRST_BACKUP_WITHIN, async || oknoctl(cluster, &["backup", "now"]).await)
@@ -164,7 +165,7 @@ fn files(target: &str) -> Vec<PathBuf> {
     found
 }
 
-fn members(cluster: &Cluster) -> String {
+pub(super) fn members(cluster: &Cluster) -> String {
     let all: Vec<String> =
         cluster.file.nodes.iter().map(|node| format!("{}={}", node.id, node.peers)).collect();
     all.join(",")
@@ -194,6 +195,7 @@ async fn damaged(bench: &mut Bench) {
             continue;
         }
         let at = bench.rng.gen_range(0..size);
+        bench.allow(BACKUP_WITHIN);
         flip(&path, at);
         bench.injected("flipped-files", 1);
         let refused = restore(bench.cluster(), &target, 1, &into, &id).await;

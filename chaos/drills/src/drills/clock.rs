@@ -43,6 +43,17 @@ pub const CLOCK_STROBE: Drill = Drill {
     run: |bench| Box::pin(clock_strobe(bench)),
 };
 
+pub const ALL_CLOCKS_JUMP: Drill = Drill {
+    name: "all-clocks-jump",
+    faults: &[58],
+    needs: &[Need::Compiler],
+    scenario: "All wall clocks jump 40 days ahead, as after a fault of their time server. All nodes are restarted meanwhile, \
+               and then the clocks are corrected.",
+    expected: "Writes wait, and an alarm says why. Replicated time never follows, so nothing expires, and the service goes on \
+               as soon as the clocks are right.",
+    run: |bench| Box::pin(all_jump(bench)),
+};
+
 pub const MONOTONIC: Drill = Drill {
     name: "monotonic",
     faults: &[19],
@@ -115,6 +126,31 @@ async fn clock_jump(bench: &mut Bench) {
     jump(bench, &clocks, follower, "a follower", -HOUR_MS).await;
     let leader = bench.cluster().leader().await;
     jump(bench, &clocks, leader, "the leader", 2_000).await;
+}
+
+async fn all_jump(bench: &mut Bench) {
+    let clocks = start(bench).await;
+    let fault = bench.fault("all clocks are 40 days ahead");
+    clocks.values().for_each(|clock| clock.set(40 * 24 * HOUR_MS));
+    for when in ["after the jump", "after the restart"] {
+        bench.allow(REDUNDANT_WITHIN);
+        let leader = bench.cluster().leader().await;
+        bench.cluster().wait_for_alarm(leader, "CLOCK_STEP", REDUNDANT_WITHIN).await;
+        replicated_time(bench, when).await;
+        if when == "after the jump" {
+            for node in clocks.keys() {
+                bench.cluster().terminate(*node).await;
+            }
+            bench.cluster().start_all();
+        }
+    }
+    clocks.values().for_each(|clock| clock.set(0));
+    bench.injected("wrong-times-read", clocks.values().map(Clock::readings).sum());
+    bench.fault_ended(fault);
+    bench.served_since(Instant::now(), REDUNDANT_WITHIN).await;
+    bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
+    replicated_time(bench, "after the correction").await;
+    bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
 
 const STROBE_FOR: Duration = Duration::from_secs(5);

@@ -25,6 +25,7 @@ pub mod overload;
 pub mod power;
 pub mod power_supply;
 pub mod process;
+pub mod recovery;
 pub mod resources;
 pub mod site;
 pub mod snapshots;
@@ -82,6 +83,8 @@ pub const ALL: &[Drill] = &[
     backups::BACKUP_CUT_OFF,
     backups::BACKUP_DAMAGED,
     backups::RESTORED_MEETS_OLD,
+    recovery::SNAPSHOTS_REVERTED,
+    recovery::BACKUPS_DESTROYED,
     erasure::ERASE_AND_RESTORE,
     site::SITE_LOST,
     power_supply::UPS_ON_BATTERY,
@@ -102,6 +105,7 @@ pub const ALL: &[Drill] = &[
     disk_calls::SLOW_DISK,
     clock::CLOCK_JUMP,
     clock::CLOCK_STROBE,
+    clock::ALL_CLOCKS_JUMP,
     clock::MONOTONIC,
     network::LEADER_ISOLATED,
     network::FOLLOWER_ISOLATED,
@@ -154,7 +158,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     /// The number of faults listed in `docs/operator/drills.md`.
-    const FAULTS: u32 = 57;
+    const FAULTS: u32 = 60;
 
     #[test]
     fn names_are_unique_and_plain() {

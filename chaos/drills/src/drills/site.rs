@@ -29,6 +29,8 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 async fn site_lost(bench: &mut Bench) {
     bench.injected("sites-lost", 0);
+    // Two standbys are seeded, and each is promoted.
+    bench.allow(2 * (WITHIN + OUTAGE_MAX));
     let cluster = bench.prepare(Plan::default().setting("standby", "lease", "8s"));
     let first = cluster.prepare_primary().await;
     cluster.start_all();
@@ -93,8 +95,11 @@ async fn site_lost(bench: &mut Bench) {
     })
     .await;
     let fault = bench.fault("the work returns to the first site");
-    let promoted = bench.cluster().standby(&["promote", "--switchover"]).await.done();
-    bench.check(Invariant::Acknowledged, promoted["lossless"] == true, format!("the failback: {promoted}"));
+    let promoted = bench.cluster().standby(&["promote", "--switchover"]).await.result();
+    // If the failback has failed, no site serves, and the final checks would take that for a loss.
+    let promoted = promoted.inspect_err(|_| bench.load = None).expect("the failback");
+    let is_whole = promoted["lossless"] == true && promoted["audit_trail_carried"] == true;
+    bench.check(Invariant::Acknowledged, is_whole, format!("the failback: {promoted}"));
     bench.fault_ended(fault);
     bench.cluster().kill_site(&second);
     for node in &second.nodes {

@@ -179,6 +179,19 @@ impl Cluster {
         self.set_of(node, "cluster", "id", cluster.to_string());
     }
 
+    /// Waits until a node has raised an alarm, and returns its reason.
+    pub async fn wait_for_alarm(&self, node: u64, kind: &str, within: Duration) -> String {
+        eventually(&format!("node {node} raises {kind}"), within, async || {
+            let listed = self.admin_at[&node]
+                .call(proto::ListAlarmsRequest {})
+                .await
+                .map_err(|error| error.to_string())?;
+            let own = listed.alarms.iter().find(|alarm| alarm.node_id == node && alarm.kind == kind);
+            own.map(|alarm| alarm.reason.clone()).ok_or_else(|| format!("{:?}", listed.alarms))
+        })
+        .await
+    }
+
     /// Returns the founding members in the format that `okno init` takes.
     pub fn founders(&self) -> &str {
         &self.founders
