@@ -96,7 +96,7 @@ install-tool = micromamba create --yes --quiet --prefix $(1) --override-channels
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e setup-source dist-node test-extended check-deploy check-bucket check-vips check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers chromium firefox
+	setup-test check e2e setup-source dist-node test-extended check-deploy check-bucket check-ceph check-vips check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers chromium firefox
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-setup check-install
 
 help: ## list the targets
@@ -157,7 +157,7 @@ test: setup-test $(NEXTEST) $(AXE) ## all tests, a minute of new simulator seeds
 	stage drills $(BIN)/okno-chaos drill $(DRILLS_CI); \
 	[ -z "$$failed" ] || { echo "test: these stages failed:$$failed" >&2; exit 1; }
 
-test-extended: chromium firefox check-bucket check-vips check-asterisk check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
+test-extended: chromium firefox check-bucket check-ceph check-vips check-asterisk check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -177,9 +177,14 @@ $(TOOLS)/firefox-%/installed:
 	micromamba create --yes --quiet --prefix $(@D) --override-channels -c conda-forge firefox=$* geckodriver=$(GECKODRIVER_VERSION)
 	touch $@
 
+BUCKET_TESTS = $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
 check-bucket: setup-test build $(NEXTEST) ## run the tests of buckets against SeaweedFS from conda-forge, on loopback
 	@sh scripts/setup.sh extended
-	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
+	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(BUCKET_TESTS)
+
+check-ceph: setup-test build $(NEXTEST) ## run the tests of buckets against Debian's radosgw, on loopback
+	@sh scripts/setup.sh ceph
+	sh scripts/with-radosgw.sh $(BUCKET_TESTS)
 
 check-vips: build ## decode pictures with vips 8.12, as Ubuntu 22.04 has it (as root; needs micromamba)
 	sh scripts/check-vips.sh $(BIN)/okno 8.12.2
@@ -220,6 +225,7 @@ prove: setup-drills build ## all fault tests: every mutant, 20,000 seeds, every 
 	$(BIN)/okno-chaos mutants --drills
 	$(BIN)/okno-chaos sim --seeds 20000
 	$(BIN)/okno-chaos histories --from 1 --seeds 20000
+	OKNO_RECOVERY_SEEDS=0..2000 cargo test $(call only,okno-ops) --lib every_claimed_moment
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
 
 bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 8 minutes

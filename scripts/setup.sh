@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|asterisk|extended]
+# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|asterisk|extended|ceph]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo. Of "a|b", the
@@ -133,6 +133,11 @@ for_packages() {
 for_extended() {
     have curl || missing="$missing curl"
     have zstd || missing="$missing zstd"
+}
+
+for_ceph() {
+    for_extended
+    for package in radosgw ceph-mon ceph-osd; do have $package || missing="$missing $package"; done
 }
 
 # The packages are checked in clean roots, under systemd and in a container image.
