@@ -159,7 +159,7 @@ mod tests {
         assert_eq!(governor.step(980 * MIB, 100_000), 80_000);
         assert_eq!(governor.step(981 * MIB, 80_000), 80_000, "freed memory is not returned at once");
         assert_eq!(governor.step(995 * MIB, 80_000), 64_000, "the size is still growing");
-        let later = (0..1_000).map(|_| governor.step(995 * MIB, 64_000));
+        let later = (0..50 * SHRINK_AGAIN_AFTER).map(|_| governor.step(995 * MIB, 64_000));
         assert_eq!(later.last(), Some(ENTITIES_MIN));
         assert_eq!(governor.step(500 * MIB, ENTITIES_MIN), usize::MAX);
     }

@@ -272,7 +272,8 @@ fn a_replaced_node_loses_the_certificates_of_its_connectors_too() {
     }
     assert_eq!(region.authorities().revoke("peer/3", None).expect("revoked"), 3);
     let report = region.render();
-    assert!(report.issued.is_empty() && report.warnings.iter().all(|text| !text.contains("peer/3")));
+    assert_eq!(report.issued, ["revocation lists"]);
+    assert!(report.warnings.iter().all(|text| !text.contains("peer/3")));
 }
 
 #[test]
@@ -381,18 +382,17 @@ fn an_office_server_gets_the_site_of_the_region_with_its_emblem() {
 fn an_older_copy_of_the_state_undoes_no_revocation() {
     let region = Region::new();
     region.render();
+    region.authorities().caller("kiosk/stolen", DAY).expect("issued");
     let index = region.options.dir.join("state/certificates/issued.json");
     let safe = fs::read(&index).expect("read");
-    let error = region
-        .authorities()
-        .revoke_all(&["office/sosnovaya", "kiosk/typo"], None)
-        .expect_err("one is unknown");
+    let error =
+        region.authorities().revoke_all(&["kiosk/stolen", "kiosk/typo"], None).expect_err("one is unknown");
     assert!(error.to_string().contains("kiosk/typo") && fs::read(&index).expect("read") == safe);
     // The command is interrupted before it writes the lists.
-    region.authorities().revoke("office/sosnovaya", None).expect("revoked");
+    region.authorities().revoke("kiosk/stolen", None).expect("revoked");
     assert!(region.render().changed.iter().any(|path| path.ends_with("clients.crl")));
     fs::write(&index, &safe).expect("put back");
-    assert!(region.renew(30).warnings.iter().any(|text| text.contains("office/sosnovaya was revoked again")));
+    assert!(region.renew(30).warnings.iter().any(|text| text.contains("kiosk/stolen was revoked again")));
 
     region.authorities().caller("kiosk/later", DAY).expect("issued");
     region.authorities().revoke("kiosk/later", None).expect("revoked");

@@ -311,6 +311,7 @@ const LINES: &[(&str, &str)] = &[
     ("OperationsService/ListCallers", "certificate list"),
     ("OperationsService/GetMetrics", "top --once"),
     ("OperationsService/GetLogFilter", "log-level get"),
+    ("OperationsService/AcceptClock", "clock accept"),
     ("OperationsService/RestartConnector", "connector restart smev"),
     ("OperationsService/SetLogFilter", "log-level set info"),
     ("OperationsService/GetSupportData", "support-bundle --file NEW"),
