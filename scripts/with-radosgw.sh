@@ -22,6 +22,8 @@ ms bind port max = $((port + 11))
 auth cluster required = none
 auth service required = none
 auth client required = none
+# radosgw would otherwise ask for an encrypted connection, which needs keys.
+ms mon client mode = crc
 run dir = $work
 log file = $work/\$name.log
 mon cluster log file = $work/cluster.log

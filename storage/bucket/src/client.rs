@@ -184,8 +184,17 @@ impl Bucket {
                 tag.ok_or(BucketError::IgnoresConditions("it gives objects no entity tag"))?
             }
         };
-        let update =
-            |tag: &str| put(PutMode::Update(UpdateVersion { e_tag: Some(tag.to_owned()), version: None }));
+        let is_replaced = || {
+            let found = self.get(key).ok().flatten();
+            found.is_some_and(|(stored, _, Version(now))| stored != bytes && now.as_ref() != Some(&tag))
+        };
+        let update = |form: &str| {
+            match put(PutMode::Update(UpdateVersion { e_tag: Some(form.to_owned()), version: None })) {
+                // Ceph 16 answers the loser of a race with HTTP 500.
+                Err(BucketError::Failed(_)) if is_replaced() => Err(BucketError::Conflict),
+                outcome => outcome,
+            }
+        };
         let bare = tag.trim_matches('"');
         if self.0.wants_bare_tags.load(Relaxed) {
             return update(bare);
