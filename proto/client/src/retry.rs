@@ -243,6 +243,8 @@ pub struct Course {
     /// An earlier call with this id ended unknown, so the outcome is uncertain from the start.
     doubtful: bool,
     last: Option<(Class, Problem)>,
+    /// `last` is the answer of a closed node.
+    was_closed: bool,
     /// Endpoint of the attempt under way.
     endpoint: usize,
     pauses: ExponentialBackoff,
@@ -274,6 +276,7 @@ impl Course {
             doubt: None,
             doubtful: first_attempt > 1,
             last: None,
+            was_closed: false,
             endpoint: 0,
             pauses: pauses.build(),
             away_in_a_row: 0,
@@ -364,7 +367,7 @@ impl Course {
     /// its result.
     fn settle(&mut self, reading: Reading) -> bool {
         let evaluated = reading.is_judged();
-        let Reading { class, problem, authentic, .. } = reading;
+        let Reading { class, problem, authentic, unreachable, closed, mistrust } = reading;
         match class {
             Class::Refused => {
                 let in_doubt = self.doubtful || self.doubt.is_some();
@@ -378,8 +381,10 @@ impl Course {
                 self.last = Some((class, problem));
                 true
             }
+            // A node's reason for being closed says more than a failed connection to another endpoint.
+            Class::NotApplied if unreachable && !mistrust && self.was_closed => false,
             Class::NotApplied => {
-                self.last = Some((class, problem));
+                (self.last, self.was_closed) = (Some((class, problem)), closed);
                 false
             }
             Class::Unknown => {
@@ -388,7 +393,7 @@ impl Course {
                     authentic && problem.details.get("cause").is_some_and(|c| c == REQUEST_ID_EXPIRED);
                 self.doubt.get_or_insert_with(|| problem.clone());
                 self.unknown += 1;
-                self.last = Some((class, problem));
+                (self.last, self.was_closed) = (Some((class, problem)), false);
                 for_ever
             }
         }
@@ -456,6 +461,17 @@ mod tests {
             (error.class(), error.reason(), error.problem().attempts),
             (Class::NotApplied, "OVERLOADED", 8)
         );
+    }
+
+    #[test]
+    fn the_reason_of_a_closed_node_outlasts_an_endpoint_without_a_server() {
+        let (endpoints, mut course) = (Endpoints::new(2, 0, Route::Spread), course(ms(10_000)));
+        for (reason, origin) in [("NODE_CLOSED", Said::ByNode), ("GRPC_UNAVAILABLE", Said::Unsent)] {
+            course.begin(&endpoints, ms(0)).expect("there is time");
+            course.failed(reading(Code::Unavailable, reason, ms(0), origin), &endpoints, ms(0));
+        }
+        let error = course.error(None);
+        assert_eq!((error.class(), error.reason()), (Class::NotApplied, "NODE_CLOSED"));
     }
 
     #[test]

@@ -104,6 +104,24 @@ fn the_chain_goes_on_without_the_files_that_were_taken_away() {
 }
 
 #[test]
+fn a_restored_node_archives_apart_from_its_predecessor() {
+    let [older, restored, archive] = [(); 3].map(|()| tempfile::tempdir().expect("directory"));
+    let settings = SecuritySection { archive: archive.path().to_owned(), ..settings() };
+    // The log of an earlier release keeps its folder.
+    write(older.path(), 9, 600);
+    for data in [older.path(), restored.path()] {
+        archive_apart(data, "c2").expect("noted");
+        write(data, 8, 600);
+        let archiver = Archiver::new(data, 1, &settings, SharedWarning::default());
+        assert_eq!(archiver.tidy().expect("tidied"), None);
+    }
+    for (data, folder) in [(older.path(), "node-1"), (restored.path(), "node-1_c2")] {
+        assert_eq!(rotated_files(data).expect("listed"), Vec::<PathBuf>::new());
+        assert_eq!(verify(data, Some(&archive.path().join(folder))).expect("whole").gaps, []);
+    }
+}
+
+#[test]
 fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
     let (directory, archive) =
         (tempfile::tempdir().expect("directory"), tempfile::tempdir().expect("directory"));

@@ -61,6 +61,19 @@ fn a_long_record_is_split_into_messages_that_fit() {
 }
 
 /// Writes a file with the given records. `None` names the active file.
+#[test]
+fn cef_fields_keep_the_lengths_of_the_dictionary() {
+    let mut long = line(1, &"x".repeat(2_000));
+    long.event.cases = (0..200).map(|n| format!("{n:036}")).collect();
+    let all = messages(SiemFormat::Cef, &long);
+    let values = |key: &'static str| {
+        all.iter().filter_map(move |message| message.split(' ').find_map(|field| field.strip_prefix(key)))
+    };
+    assert_eq!(values("msg=").map(|text| text.chars().count()).max(), Some(1_023));
+    assert!(values("cs1=").all(|text| text.len() <= 4_000));
+    assert_eq!(values("cs1=").flat_map(|text| text.split(',')).collect::<Vec<_>>(), long.event.cases);
+}
+
 fn write_file(directory: &Path, name: Option<u64>, sequences: std::ops::RangeInclusive<u64>) {
     let text: String =
         sequences.map(|sequence| serde_json::to_string(&line(sequence, "")).expect("JSON") + "\n").collect();
