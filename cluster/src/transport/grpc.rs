@@ -286,7 +286,7 @@ impl Rpc for PeerEndpoint {
             inlet: self.inlet.clone(),
             replies: replies.clone(),
             in_flight: self.in_flight.clone(),
-            opened: std::time::Instant::now(),
+            opened: crate::shell::system::monotonic(),
             newest: self.newest.clone(),
         };
         self.newest.lock().insert(reader.from, reader.opened);
@@ -347,7 +347,10 @@ impl Reader {
             let Some(frame) = frame else { return Ok(()) };
             // A process has one link to each peer, and a link that it has left falls silent.
             let newest = self.newest.lock().get(&self.from).copied();
-            if newest.is_some_and(|opened| opened > self.opened && opened.elapsed() > SILENCE + KEEP_ALIVE) {
+            if newest.is_some_and(|opened| {
+                opened > self.opened
+                    && crate::shell::system::monotonic().duration_since(opened) > SILENCE + KEEP_ALIVE
+            }) {
                 self.inlet.on_clone(self.from, true);
             }
             if std::mem::take(&mut first) {

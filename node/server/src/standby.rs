@@ -29,7 +29,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
-    net::TcpListener,
+    net::{TcpListener, TcpSocket},
     signal::unix::{SignalKind, signal},
     sync::oneshot,
 };
@@ -112,6 +112,22 @@ fn repeat(name: &str, mut turn: impl FnMut() -> Duration + Send + 'static) -> Re
     std::thread::Builder::new().name(name.to_owned()).spawn(work).map(drop).context("starting a thread")
 }
 
+/// Names an address on which the promoted node could not listen. The test socket never listens, so it takes no connection.
+fn taken_address(settings: &Settings) -> Option<String> {
+    let addresses = [
+        ("clients.listen", Some(settings.clients.listen)),
+        ("peers.listen", (!settings.standby.witness).then_some(settings.peers.listen)),
+        ("web.listen", settings.web.listen),
+        ("web.public_listen", settings.web.public_listen),
+    ];
+    addresses.into_iter().find_map(|(key, address)| {
+        let address = address?;
+        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
+        let bound = socket.and_then(|socket| socket.set_reuseaddr(true).and_then(|()| socket.bind(address)));
+        bound.err().map(|error| format!("{key}: cannot listen at {address}: {error}"))
+    })
+}
+
 fn start_helpers(standby: &Arc<Standby>, settings: &Settings) -> Result<()> {
     let (own, mut follower) = (standby.clone(), None);
     repeat("standby-files", move || if own.files_turn(&mut follower) { Duration::ZERO } else { TURN })?;
@@ -130,7 +146,10 @@ fn start_helpers(standby: &Arc<Standby>, settings: &Settings) -> Result<()> {
             crate::node::check_files(&checked)
                 .into_iter()
                 .min_by_key(|found| !found.fault)
-                .map(|found| (found.fault, found.text)),
+                .map(|found| (found.fault, found.text))
+                .into_iter()
+                .chain(taken_address(&checked).map(|text| (true, text)))
+                .min_by_key(|(fault, _)| !fault),
         );
         CHECK_INTERVAL
     })?;
@@ -247,6 +266,17 @@ mod tests {
     #[test]
     fn a_standby_recognises_the_domains_tombstones() {
         assert_eq!(okno_ops::standby::TOMBSTONE_PART, okno_domain::erasure::PART);
+    }
+
+    #[test]
+    fn an_address_that_another_program_holds_is_named() {
+        let (mut settings, other) =
+            (Settings::default(), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+        let any = "127.0.0.1:0".parse().unwrap();
+        (settings.clients.listen, settings.peers.listen) = (any, any);
+        assert_eq!(taken_address(&settings), None);
+        settings.web.listen = other.local_addr().ok();
+        assert!(taken_address(&settings).unwrap().starts_with("web.listen: cannot listen"));
     }
 
     #[test]

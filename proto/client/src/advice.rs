@@ -245,8 +245,8 @@ const ALL: &[Advice] = &[
     )
     .remedy(
         Area::Data,
-        "Выключите клон, если он есть. Если узлы вернули к снимкам, остановите их и выполните `oknoctl restore`.",
-        "Switch off any clone. If the nodes were put back to snapshots, stop them and run `oknoctl restore`.",
+        "Выключите клон, если он есть. Если узлы вернули к снимкам, остановите их и выберите историю по инструкции.",
+        "Switch off any clone. If the nodes were put back to snapshots, stop them and choose a history as the runbook says.",
     ),
     advice(
         "memory",

@@ -24,7 +24,7 @@ const DAY_MS: i64 = 86_400_000;
 const REHEARSAL_AGE_MAX_MS: i64 = 15 * DAY_MS;
 const PULL_AGE_MAX_MS: i64 = DAY_MS;
 /// How far in the future a backup's date may lie, because clocks differ.
-const FUTURE_MAX_MS: i64 = 60_000;
+pub(super) const FUTURE_MAX_MS: i64 = 60_000;
 /// The name of the recipient set of an encrypted segment that has no sidecar and follows an unencrypted backup.
 const UNKNOWN: &str = "unknown";
 
@@ -231,11 +231,12 @@ impl Inventory {
                 let end =
                     self.archives.get(&newest.generation).map_or(0, |archive| archive.end).max(archived);
                 let reach = self.reach(newest);
-                (reach.index < end).then(|| {
+                let gap = (reach.index < end).then(|| {
                     format!(
                         "the archive has a gap or damage after {reach}, so later entries cannot be restored"
                     )
-                })
+                });
+                gap.or_else(|| self.scans_lost.clone())
             }
             Some((id, Ok((_, state)))) => {
                 Some(format!("the newest backup, {id}, is {}; {}", state.text(), rest()))
@@ -282,6 +283,12 @@ impl Inventory {
             (
                 FaultKind::Upkeep,
                 unreadable.map(|(id, _)| format!("nothing is pruned while backup {id} is unreadable")),
+            ),
+            (
+                FaultKind::Upkeep,
+                self.renamed
+                    .as_ref()
+                    .map(|name| format!("nothing is pruned while a backup is renamed to {name}")),
             ),
             (FaultKind::Upkeep, rehearsal),
             (FaultKind::Upkeep, copy),

@@ -4,7 +4,7 @@
 use super::{
     BackupError,
     archive::{self, SegmentName},
-    files::follow,
+    files::{follow, sample},
     generation,
     manifest::{self, Manifest},
     objects::StoredForms,
@@ -46,6 +46,10 @@ pub struct Inventory {
     pub files_to: u64,
     /// A damaged file outside the cluster's folder that a restore reads.
     pub obstacle: Option<String>,
+    /// What a sample of the newest backup's scans and forms lacks.
+    pub scans_lost: Option<String>,
+    /// A folder that holds a backup under another name than its id.
+    pub renamed: Option<String>,
     pub scrubbed: Option<ScrubRecord>,
     pub rehearsed: Option<Receipt>,
     pub pulled: Option<Pulled>,
@@ -63,10 +67,16 @@ pub fn backups(folder: &Folder) -> Result<Vec<Backup>, BackupError> {
     Ok(listed.into_iter().map(|(id, manifest)| (id, manifest.map(with_state))).collect())
 }
 
+/// Returns the index that the archive had reached if all of it is gone, or else 0. The file archive never passes it.
+fn vanished_end(folder: &Folder) -> Result<u64, BackupError> {
+    let reached = follow::reached(folder);
+    Ok(if archive::generations(folder)?.is_empty() { reached } else { 0 })
+}
+
 impl Archive {
     /// Returns [`Archive::end`] alone.
     pub(super) fn end_of(folder: &Folder, generation: u64) -> Result<u64, BackupError> {
-        let known = Sidecars::list(folder, generation)?.end();
+        let known = Sidecars::list(folder, generation)?.end().max(vanished_end(folder)?);
         Ok(archive::last_segment(folder, generation, 0)?.map_or(0, |last| last.to).max(known))
     }
 
@@ -84,7 +94,7 @@ impl Archive {
                 size == 0 || sidecar.is_none() && !written.is_empty() || damage.has(folder, &path);
             Segment { name, sidecar, is_damaged: is_damaged && !planted::is(Planted::SegmentIsUnchecked) }
         };
-        let end = names.last().map_or(0, |last| last.to).max(sidecars.end());
+        let end = names.last().map_or(0, |last| last.to).max(sidecars.end()).max(vanished_end(folder)?);
         Ok(Self { segments: names.into_iter().map(segment).collect(), end })
     }
 }
@@ -109,7 +119,10 @@ impl Inventory {
             other => other.map(|_| None)?,
         };
         let ledger = damage.of_ledger(folder).map(|path| format!("{} is damaged", path.display()));
+        let newest = backups.last().and_then(|(_, read)| read.as_ref().ok());
         Ok(Self {
+            scans_lost: newest.map_or(Ok(None), |(manifest, _)| sample::loss(folder, manifest))?,
+            renamed: folder.renamed_backup()?,
             backups,
             archives,
             files_to: follow::reached(folder),

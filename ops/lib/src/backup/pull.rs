@@ -6,7 +6,7 @@
 
 use super::{
     BackupError, Observer, Phase, archive,
-    files::maintenance,
+    files::{follow, maintenance, sample::Sample},
     format_time, generation,
     inventory::Inventory,
     ledger,
@@ -84,6 +84,12 @@ pub fn pull(
 ) -> Result<Outcome, BackupError> {
     let progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Store, done: 0, total: 0 };
     let mut puller = Puller { from, to, options, progress, outcome: Outcome::default() };
+    if to.clusters()?.into_iter().any(|cluster| to.folder(cluster).record::<Policy>().is_some()) {
+        return Err(BackupError::Refused(format!(
+            "{} is a target that nodes write to, and no copy: are --from and --to swapped?",
+            to.root().display()
+        )));
+    }
     // No backup may arrive before the erasures and generations that its restore must know.
     puller.ledger()?;
     for cluster in from.clusters()? {
@@ -102,6 +108,10 @@ pub fn pull(
         }
         if options.before_ms.is_none() && !from.clusters()?.contains(&folder.cluster) {
             puller.problem(format!("the source has lost the folder of cluster {}", folder.cluster));
+        } else if options.before_ms.is_none()
+            && let Some(loss) = Inventory::of(&from.folder(folder.cluster))?.loss(0)
+        {
+            puller.problem(format!("on the source, {loss}"));
         }
     }
     if latest.is_empty() {
@@ -206,10 +216,12 @@ impl Puller<'_> {
         let Some(oldest) = held.iter().chain(&new).map(|one| one.index).min() else { return Ok(()) };
         let mut lock =
             copy.lock_exclusive(Work::Backup, &format!("a pull, process {}", std::process::id()))?;
+        let mut archived = 0;
         for generation in archive::generations(source)? {
             self.archive(source, copy, (generation, oldest), &mut lock)?;
+            archived = archive::last_segment(copy, generation, 0)?.map_or(archived, |last| last.to);
         }
-        maintenance::pull(source, copy, oldest, self, &mut lock)?;
+        maintenance::pull(source, copy, (oldest, follow::reached(source).min(archived)), self, &mut lock)?;
         let (forms, mut has_arrived) = (StoredForms::of(&listed), false);
         for mut backup in new {
             if self.objects(source, copy, &mut backup, (&forms, &mut StoredForms::of(&held)), &mut lock)? {
@@ -229,6 +241,11 @@ impl Puller<'_> {
         }
         arrivals.0.retain(|id, _| listed.iter().chain(&held).any(|one| one.id == *id));
         copy.put_record(&arrivals)?;
+        if let Some(sample) =
+            source.record::<Sample>().filter(|one| self.outcome.backups.contains(&one.backup))
+        {
+            copy.put_record(&sample)?;
+        }
         let Options { policy, now_ms, .. } = self.options;
         let choose = |usable: &[&Manifest]| {
             let dated = usable

@@ -13,7 +13,7 @@ use super::{
 };
 use okno_storage::identity::Member;
 use serde::{Deserialize, Serialize};
-use std::{path::Path, time::Instant};
+use std::{fs, path::Path, time::Instant};
 use uuid::Uuid;
 
 /// The directory under the scratch directory. Its name is fixed, so the next run removes what a crash has left.
@@ -47,7 +47,12 @@ pub fn rehearse(
     scratch: &Path,
     observer: &dyn Observer,
 ) -> Result<Receipt, BackupError> {
-    let work = scratch.join(WORK);
+    let (work, io) = (scratch.join(WORK), BackupError::io(scratch));
+    let held = fs::create_dir_all(scratch).and_then(|()| fs::File::open(scratch)).map_err(&io)?;
+    // Not every file system can lock a directory.
+    if let Err(fs::TryLockError::WouldBlock) = held.try_lock() {
+        return Err(BackupError::Refused(format!("another rehearsal is using {}", scratch.display())));
+    }
     let attempt = || -> Result<Receipt, BackupError> {
         remove(&work)?;
         let plan = Plan {

@@ -179,7 +179,8 @@ pub(super) fn prune_by(
     let observer = &WhileHeld { held, inner: observer };
     let found = inventory::Inventory { backups: inventory::backups(folder)?, ..Default::default() };
     let retained = choose(&Vec::from_iter(found.usable()));
-    let (mut pruned, mut needed) = (Pruned::default(), Vec::new());
+    let (mut pruned, mut needed) =
+        (Pruned { held_by: folder.renamed_backup()?, ..Pruned::default() }, Vec::new());
     for (id, manifest) in &found.backups {
         match manifest {
             Ok((_, BackupState::Complete)) if !retained.contains(id) => {

@@ -176,7 +176,7 @@ fn from_checkpoint(
     let progress =
         Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Blobs, done: 0, total: 0 };
     let mut copier = Copier { folder, lock, recipients: options.recipients, store: options.store, progress };
-    copier.copy_referenced(&opened.view(), mark.index, options.files_within)?;
+    let scans = copier.copy_referenced(&opened.view(), mark.index, options.files_within)?;
     drop(opened);
     let manifest = Manifest {
         format: if digest.is_some() { FORMAT_WITH_DIGEST } else { FORMAT },
@@ -212,6 +212,11 @@ fn from_checkpoint(
         seconds: begun.elapsed().as_secs_f64(),
     };
     publish(folder, lock, &manifest, observer)?;
+    if !scans.is_empty()
+        && let Err(error) = folder.put_record(&super::files::sample::Sample::new(&manifest, &scans))
+    {
+        tracing::warn!(%error, "only a verification will notice a loss of this backup's scans");
+    }
     if let Err(error) = known.save() {
         tracing::warn!(%error, "the next backup will read the unchanged files again");
     }

@@ -143,7 +143,8 @@ impl Target {
             }
             if let Some(name) = contents.first() {
                 return Err(BackupError::Refused(format!(
-                    "{} holds {name:?}: a target is prepared in an empty directory",
+                    "{} holds {name:?}: a target is prepared in an empty directory. If this is a copy of a target, also copy \
+                     its {MARKER}",
                     root.display()
                 )));
             }
@@ -313,6 +314,19 @@ impl Folder {
     pub fn put_record<T: Record>(&self, record: &T) -> Result<(), BackupError> {
         let text = serde_json::to_vec_pretty(record).expect("plain values have a JSON form");
         self.medium.write(&self.path.join(T::FILE), &text)
+    }
+
+    /// Returns the name of a folder that holds a manifest, but is not named as a backup.
+    pub fn renamed_backup(&self) -> Result<Option<String>, BackupError> {
+        let has_manifest = |name: &String| {
+            self.medium.stat(&self.backups().join(name).join(FILE)).is_ok_and(|found| found.is_some())
+        };
+        Ok(self
+            .medium
+            .names(&self.backups())?
+            .into_iter()
+            .filter(|name| !Manifest::is_id(name))
+            .find(has_manifest))
     }
 
     /// Returns the newest readable backup.

@@ -6,7 +6,7 @@ use super::{
     settings::LAG_MAX,
     site::{Cut, Fence, Report, Site, Sites, Stage},
 };
-use crate::backup::{BackupError, generation, manifest, target::Target};
+use crate::backup::{BackupError, generation, inventory::Inventory, manifest, target::Target};
 use uuid::Uuid;
 
 /// What the operator allows a promotion to do.
@@ -85,6 +85,23 @@ pub fn successor(site: &Site, sites: &Sites) -> Result<Option<String>, BackupErr
     Ok(found.first().map(|cluster| {
         format!("cluster {cluster} was restored or recovered in the place of cluster {}", own.cluster)
     }))
+}
+
+/// Fails if a standby has entries that the target lacks, as after a revert of the nodes together with their target.
+pub fn check_restore(site: &Site) -> Result<(), BackupError> {
+    // A standby follows the archive, so its report is read first.
+    let sites = site.read()?;
+    let following =
+        sites.reports.iter().filter(|one| sites.fence().is_none() && !sites.is_forgotten(one.standby));
+    let Some(report) = following.max_by_key(|report| report.index) else { return Ok(()) };
+    match Inventory::of(&site.0)?.spans().pop().filter(|last| last.to.index < report.index) {
+        Some(last) => refuse(format!(
+            "standby {} has entry {}, but the target ends at {}. `oknoctl standby promote --switchover --accept-loss` keeps \
+             the standby's work and erasures; a restore with --accept-loss gives them up",
+            report.standby, report.index, last.to
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Returns what the operator who restores a cluster must know about its standbys.

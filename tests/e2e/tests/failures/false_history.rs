@@ -110,6 +110,11 @@ async fn a_reverted_node_stays_closed_until_it_is_recovered_with_its_target() {
     cluster.start_all();
     cluster.wait_for_alarm(1, "HISTORY_FORKED", WITHIN).await;
     assert!(!cluster.readiness(1).await.unwrap().0);
+    eventually("the status names the fork", WITHIN, async || {
+        let status = cluster.status(1).await.unwrap();
+        if status.remedy.contains("history-forked") { Ok(()) } else { Err(status.reason) }
+    })
+    .await;
     cluster.terminate(1).await;
     rename(&away, &target);
     let reopened =

@@ -21,6 +21,7 @@ use okno_cluster::{
     api::{Proposer, Role},
 };
 use okno_domain::entity::RefusalClass;
+use okno_infra::alarms::kinds;
 use okno_proto::v1::{self, watch_notices_response::Update};
 use okno_runtime::{query::SystemHistoryEntry, shard::check_request_id, sys::level_unsupported};
 use okno_storage::{
@@ -136,7 +137,14 @@ async fn get_status(
     _: CallContext,
     _: v1::GetStatusRequest,
 ) -> Result<v1::GetStatusResponse, Failure> {
-    Ok(status_response(&backend.cluster.status(), backend.started_at))
+    let mut response = status_response(&backend.cluster.status(), backend.started_at);
+    let own = backend.cluster.alarms().into_iter().filter(|member| member.node == response.node_id);
+    let forked = own.flat_map(|member| member.alarms).find(|alarm| alarm.kind == kinds::HISTORY_FORKED);
+    if let Some(alarm) = forked.filter(|_| response.phase() == v1::NodePhase::Serving) {
+        response.set_phase(v1::NodePhase::Quarantined);
+        (response.reason, response.remedy) = (alarm.text_en, "follow the runbook history-forked".to_owned());
+    }
+    Ok(response)
 }
 
 async fn list_members(

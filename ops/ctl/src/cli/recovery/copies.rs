@@ -57,6 +57,9 @@ pub fn pull(args: &PullArgs, format: Format) -> Result<(), Failure> {
         return Err(Failure::Usage("--from and --to are the same directory".to_owned()));
     }
     let before_ms = args.arrived_before.map(jiff::Timestamp::as_millisecond);
+    if before_ms > Some(now_ms()) {
+        return Err(Failure::Usage("--arrived-before is in the future: check its time zone".to_owned()));
+    }
     if before_ms.is_some() && !to.clusters()?.is_empty() {
         return Err(Failure::Usage(
             "--arrived-before needs a new copy, but --to holds backups already".to_owned(),

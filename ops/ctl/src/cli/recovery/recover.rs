@@ -194,7 +194,7 @@ fn print_plan(report: &SurvivorReport, next: u64, missing: Option<&[String]>, fo
         Format::Table => println!(
             "nothing was changed. It would make a cluster of node {node_id} alone, with a new cluster id, generation {next}\n\
              last index that would be recovered {log_last} (term {log_last_term}); applied here so far {applied}\n\
-             what nodes {given_up:?} hold beyond that is given up, and these ids for ever\n\
+             whatever other nodes or the backups hold beyond that is given up; node ids given up for ever: {given_up:?}\n\
              to do it: --confirm {cluster}"
         ),
     }

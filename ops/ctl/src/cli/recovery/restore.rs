@@ -16,7 +16,10 @@ use okno_ops::{
         target::Folder,
     },
     members,
-    standby::{control::restore_warnings, site::Site},
+    standby::{
+        control::{check_restore, restore_warnings},
+        site::Site,
+    },
 };
 use okno_storage::{identity::Member, level::FEATURE_LEVEL};
 use serde_json::json;
@@ -142,7 +145,14 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
         skip_software: args.skip_software,
         accept_loss: args.accept_loss,
     };
-    let warnings = if args.rehearsal { Vec::new() } else { restore_warnings(&Site(folder.clone()).read()?) };
+    let site = Site(folder.clone());
+    if matches!(plan.until, Until::End) && plan.backup.is_none() && !args.accept_loss && !args.rehearsal {
+        check_restore(&site)?;
+    }
+    let mut warnings = if args.rehearsal { Vec::new() } else { restore_warnings(&site.read()?) };
+    if let Some(newest) = folder.newest()? {
+        warnings.extend(okno_ops::backup::files::sample::loss(&folder, &newest)?);
+    }
     let bar = Bar::new(format);
     let mut dropped = None;
     let mut compare = |histories: Histories, list: &mut dyn Write| {
@@ -210,8 +220,8 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 ));
                 if *cluster != restored.from_cluster {
                     output::line(
-                        "that is ANOTHER cluster; if it was only a trial, do not start the nodes: delete its folder under \
-                         erasures/ on the target, and restore again",
+                        "that is ANOTHER cluster. The erasures of a predecessor or successor must be repeated. Only if it \
+                         was a trial, do not start the nodes: move its folder under erasures/ off the target, and restore again",
                     );
                 }
             }

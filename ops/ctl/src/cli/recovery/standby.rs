@@ -253,10 +253,18 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
                     .map_or(Ok(()), |loss| Err(Failure::Broken(format!("{loss}: {advice}"))))?;
             }
             let current_ms = observed.after.reports_of(standby).map(|report| report.current_ms).max();
+            let loss = if observed.running_primary().is_empty() {
+                " The primary is NOT running, so whatever it has not archived is lost; a switchover needs it started first."
+            } else {
+                ""
+            };
             let what = format!(
-                "Standby {standby} has the data up to {}. It takes over, and cluster {of} never serves again.",
+                "Standby {standby} has the data up to {}. It takes over, and cluster {of} never serves again.{loss}",
                 format_time(current_ms.unwrap_or_default())
             );
+            if yes {
+                say(&what);
+            }
             confirm_offline(&what, yes)?;
         }
         sites = observed.after;

@@ -60,14 +60,14 @@ impl Copier<'_> {
 
     /// Copies every file that a backup's state references on the nodes' disks, and records them as referenced at `index`. A file
     /// stays marked as wanted if the node does not have it, or if its copy has not started `within` the time
-    /// limit.
+    /// limit. Returns one stored file of each partition.
     pub fn copy_referenced(
         &mut self,
         view: &StateView,
         index: u64,
         within: Duration,
-    ) -> Result<(), BackupError> {
-        let begun = Instant::now();
+    ) -> Result<Vec<Id>, BackupError> {
+        let (begun, mut stored) = (Instant::now(), Vec::new());
         let mut other_sets = partition::recipient_sets(self.folder)?;
         other_sets.retain(|set| *set != self.recipients.name());
         for first in 0..=u8::MAX {
@@ -83,15 +83,18 @@ impl Copier<'_> {
             let named: Vec<(Id, u64)> = local.into_iter().chain(kept).map(|id| (id, index)).collect();
             if !named.is_empty() {
                 let partition = self.partition(first);
-                for batch in record_references(&partition, &named)?
-                    .chunks(BATCH)
-                    .take_while(|_| begun.elapsed() < within)
-                {
-                    self.copy_files(&partition, batch)?;
+                let wanted = record_references(&partition, &named)?;
+                let mut lacking = BTreeSet::from_iter(wanted.iter().copied());
+                for batch in wanted.chunks(BATCH).take_while(|_| begun.elapsed() < within) {
+                    let missing = self.copy_files(&partition, batch)?;
+                    for id in batch.iter().filter(|id| !missing.contains(id)) {
+                        lacking.remove(id);
+                    }
                 }
+                stored.extend(named.iter().map(|(id, _)| *id).find(|id| !lacking.contains(id)));
             }
         }
-        Ok(())
+        Ok(stored)
     }
 
     /// Copies the given files, which must already be in the partition's index. Returns those that the node

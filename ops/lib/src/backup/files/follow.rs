@@ -51,14 +51,15 @@ pub struct FileArchiver {
 
 impl FileArchiver {
     /// Copies the files added since the last turn, and returns the log index reached. `backup` is the index
-    /// of the newest backup, which covers all earlier files. After an error, continue with a new `FileArchiver`.
+    /// of the newest backup, which covers all earlier files. The recorded index never passes `archived`, the end of the
+    /// log archive. After an error, continue with a new `FileArchiver`.
     ///
     /// The `view` is dropped before files are written, because holding it would keep old tables on the node's
     /// disk.
     pub fn turn(
         &mut self,
         view: impl FnOnce() -> StateView,
-        backup: u64,
+        (backup, archived): (u64, u64),
         copier: &mut Copier<'_>,
     ) -> Result<u64, BackupError> {
         let before = reached(copier.folder);
@@ -78,9 +79,9 @@ impl FileArchiver {
             self.waiting.extend(new.into_iter().filter(|(id, _)| missing.contains(id)));
         }
         let now = self.waiting.values().min().map_or(self.read, |first| first - 1);
-        if now > before {
+        if now.min(archived) > before {
             copier.lock.confirm()?;
-            set_reached(copier.folder, now)?;
+            set_reached(copier.folder, now.min(archived))?;
         }
         self.backfill(copier)?;
         Ok(now)

@@ -117,15 +117,14 @@ pub fn scrub(folder: &Folder, progress: &mut Progress<'_>) -> Result<(u64, Vec<S
     Ok((count, damaged))
 }
 
-/// Brings a pulled copy's files up to date. Its indexes keep their own stored forms, and no reference is ever lowered.
+/// Brings a pulled copy's files up to the index `reached`. Its indexes keep their own stored forms, and no reference is ever lowered.
 pub(in crate::backup) fn pull(
     source: &Folder,
     copy: &Folder,
-    oldest: u64,
+    (oldest, reached): (u64, u64),
     puller: &mut Puller<'_>,
     lock: &mut WorkLock,
 ) -> Result<(), BackupError> {
-    let reached = follow::reached(source);
     for from in partition::all(source)? {
         let (to, mut theirs) = match from.index() {
             Err(error @ BackupError::Damaged { .. }) => {

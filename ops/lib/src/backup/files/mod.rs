@@ -6,6 +6,7 @@
 //! - [`follow`]: copying new files between backups, by following the journal.
 //! - [`maintenance`]: pruning, scrubbing and verification.
 //! - [`referenced`]: finding the files that a state references.
+//! - [`sample`]: noticing quickly that files are gone.
 //!
 //! Manifests do not list these files, because there are millions. A backup's database determines which ones
 //! it needs, and a partition's index records the last log entry at which each file was known to be
@@ -21,6 +22,7 @@ pub mod follow;
 pub mod maintenance;
 mod partition;
 pub mod referenced;
+pub mod sample;
 
 use super::{BackupError, crypt::Identities, target::Folder};
 use okno_storage::files::Id;

@@ -51,7 +51,7 @@ impl<N: Node> BackupTasks<N> {
     fn files_turn(&self, writer: &mut Option<(WorkLock, FileArchiver)>) -> Result<Option<u64>, BackupError> {
         let backup = {
             let state = self.state();
-            state.newest.as_ref().filter(|_| state.archiving).map(|newest| newest.index)
+            state.newest.as_ref().filter(|_| state.archiving).map(|newest| (newest.index, state.archived))
         };
         let Some(backup) = backup else {
             *writer = None;

@@ -9,12 +9,15 @@ use crate::{
     backup::{
         BackupError, archive,
         ledger::Ledger,
+        manifest,
         planted::{self, Planted},
+        sidecar::Sidecars,
         target::{Folder, Target},
     },
     standby::site::Site,
 };
 use std::time::{Duration, Instant};
+use uuid::Uuid;
 
 /// The interval between comparisons, and (`RETRY_AFTER`) the pause while the cluster has no leader.
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -41,6 +44,8 @@ pub(super) struct Compared {
     /// The first index of the newest segment, and the end of the ledger, as last compared.
     segment: u64,
     ledger: u64,
+    /// True once no successor was found. A cluster that is running is not the one that was replaced.
+    is_current: bool,
 }
 
 impl<N: Node> BackupTasks<N> {
@@ -75,6 +80,15 @@ impl<N: Node> BackupTasks<N> {
         if self.node.is_forked() {
             return Ok(false);
         }
+        let is_current = self.state().compared.is_current;
+        if !is_current && let Some(successor) = self.successor(folder)? {
+            let place = self.target().display();
+            self.node.fork(format!(
+                "cluster {successor} was restored or recovered in this one's place (on {place})"
+            ));
+            return Ok(false);
+        }
+        self.state().compared.is_current = true;
         let (marks, segment, ledger) = self.marks(folder)?;
         let mut known = self.node.applied();
         if marks.iter().any(|mark| mark.index > known) {
@@ -97,6 +111,35 @@ impl<N: Node> BackupTasks<N> {
         let compared = &mut self.state().compared;
         (compared.segment, compared.ledger) = (segment, ledger);
         Ok(true)
+    }
+
+    /// Returns a cluster that has continued this history since this cluster last wrote to the target. If this cluster has
+    /// written beside the other, that one was a trial. A promoted standby has a fence instead.
+    fn successor(&self, folder: &Folder) -> Result<Option<Uuid>, BackupError> {
+        let (target, generation, genesis) =
+            (Target::of(folder), self.node.generation(), hex::encode(self.node.genesis()));
+        let mut later = Vec::new();
+        for cluster in target.clusters()?.into_iter().filter(|cluster| *cluster != folder.cluster) {
+            let first = manifest::readable(&target.folder(cluster))?.into_iter().next();
+            later.extend(first.filter(|one| one.genesis == genesis && one.generation > generation));
+        }
+        let Some(other) = later.into_iter().max_by_key(|one| one.created_ms) else { return Ok(None) };
+        if !self.settings.archive || Site(folder.clone()).read()?.fence().is_some() {
+            return Ok(None);
+        }
+        let archived_ms = match (
+            Sidecars::list(folder, generation)?.all().last(),
+            archive::last_segment(folder, generation, 0)?,
+        ) {
+            (Some(sidecar), _) => Some(sidecar.last_ms),
+            (None, Some(last)) => folder
+                .medium()
+                .stat(&folder.archive(generation).join(last.text()))?
+                .map(|found| found.modified_ms),
+            (None, None) => None,
+        };
+        let written_ms = archived_ms.max(folder.newest()?.map(|own| own.created_ms));
+        Ok((written_ms < Some(other.created_ms)).then_some(other.cluster))
     }
 
     /// Returns the marks, and the new values of [`Compared`].

@@ -25,6 +25,7 @@ pub use targets::{OnTarget, Targets};
 use super::{
     BackupError, Observer, Phase,
     archive::LogSource,
+    coverage::FUTURE_MAX_MS,
     crypt::Recipients,
     files::copy::FileSource,
     inventory::Inventory,
@@ -377,13 +378,19 @@ impl<N: Node> BackupTasks<N> {
 
     fn is_due(&self) -> bool {
         let Some(rank) = rank(&self.node.member_view()) else { return false };
-        let state = self.state();
+        let (applied, state) = (self.node.applied(), self.state());
         if state.tried.is_some_and(|tried| self.since(tried) < RETRY_AFTER.min(self.settings.every)) {
             return false;
         }
         let delay = BACKUP_RANK_DELAY.min(self.settings.every) * rank;
         match &state.newest {
             None => self.begun.elapsed() >= delay,
+            // Among backups of one entry the latest date counts, so only a later entry replaces a false date.
+            Some(newest)
+                if newest.index >= applied && newest.created_ms > self.node.now_ms() + FUTURE_MAX_MS =>
+            {
+                false
+            }
             Some(_) if state.gap.is_some() || !state.surveyed.due.is_empty() => true,
             Some(newest) => self.age(newest) >= self.settings.every + delay,
         }
@@ -443,9 +450,11 @@ impl<N: Node> BackupTasks<N> {
                 state.taken += 1;
                 state.gap = None;
                 state.tried = None;
-                state.newest = Some(manifest.clone());
+                let before = state.newest.replace(manifest.clone());
                 let own = &mut state.surveyed;
-                own.answered.append(&mut own.due);
+                if before.is_none_or(|before| Manifest::order(&before.id) < Manifest::order(&manifest.id)) {
+                    own.answered.append(&mut own.due);
+                }
                 (own.done, own.keys_settled) = (None, true);
                 drop(state);
                 self.update_missing_files_alarm(folder);

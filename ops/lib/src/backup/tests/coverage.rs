@@ -130,6 +130,11 @@ fn a_rehearsal_is_held_against_the_history_and_the_four_hours() {
         (receipt.index, receipt.scans_read, &receipt.error, names_in(&scratch)),
         (index, 1, &None, vec![])
     );
+    let other = fs::File::open(&scratch).unwrap();
+    other.lock().unwrap();
+    let refused = rehearse(&folder, &fixture.identities, &scratch, &NoObserver).unwrap_err();
+    assert!(refused.to_string().contains("another rehearsal"), "{refused}");
+    drop(other);
     fs::remove_file(&crate::backup::files::locations(&folder, &scan).unwrap()[0]).unwrap();
     let failed = run();
     drop(fixture);
@@ -185,4 +190,77 @@ fn an_archive_of_a_year_is_surveyed_in_seconds() {
     let began = std::time::Instant::now();
     assert_eq!(Inventory::of(&folder).unwrap().unbroken().map(|(_, to)| to.index), Some(100_001));
     println!("100,000 segments were surveyed in {:?}", began.elapsed());
+}
+
+#[test]
+fn lost_scans_raise_an_alarm_until_a_backup_writes_them_again() {
+    let (host, tasks) = backed_up();
+    let (scan, folder) = {
+        let mut fixture = host.fixture();
+        (fixture.node.upload("scan"), fixture.folder())
+    };
+    tasks.create(&NoObserver).unwrap();
+    fs::remove_dir_all(folder.files()).unwrap();
+    let busy = folder.lock_exclusive(Work::Backup, "another node").unwrap();
+    assert!(after_check(&tasks, BackupAlarm::Gap).contains("1 of 1 sampled scans and forms"));
+    drop(busy);
+    assert_eq!(after_check(&tasks, BackupAlarm::Gap), "");
+    assert_eq!(host.fixture().text(&scan).as_deref(), Some("scan"));
+}
+
+#[test]
+fn a_target_without_its_whole_archive_does_not_restore_silently() {
+    let mut fixture = Fixture::new(false);
+    fixture.take();
+    fixture.work(5);
+    fixture.follow(&mut Default::default(), 1);
+    let folder = fixture.folder();
+    for name in ["archive", "sidecars"] {
+        fs::remove_dir_all(folder.path().join(name)).unwrap();
+    }
+    assert!(Inventory::of(&folder).unwrap().loss(0).is_some());
+    assert!(fixture.restore(Until::End, "out").unwrap_err().to_string().contains("--accept-loss"));
+}
+
+#[test]
+fn a_renamed_backup_keeps_its_files_and_is_named() {
+    let (host, tasks) = backed_up();
+    let folder = host.fixture().folder();
+    let id = folder.backup_ids().unwrap().remove(0);
+    host.fixture().work(5);
+    fs::rename(folder.backups().join(&id), folder.backups().join("KEEP")).unwrap();
+    tasks.create(&NoObserver).unwrap();
+    assert!(after_check(&tasks, BackupAlarm::Upkeep).contains("renamed to KEEP"));
+    fs::rename(folder.backups().join("KEEP"), folder.backups().join(&id)).unwrap();
+    host.fixture().verify(&id).expect("it is whole");
+}
+
+#[test]
+fn a_replaced_cluster_closes_at_its_start_and_one_that_outlived_a_trial_does_not() {
+    for (later_ms, closes) in [(-DAY_MS, false), (DAY_MS, true)] {
+        let (host, _) = backed_up();
+        let (folder, cluster) = (host.fixture().folder(), Uuid::new_v4());
+        let (own, other) = (folder.newest().unwrap().unwrap(), Target::of(&folder).folder(cluster));
+        let created_ms = own.created_ms + later_ms;
+        let first = Manifest { cluster, generation: 10, created_ms, genesis: hex::encode([0; 32]), ..own };
+        let mut lock = other.lock_exclusive(Work::Backup, "the restored cluster").unwrap();
+        crate::backup::take::publish(&other, &mut lock, &first, &NoObserver).unwrap();
+        assert_eq!(host.start(host.settings()).compare_history(&folder).unwrap(), !closes);
+        assert_eq!(
+            host.told().fork.as_ref().is_some_and(|proof| proof.contains(&cluster.to_string())),
+            closes
+        );
+    }
+}
+
+#[test]
+fn a_false_date_on_an_idle_cluster_is_replaced_after_the_next_entry() {
+    let (host, tasks) = backed_up();
+    host.told().now_ms += 9 * DAY_MS;
+    tasks.check();
+    host.told().now_ms -= 9 * DAY_MS;
+    assert!(after_check(&tasks, BackupAlarm::Upkeep).contains("in the future"));
+    tasks.create(&NoObserver).unwrap();
+    host.fixture().node.grow(1);
+    assert_eq!(after_check(&tasks, BackupAlarm::Upkeep), "");
 }

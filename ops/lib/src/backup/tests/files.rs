@@ -58,8 +58,11 @@ impl Fixture {
         };
         let (recipients, store) = (&self.recipients, Some(&self.node.files as &dyn files::copy::FileSource));
         let mut copier = Copier { folder: &folder, lock: &mut lock, recipients, store, progress };
-        let mut turn =
-            || archiver.turn(|| self.node.state.reader().view(), backup, &mut copier).expect("archived");
+        let mut turn = || {
+            archiver
+                .turn(|| self.node.state.reader().view(), (backup, u64::MAX), &mut copier)
+                .expect("archived")
+        };
         (0..turns).fold(0, |_, _| turn())
     }
 

@@ -86,3 +86,16 @@ fn the_copy_expires_by_its_own_policy_and_takes_nothing_twice() {
     let again = pulled(&fixture.target, &copy, 4, None);
     assert_eq!((again.files, Inventory::of(&copy.folder(CLUSTER)).unwrap().usable().count()), (0, 2));
 }
+
+#[test]
+fn a_pull_names_a_loss_of_the_source_and_refuses_the_wrong_direction() {
+    let (mut fixture, copy) = with_copy();
+    fixture.work(5);
+    fs::remove_file(fixture.segment(1)).unwrap();
+    assert!(
+        pulled(&fixture.target, &copy, 0, None).problems[0].contains("on the source, the archive has a gap")
+    );
+    fixture.folder().put_record(&POLICY).unwrap();
+    let options = Options { policy: POLICY, now_ms: 0, before_ms: None };
+    assert!(pull(&copy, &fixture.target, &options, &NoObserver).unwrap_err().to_string().contains("swapped"));
+}

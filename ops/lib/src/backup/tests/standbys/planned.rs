@@ -119,3 +119,17 @@ fn witnesses_keep_a_site_open_until_one_of_them_sees_a_fence() {
     assert!(replaced.problem().contains("an earlier data directory"), "{}", replaced.problem());
     assert_eq!(hosts[0].settle(), Turn::Promoted);
 }
+
+#[test]
+fn a_restore_points_to_a_standby_that_has_more_than_the_target() {
+    let mut fixture = backed_up(Fixture::new(false));
+    fixture.work(10);
+    let mut host = fixture.host(STANDBY, 11);
+    host.settle();
+    host.standby.publish().unwrap();
+    control::check_restore(&fixture.site()).expect("the target has it all");
+    for name in ["archive", "sidecars"] {
+        fs::remove_dir_all(fixture.folder().path().join(name)).unwrap();
+    }
+    assert!(control::check_restore(&fixture.site()).unwrap_err().to_string().contains("standby promote"));
+}
