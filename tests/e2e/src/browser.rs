@@ -278,8 +278,11 @@ impl Browser {
             const hit = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
             return !!hit?.closest(arguments[0])";
         self.until(&format!("{css} that takes clicks"), script, vec![json!(css)]).await;
-        let element = self.find_visible(Locator::Css(css)).await.expect("seen a moment ago");
-        let to = json!({ "type": "pointerMove", "origin": element, "x": 0, "y": 0 });
+        // The page may replace the element meanwhile, so the mouse goes to its place.
+        let script = "const box = document.querySelector(arguments[0]).getBoundingClientRect();
+            return [box.x + box.width / 2, box.y + box.height / 2].map(Math.round)";
+        let centre = self.client.execute(script, vec![json!(css)]).await.expect("seen a moment ago");
+        let to = json!({ "type": "pointerMove", "origin": "viewport", "x": centre[0], "y": centre[1] });
         let [down, up] = ["pointerDown", "pointerUp"].map(|kind| json!({ "type": kind, "button": 0 }));
         self.client.issue_cmd(Mouse(json!([to, down, up, down, up]))).await.expect("two clicks");
     }

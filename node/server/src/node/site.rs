@@ -33,8 +33,8 @@ impl Node {
         }
         let places = self.settings.backup.places()?;
         if !places.is_empty() || guard.knows_standby() || self.fork.lock().is_some() {
-            for tasks in self.backups.iter().flat_map(|backups| backups.each()).cloned() {
-                let thread = std::thread::Builder::new().name("history".into());
+            for tasks in self.backups.iter().flat_map(|backups| backups.each()) {
+                let (tasks, thread) = (tasks.clone(), std::thread::Builder::new().name("history".into()));
                 thread
                     .spawn(move || tasks.run_history())
                     .context("starting the thread that compares histories")?;

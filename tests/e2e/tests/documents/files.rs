@@ -444,7 +444,13 @@ async fn an_unreferenced_file_is_deleted_after_two_weeks_and_a_case_file_stays()
             .await;
     };
 
-    clock.set(13 * DAY_MS);
+    let pass = async |days: u32| {
+        clock.set(i64::from(days) * DAY_MS);
+        let now = Some((std::time::SystemTime::now() + days * Duration::from_secs(86_400)).into());
+        cluster.admin().call(proto::AcceptClockRequest { now }).await.expect("the step is confirmed");
+    };
+
+    pass(13).await;
     // This orphan sorts last, so once it is removed, the others have been scanned.
     let orphan = "f".repeat(64);
     std::fs::create_dir_all(replica_path(&cluster, 1, &orphan).parent().unwrap()).unwrap();
@@ -452,7 +458,7 @@ async fn an_unreferenced_file_is_deleted_after_two_weeks_and_a_case_file_stays()
     gone(&orphan).await;
     assert!(replica_path(&cluster, 1, &unnamed).exists());
 
-    clock.set(15 * DAY_MS);
+    pass(15).await;
     gone(&unnamed).await;
     assert_eq!(reason(officer.call(get(&unnamed)).await), "FILE_UNKNOWN");
     assert_eq!(officer.client.download_file(&held).await.unwrap().1, png());

@@ -98,7 +98,8 @@ async fn the_shipped_topology_renders_files_that_every_program_accepts() {
     }
     // Switch on the example's commented part. All hosts are loopback, so that HAProxy looks up no name.
     let (plain, commented) = EXAMPLE.split_once("at the top, and:").expect("a commented part");
-    let mut topology = format!("{plain}{}kinds.without_schemas = true\n", commented.replace("\n#", "\n"))
+    let mut topology = format!("{plain}{}", commented.replace("\n#", "\n"))
+        .replace("[connectors.smev]\n", "[connectors.smev]\nkinds.without_schemas = true\n")
         .replace("packages = \".\"", "files = \"files\"")
         .replace("[backup]\n", "[backup]\nsame_medium = true\n")
         .replace("smev.example", "127.0.0.1")

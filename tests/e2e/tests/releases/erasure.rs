@@ -42,6 +42,9 @@ pub async fn every_case_can_be_erased(cluster: &mut Cluster) {
     cluster.start_all();
     cluster.wait_ready().await;
     let admin = cluster.admin();
+    // The clock has moved by weeks, and no term counts those until an operator confirms them.
+    let now = Some(std::time::SystemTime::now().into());
+    admin.call(proto::AcceptClockRequest { now }).await.expect("the clock is right");
 
     let policy = admin.call(proto::GetPrivacyPolicyRequest::default()).await.expect("the policy");
     assert_eq!(policy.terms, [], "an upgrade sets no term");
