@@ -282,7 +282,7 @@ impl World {
                     self.archive();
                 }
                 // Most rounds end their segment.
-                self.archiver.iter_mut().filter(|_| choice % 5 > 0).for_each(Archiver::reset);
+                self.archiver.iter_mut().filter(|_| !choice.is_multiple_of(5)).for_each(Archiver::reset);
             }
             Step::Upload => {
                 let text = format!("scan {}", Uuid::new_v4());

@@ -33,7 +33,7 @@ fn a_fault_of_the_hosts_or_of_the_writes_is_found_before_the_fence() {
 #[test]
 fn a_switchover_from_another_history_is_not_lossless() {
     let mut fixture = backed_up(Fixture::new(false));
-    fixture.node.engine.checkpoint(&fixture.root.join("snapshot")).unwrap();
+    fixture.node.engine.checkpoint(fixture.root.join("snapshot")).unwrap();
     let (mut host, watch, end) = (fixture.host(STANDBY, 11), fixture.watch(LONG), fixture.work(10));
     fixture.node = Node::open(&fixture.node.work, &fixture.root.join("snapshot"));
     fixture.node.bury("case/after-the-revert");
