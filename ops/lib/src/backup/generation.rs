@@ -121,6 +121,20 @@ pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
     Ok(found.into_iter().rev().map(|((_, index), cluster)| (cluster, index)).collect())
 }
 
+/// Returns the first backup of each other cluster on the target that continues this history in a later generation.
+pub fn successors(
+    from: &Folder,
+    genesis: &str,
+    generation: u64,
+) -> Result<Vec<manifest::Manifest>, BackupError> {
+    let (target, mut found) = (Target::of(from), Vec::new());
+    for cluster in target.clusters()?.into_iter().filter(|cluster| *cluster != from.cluster) {
+        let backups = manifest::readable(&target.folder(cluster))?;
+        found.extend(backups.into_iter().find(|one| one.genesis == genesis && one.generation > generation));
+    }
+    Ok(found)
+}
+
 /// Returns the time at which a cluster with this id was restored or promoted from the target of `from`, if one was.
 pub fn claimed_ms(from: &Folder, cluster: Uuid) -> Result<Option<i64>, BackupError> {
     let claim = Target::of(from).root().join(CLAIMS).join(cluster.to_string());

@@ -64,18 +64,9 @@ pub fn choose_standby(sites: &Sites, to: Option<Uuid>) -> Result<Uuid, BackupErr
 /// Describes the cluster that a restore or recovery has put in the place of a silent primary, if there is one. It knows
 /// nothing of the standby, so no fence would close it.
 pub fn successor(site: &Site, sites: &Sites) -> Result<Option<String>, BackupError> {
-    let (target, Some(own)) = (Target::of(&site.0), manifest::readable(&site.0)?.pop()) else {
-        return Ok(None);
-    };
-    let mut found = Vec::new();
-    for cluster in target.clusters()? {
-        let newest = manifest::readable(&target.folder(cluster))?.pop();
-        found.extend(
-            newest
-                .filter(|made| made.genesis == own.genesis && made.generation > own.generation)
-                .map(|_| cluster),
-        );
-    }
+    let Some(own) = manifest::readable(&site.0)?.pop() else { return Ok(None) };
+    let later = generation::successors(&site.0, &own.genesis, own.generation)?;
+    let mut found = Vec::from_iter(later.iter().map(|first| first.cluster));
     // A restore without a backup of its own was a trial if the primary has worked since.
     for (cluster, _) in generation::unstarted(&site.0)? {
         if generation::claimed_ms(&site.0, cluster)? > sites.heard_ms() {

@@ -8,8 +8,8 @@ use super::{BackupTasks, Node};
 use crate::{
     backup::{
         BackupError, archive,
+        generation::successors,
         ledger::Ledger,
-        manifest,
         planted::{self, Planted},
         sidecar::Sidecars,
         target::{Folder, Target},
@@ -116,13 +116,8 @@ impl<N: Node> BackupTasks<N> {
     /// Returns a cluster that has continued this history since this cluster last wrote to the target. If this cluster has
     /// written beside the other, that one was a trial. A promoted standby has a fence instead.
     fn successor(&self, folder: &Folder) -> Result<Option<Uuid>, BackupError> {
-        let (target, generation, genesis) =
-            (Target::of(folder), self.node.generation(), hex::encode(self.node.genesis()));
-        let mut later = Vec::new();
-        for cluster in target.clusters()?.into_iter().filter(|cluster| *cluster != folder.cluster) {
-            let first = manifest::readable(&target.folder(cluster))?.into_iter().next();
-            later.extend(first.filter(|one| one.genesis == genesis && one.generation > generation));
-        }
+        let generation = self.node.generation();
+        let later = successors(folder, &hex::encode(self.node.genesis()), generation)?;
         let Some(other) = later.into_iter().max_by_key(|one| one.created_ms) else { return Ok(None) };
         if !self.settings.archive || Site(folder.clone()).read()?.fence().is_some() {
             return Ok(None);
