@@ -19,9 +19,10 @@ mod info;
 mod lists;
 mod trust;
 
-pub use authority::{Authority, CertificateSpec, Issued, Revoked, Usage};
-pub use diagnose::{Diagnostic, Role, diagnostics, pair};
-pub use info::{Validity, format_time, name_of, serial_of};
+// The aliases are the names of release 8841e53.
+pub use authority::{Authority, CertificateSpec, CertificateSpec as Wanted, Issued, Revoked, Usage};
+pub use diagnose::{Diagnostic, Diagnostic as Remark, Role, diagnostics, diagnostics as remarks, pair};
+pub use info::{Validity, format_time, format_time as moment, name_of, serial_of};
 pub use lists::RevocationList;
 pub use trust::{ClientVerifier, Purpose, Trust};
 

@@ -6,6 +6,7 @@ use crate::entities::{
     world::{Partition, World},
 };
 use okno_domain::case::{Command, DocumentForm, OUTSIDE_BYTES_MAX, Opening, STAFF_BYTES_MAX, State, Step};
+use okno_domain::grant::{Action, Grant, Grantee};
 
 /// The size of the longest note: 4,000 characters of four bytes.
 const NOTE_BYTES: u64 = 16_000;
@@ -54,6 +55,12 @@ fn a_portal_cannot_use_up_the_room_of_officers() {
     assert_eq!(fill(&mut world, &id, &longest_note()), STAFF_BYTES_MAX / NOTE_BYTES);
     world.case(&id, &Command::RemoveDocument { document: 20 }).unwrap();
     assert_eq!(fill(&mut world, &id, &longest_note()), 1, "a removed document frees its room");
+
+    world.level = okno_domain::level::PARTIES;
+    let mut grant = Grant { id: PORTAL.1.into(), ..Grant::default_of(Grantee::Portal).clone() };
+    grant.actions.insert(Action::ExceedSize);
+    super::grants::put(&mut world, grant).unwrap();
+    world.by(PORTAL, |world| world.case(&id, &document(longest_note()))).expect("the grant lifts the limit");
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn change(world: &mut World, command: directory::Command) -> Result<directory::R
     world.by(ADMIN, |world| world.directory(&command))
 }
 
-fn put(world: &mut World, grant: Grant) -> Result<directory::Reply, Refusal> {
+pub fn put(world: &mut World, grant: Grant) -> Result<directory::Reply, Refusal> {
     change(world, directory::Command::PutGrant(Box::new(grant)))
 }
 

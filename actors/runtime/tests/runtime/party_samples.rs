@@ -114,7 +114,7 @@ pub fn records() -> Vec<Record> {
             [
                 directory::Event::OfficePut(Arc::new(office)),
                 directory::Event::GrantPut(Arc::new(Grant {
-                    actions: [Action::ReadResults, Action::ReportPayments].into(),
+                    actions: [Action::ReadResults, Action::ReportPayments, Action::ExceedSize].into(),
                     ..Grant::empty(Grantee::Portal, "region")
                 })),
             ],

@@ -67,6 +67,9 @@ section! {
         /// The number of a person's last passwords that a new one must differ from. It always differs from the
         /// current one.
         password_history: usize = 0, between(0, 12);
+        /// Lets a client replace a second factor with the password alone, as version 0.1 did. Whoever has a session and
+        /// its password can then take the account over. The pages still ask for a code.
+        replace_factor_by_password: bool = false;
         site: super::site::SiteSection = super::site::SiteSection::default();
         esia: super::esia::EsiaSection = super::esia::EsiaSection::default();
     }

@@ -247,6 +247,17 @@ async fn the_case_id_is_in_no_header() {
 }
 
 #[tokio::test]
+async fn a_receiver_of_the_first_release_can_get_case_ids_again() {
+    let bench = Bench::new();
+    let mut server = bench.server(Behaviour::Send(answer("200 OK", "ok"))).await;
+    let connector = bench.connector(server.port, USUAL).with_case_ids(true);
+    let message = Message { key: "s:case-1".into(), ..message() };
+    connector.handle(message, Work::detached().with_alias("case-1", "alias")).await;
+    let (head, _) = server.requests.recv().await.expect("it was asked");
+    assert!(head.contains("idempotency-key: case-1.2") && head.contains("okno-key: s:case-1"), "{head}");
+}
+
+#[tokio::test]
 async fn a_message_is_one_request_and_its_answer_comes_as_it_was_given() {
     let bench = Bench::new();
     let body = "ответ\r\n\r\nHTTP/1.1 200 OK";

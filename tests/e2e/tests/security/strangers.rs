@@ -218,3 +218,26 @@ async fn guessers_keep_neither_staff_nor_applicants_out() {
     wrong_codes_do_not_lock_out_the_right_one(&cluster).await;
     passwords_and_second_factors_are_hard_to_take_over(&cluster).await;
 }
+
+#[tokio::test]
+async fn a_setting_lets_a_client_of_the_first_release_replace_a_second_factor() {
+    let mut cluster = Cluster::prepare(1);
+    cluster.set("web", "replace_factor_by_password", true);
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    let account = office::account_with_factor(&cluster, people::HEAD).await;
+    let own = accounts::behalf(&cluster.desk("web", "pages"), &account.session);
+    let mut new = account.factor.unwrap();
+    new.secret = [7; 20];
+    let request = proto::SetSecondFactorRequest {
+        password: PASSWORD.into(),
+        secret: new.secret.to_vec().into(),
+        code: new.code().await,
+        recovery_codes: (0..10).map(|_| okno_client::new_code(10)).collect(),
+        ..Default::default()
+    };
+    let wrong = proto::SetSecondFactorRequest { old_code: "AAAAA-AAAAA".into(), ..request.clone() };
+    assert_eq!(own.call(wrong).await.unwrap_err().reason(), "FIELD_INVALID");
+    own.call(request).await.unwrap();
+}

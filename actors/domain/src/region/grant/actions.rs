@@ -87,12 +87,14 @@ actions! {
         "Скачивать готовые результаты и их подписи" "Download finished results and their signatures";
     ReportPayments "report-payments" [Connector Portal]
         "Сообщать об оплате, которую затем проверит специалист" "Report payments, which an officer then checks";
+    ExceedSize "exceed-size" [Connector Portal]
+        "Добавлять в дело больше предельного размера, как в версии 0.1" "Add to a case beyond its size limit, as in version 0.1";
 }
 
 impl Action {
     /// Returns true if only a stored grant can allow the action, so that an upgrade gives it to nobody.
     pub const fn is_explicit(self) -> bool {
-        matches!(self, Self::ReadResults | Self::ReportPayments)
+        matches!(self, Self::ReadResults | Self::ReportPayments | Self::ExceedSize)
     }
 
     pub fn parse(name: &str) -> Option<Self> {

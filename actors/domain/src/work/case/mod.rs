@@ -318,7 +318,7 @@ impl Entity for Case {
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         self.expect_unblocked_for(command)?;
         let decision = self.settle(Some(command), self.decide_command(command, context)?, context)?;
-        self.check_size(&decision.events, &context.origin.principal)?;
+        self.check_size(&decision.events, context)?;
         Ok(decision)
     }
 

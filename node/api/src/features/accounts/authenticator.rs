@@ -47,6 +47,7 @@ pub struct Authenticator {
     pub idle_ms: i64,
     /// The number of former passwords that a new one must differ from.
     pub history: usize,
+    pub replace_factor_by_password: bool,
     pub checks: Checks,
     attempts: AttemptLimiter,
     /// The locks of missing accounts while their decoys cannot be written: below feature level 9, and in an
@@ -123,6 +124,7 @@ impl Authenticator {
             sessions,
             idle_ms: i64::try_from(web.session_idle.as_millis()).unwrap_or(i64::MAX),
             history: web.password_history,
+            replace_factor_by_password: web.replace_factor_by_password,
             checks: Checks::default(),
             attempts: AttemptLimiter::new(ATTEMPTS_PER_ADDRESS),
             missing: Mutex::new(LruCache::new(MISSING_MAX)),

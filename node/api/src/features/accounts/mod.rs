@@ -370,7 +370,8 @@ async fn set_second_factor(
             office_proxy::depends_on(backend.query.applied().0);
             return Ok(v1::SetSecondFactorResponse { meta: None });
         }
-        if old_code.trim().is_empty() {
+        let is_absent = old_code.trim().is_empty();
+        if is_absent && !auth.replace_factor_by_password {
             return Err(second_factor_needed());
         }
         match old_factor.without(head.recovery_used).check(&old_code, seconds_now(&backend)) {
@@ -382,6 +383,7 @@ async fn set_second_factor(
                 ));
             }
             Some(_) => {}
+            None if is_absent => {}
             None => {
                 attempt.fail().await;
                 return Err(Failure::field(

@@ -29,6 +29,7 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3600);
 /// The handler that posts each message to an HTTPS service.
 pub struct HttpsConnector {
     exchange: Exchange,
+    case_ids: bool,
 }
 
 impl HttpsConnector {
@@ -39,7 +40,18 @@ impl HttpsConnector {
 
     /// Creates a connector that connects through `proxy`, if there is one.
     pub fn with_proxy(service: Service, proxy: Option<Proxy>) -> anyhow::Result<Self> {
-        Ok(Self { exchange: Exchange::with_proxy(service, proxy)? })
+        Ok(Self { exchange: Exchange::with_proxy(service, proxy)?, case_ids: false })
+    }
+
+    /// Sets whether the service gets case ids instead of their aliases.
+    #[must_use]
+    pub fn with_case_ids(self, case_ids: bool) -> Self {
+        Self { case_ids, ..self }
+    }
+
+    /// Returns a text of a message in the form that the service sees.
+    fn outside(&self, work: &Work, text: &str) -> String {
+        if self.case_ids { text.to_owned() } else { work.outside(text) }
     }
 }
 
@@ -51,8 +63,11 @@ impl Handler for HttpsConnector {
                 "a set leaves without its files, because [sets] is not configured"
             );
         }
-        let outside =
-            Message { id: work.outside(&message.id), key: work.outside(&message.key), ..message.clone() };
+        let outside = Message {
+            id: self.outside(&work, &message.id),
+            key: self.outside(&work, &message.key),
+            ..message.clone()
+        };
         verdict_of(&message, self.exchange.post(&outside).await)
     }
 }

@@ -171,7 +171,7 @@ impl Handler for SetsConnector {
             message_id: message.id.clone(),
             token: work.token.clone(),
         };
-        let mut form = Form::new(&work.outside(&String::from_utf8_lossy(&message.body)));
+        let mut form = Form::new(&self.plain.outside(&work, &String::from_utf8_lossy(&message.body)));
         for file in &files {
             form.start_file(file);
             match self.fetch(&carried, file, &mut form.body).await {
@@ -184,8 +184,8 @@ impl Handler for SetsConnector {
         }
         let (content_type, body) = form.finish();
         let outside = Message {
-            id: work.outside(&message.id),
-            key: work.outside(&message.key),
+            id: self.plain.outside(&work, &message.id),
+            key: self.plain.outside(&work, &message.key),
             body: body.into(),
             ..message.clone()
         };

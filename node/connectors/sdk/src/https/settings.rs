@@ -23,6 +23,7 @@
 //! content_type = "application/xml"
 //! # proxy = "http://proxy.example:3128"   # an outbound proxy that allows CONNECT
 //! # proxy_credentials_file = "proxy.secret"   # one line: user:password
+//! # case_ids = true                       # send case ids instead of their aliases, as version 0.1 did
 //! ```
 //!
 //! An optional section `[sets]` has the keys of [`Sets`].
@@ -68,6 +69,8 @@ struct ServiceV1 {
     content_type: String,
     proxy: Option<String>,
     proxy_credentials_file: Option<PathBuf>,
+    #[serde(default)]
+    case_ids: bool,
 }
 
 const fn connect_ms() -> u64 {
@@ -126,13 +129,32 @@ pub fn load_with_proxy(path: &Path) -> Result<(Settings, Option<Proxy>)> {
     }
 }
 
-/// Reads and validates a file that may have `service.proxy` and `[sets]`.
+/// Reads and validates a file that may have `service.proxy` and `[sets]`. A file with `service.case_ids` needs [`load_all`].
 pub fn load_with_sets(path: &Path) -> Result<(Settings, Option<Proxy>, Option<Sets>)> {
+    match load_all(path)? {
+        File { settings, proxy, sets, case_ids: false } => Ok((settings, proxy, sets)),
+        _ => bail!("{}: service.case_ids: this program sends only aliases", path.display()),
+    }
+}
+
+/// The contents of a settings file.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct File {
+    pub settings: Settings,
+    pub proxy: Option<Proxy>,
+    pub sets: Option<Sets>,
+    /// True if the service gets case ids instead of their aliases.
+    pub case_ids: bool,
+}
+
+/// Reads and validates a file with any of the settings.
+pub fn load_all(path: &Path) -> Result<File> {
     let text = okno_client::text::read_text(path, FILE_MAX).with_context(|| path.display().to_string())?;
     parse(&text, path.parent().unwrap_or(Path::new(""))).with_context(|| path.display().to_string())
 }
 
-fn parse(text: &str, folder: &Path) -> Result<(Settings, Option<Proxy>, Option<Sets>)> {
+fn parse(text: &str, folder: &Path) -> Result<File> {
     let FileV1 { okno, connector, service, sets } = okno_client::from_toml(text)?;
     if sets.is_some_and(|given| !(1..=sets::BYTES_MAX).contains(&given.bytes_max)) {
         bail!("sets.bytes_max: expected 1 to {}", sets::BYTES_MAX);
@@ -170,7 +192,7 @@ fn parse(text: &str, folder: &Path) -> Result<(Settings, Option<Proxy>, Option<S
             content_type: service.content_type.parse().context("service.content_type")?,
         },
     };
-    Ok((settings, proxy, sets))
+    Ok(File { settings, proxy, sets, case_ids: service.case_ids })
 }
 
 #[cfg(test)]
@@ -187,7 +209,7 @@ mod tests {
 
     #[test]
     fn the_documented_file_is_good_and_paths_are_relative_to_it() {
-        let (settings, ..) = parse(&documented(), Path::new("/etc/okno")).expect("as documented");
+        let File { settings, .. } = parse(&documented(), Path::new("/etc/okno")).expect("as documented");
         assert_eq!((settings.attachment.channel.as_str(), settings.attachment.workers), ("egrn", 8));
         assert_eq!(settings.service.ca, Path::new("/etc/okno/egrn-ca.pem"));
         assert_eq!(settings.attachment.client.tls.ca, Path::new("/etc/okno/ca.pem"));
@@ -197,7 +219,7 @@ mod tests {
     #[test]
     fn the_packaged_example_is_good_and_the_manual_page_has_its_keys() {
         let example = include_str!("../../../../../ops/packaging/egrn.toml");
-        let (settings, ..) = parse(example, Path::new("/etc/okno")).expect("good");
+        let File { settings, .. } = parse(example, Path::new("/etc/okno")).expect("good");
         assert_eq!(settings.attachment.client.tls.key, Path::new("/etc/okno/tls/egrn-1.key"));
         let page = include_str!("../../../../../ops/packaging/okno-https.1");
         let sections: toml::Table = example.parse().expect("TOML");
@@ -214,8 +236,8 @@ mod tests {
     #[test]
     fn the_packaged_file_for_sets_switches_them_on_within_bounds() {
         let example = include_str!("../../../../../ops/packaging/sets.toml");
-        assert_eq!(parse(example, Path::new("")).expect("good").2, Some(Sets::default()));
-        assert_eq!(parse(&documented(), Path::new("")).expect("good").2, None);
+        assert_eq!(parse(example, Path::new("")).expect("good").sets, Some(Sets::default()));
+        assert_eq!(parse(&documented(), Path::new("")).expect("good").sets, None);
         let error = parse(&example.replace("104857600", "0"), Path::new("")).expect_err("out of bounds");
         assert!(error.to_string().contains("sets.bytes_max"), "{error}");
     }

@@ -54,3 +54,9 @@ use okno_client::v1::{
     work_service_server::WorkServiceServer, workstation_service_client::WorkstationServiceClient,
     workstation_service_server::WorkstationServiceServer,
 };
+
+/// A mock server that knows no method which a later release added.
+#[allow(dead_code, reason = "it must compile")]
+struct Mock;
+
+impl okno_client::v1::application_service_server::ApplicationService for Mock {}

@@ -8,11 +8,13 @@
 //!
 //! - Only a command is refused, and only if it adds a document, enlarges a scan or takes a step that can be
 //!   repeated without end. A full case can therefore always be finished.
-//! - Messages, timers and the replay of offline actions are never refused for size.
+//! - Messages, timers and the replay of offline actions are never refused for size, nor is a grantee of `exceed-size`.
 
 use crate::{
+    access,
     case::{Case, Document, Event, StepKind, StepRecord, amend::Change, get, scans::Scan},
-    entity::{Principal, Refusal},
+    entity::{Context, Principal, Refusal},
+    grant::Action,
     refusal::{CASE_LIMIT, refuse},
 };
 use bincode::Options;
@@ -96,11 +98,12 @@ impl Case {
     }
 
     /// Refuses a command whose events would take the caller's share of the case above its limit.
-    pub(crate) fn check_size(&self, events: &[Event], caller: &Principal) -> Result<(), Refusal> {
+    pub(crate) fn check_size(&self, events: &[Event], context: &Context<'_>) -> Result<(), Refusal> {
         let added: u64 = events.iter().map(|event| self.growth(event)).sum();
-        let share = Share::of(caller);
+        let share = Share::of(&context.origin.principal);
         let limit = if share == Share::Staff { STAFF_BYTES_MAX } else { OUTSIDE_BYTES_MAX };
-        if added == 0 || self.used(share) + added <= limit {
+        let is_exempt = || access::rights(context).is_some_and(|grant| grant.allows(Action::ExceedSize));
+        if added == 0 || self.used(share) + added <= limit || is_exempt() {
             return Ok(());
         }
         Err(Refusal {
