@@ -53,6 +53,7 @@ pub struct Backend {
     pub form_renderer: crate::features::forms::renderer::FormRenderer,
     /// The halls whose queue board is currently being watched.
     pub boards: Boards,
+    pub openers: crate::features::history::openers::Openers,
     pub files: Arc<crate::blobs::BlobStore>,
     /// Renders page images and composed documents.
     pub page_renderer: crate::features::scans::pictures::PageRenderer,

@@ -24,7 +24,7 @@ use tonic::Status;
 /// reading the journal pauses.
 const QUEUE_MAX: usize = 64;
 /// The delay before the journal is read, so that one read covers several commits.
-const BATCH_DELAY: Duration = Duration::from_millis(10);
+pub const BATCH_DELAY: Duration = Duration::from_millis(10);
 /// The maximum time without a response. A progress message is then sent, which keeps the client's resume
 /// token fresh even if no commit concerns it.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -97,11 +97,12 @@ impl<R> Subscriber<R> {
         &self,
         backend: &Backend,
         slices: &mut broadcast::Receiver<Arc<AppliedSlice>>,
+        delay: Duration,
     ) -> Result<Wakeup, Option<Failure>> {
         tokio::select! {
             slice = slices.recv() => match slice {
                 Ok(_) | Err(RecvError::Lagged(_)) => {
-                    tokio::time::sleep(BATCH_DELAY).await;
+                    tokio::time::sleep(delay).await;
                     *slices = slices.resubscribe();
                     Ok(Wakeup::Applied)
                 }

@@ -576,6 +576,7 @@ impl Node {
                 self.settings.web.applicant_addresses(),
             ),
             boards: Boards::default(),
+            openers: Default::default(),
             files: self.files.clone(),
             page_renderer: Default::default(),
             signer: self.settings.signer.socket.as_ref().map(okno_signing::Signer::new),

@@ -421,6 +421,19 @@ impl Cluster {
         *self.running.lock().unwrap_or_else(PoisonError::into_inner) = now;
     }
 
+    /// Returns the processor time that all nodes have used.
+    pub fn processor_time(&self) -> Duration {
+        let ticks = |node| {
+            let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.pid(node)?)).ok()?;
+            // proc(5): `utime` and `stime` are fields 14 and 15, in hundredths of a second. The name is field 2.
+            let fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
+            fields.map(|field| field.parse::<u64>().ok()).sum::<Option<u64>>()
+        };
+        Duration::from_millis(
+            10 * self.ids().into_iter().map(|node| ticks(node).expect("it runs")).sum::<u64>(),
+        )
+    }
+
     /// Panics if any node has exited by itself.
     pub fn assert_running(&mut self) {
         for (node, process) in &mut self.nodes {

@@ -248,14 +248,61 @@ async fn a_portal_follows_and_lists_only_its_own_cases_with_their_states_and_era
     assert_eq!(listed().await, [last, after]);
 }
 
-async fn watch(channel: &Channel) -> Result<tonic::Streaming<v1::WatchCasesResponse>, tonic::Status> {
+/// Opens a stream without the library's retries. Its messages are not decoded.
+async fn stream(
+    channel: &Channel,
+    method: &str,
+    request: impl prost::Message + 'static,
+) -> Result<tonic::Streaming<()>, tonic::Status> {
     let mut grpc = Grpc::new(channel.clone());
     grpc.ready().await.expect("a connection");
-    let path = "/okno.v1.CaseService/WatchCases".parse().unwrap();
-    Ok(grpc
-        .server_streaming(Request::new(v1::WatchCasesRequest::default()), path, ProstCodec::default())
-        .await?
-        .into_inner())
+    let path = format!("/okno.v1.{method}").parse().unwrap();
+    Ok(grpc.server_streaming(Request::new(request), path, ProstCodec::default()).await?.into_inner())
+}
+
+async fn watch(channel: &Channel) -> Result<tonic::Streaming<()>, tonic::Status> {
+    stream(channel, "CaseService/WatchCases", v1::WatchCasesRequest::default()).await
+}
+
+/// The nodes' processor time is compared, which other tests disturb less than they do the clock.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn foreign_cases_cost_a_portal_little_and_watching_portals_cost_writes_little() {
+    let cluster = Cluster::start(1).await;
+    let (officer, portal, admin) = (cluster.officer(), cluster.desk(PORTAL.0, PORTAL.1), cluster.admin());
+    let token = portal.call(desk::open(OFFICE, 1)).await.unwrap().meta.unwrap().resume_token;
+    let write = async || {
+        let before = cluster.processor_time();
+        let case = officer.open(2).await.unwrap();
+        for _ in 0..450 {
+            officer
+                .call(v1::AddDocumentRequest {
+                    note: "паспорт ".repeat(64), ..desk::document(&case, "")
+                })
+                .await
+                .unwrap();
+        }
+        cluster.processor_time().saturating_sub(before)
+    };
+    let (mut alone, mut watched) = (Duration::ZERO, Duration::ZERO);
+    let channel = desk::channel(&cluster.file, cluster.identity(PORTAL.0, PORTAL.1), cluster.entry(1));
+    for _ in 0..4 {
+        alone += write().await;
+        let _watches = futures::future::try_join_all((0..100).map(|_| watch(&channel))).await.unwrap();
+        watched += write().await;
+    }
+    let last = portal.open(3).await.unwrap();
+    let catch_up = async |by: &Desk| {
+        let before = cluster.processor_time();
+        for _ in 0..5 {
+            events(by, &token, &last).await;
+        }
+        cluster.processor_time().saturating_sub(before)
+    };
+    let (of_portal, of_admin) = (catch_up(&portal).await, catch_up(&admin).await);
+    println!(
+        "writes: {alone:?} alone, {watched:?} watched; catching up: {of_portal:?}, an administrator {of_admin:?}"
+    );
+    assert!(watched < alone * 3 / 2 && of_portal < of_admin * 2 && of_admin < alone);
 }
 
 /// Returns true if `grpc.health.v1` says SERVING. Both of its messages have the shape of the ones used here.
@@ -273,6 +320,7 @@ async fn is_serving(channel: &Channel) -> bool {
 #[tokio::test]
 async fn watches_leave_room_for_calls_and_end_on_a_node_without_a_leader() {
     let mut cluster = Cluster::start(3).await;
+    queue::configure(&cluster, |_| {}).await;
     let left = cluster.follower().await;
     let channel = desk::channel(&cluster.file, cluster.identity(PORTAL.0, PORTAL.1), cluster.entry(left));
     let mut watches = Vec::new();
@@ -285,15 +333,25 @@ async fn watches_leave_room_for_calls_and_end_on_a_node_without_a_leader() {
     assert_eq!((watches.len(), full.code()), (240, tonic::Code::ResourceExhausted), "{full}");
     eventually("health", SOON, async || is_serving(&channel).await.then_some(()).ok_or("not serving")).await;
 
+    let staff =
+        desk::channel(&cluster.file, cluster.identity("operator", people::OFFICER), cluster.entry(left));
+    let queue = v1::WatchQueueRequest { office: OFFICE.into(), follow: true, ..Default::default() };
+    let board = v1::WatchBoardRequest { office: OFFICE.into(), ..Default::default() };
+    watches.truncate(1);
+    watches.push(stream(&staff, "QueueService/WatchQueue", queue).await.unwrap());
+    watches.push(stream(&staff, "QueueService/WatchBoard", board).await.unwrap());
+
     cluster.ids().into_iter().filter(|node| *node != left).for_each(|node| cluster.kill(node));
     let since = std::time::Instant::now();
-    let end = loop {
-        if let Err(status) = watches[0].message().await {
-            break status;
-        }
-        assert!(since.elapsed() < SOON, "the stream goes on reporting that nothing has changed");
-    };
-    println!("the stream ended after {:?}", since.elapsed());
-    assert!(String::from_utf8_lossy(end.details()).contains("NO_LEADER"), "{end}");
+    for watch in &mut watches {
+        let end = loop {
+            if let Err(status) = watch.message().await {
+                break status;
+            }
+            assert!(since.elapsed() < SOON, "the stream goes on reporting that nothing has changed");
+        };
+        println!("the stream ended after {:?}", since.elapsed());
+        assert!(String::from_utf8_lossy(end.details()).contains("NO_LEADER"), "{end}");
+    }
     assert!(!is_serving(&channel).await);
 }

@@ -57,6 +57,31 @@ async fn assert_erased_again(cluster: &Cluster, cases: &[&str]) {
     assert_eq!(found, cases.iter().map(|case| (*case, Some("restore"))).collect());
 }
 
+/// Takes the steps of the client manual's "After a restore".
+async fn assert_resynchronises(cluster: &Cluster, own: proto::OpenCaseResponse) {
+    let portal = cluster.desk("portal", "region");
+    let watch = |resume_token| {
+        let request = proto::WatchCasesRequest { resume_token, ..Default::default() };
+        okno_client::CaseWatch::new(portal.client.clone(), request)
+    };
+    assert_eq!(
+        watch(own.meta.expect("a token").resume_token).next().await.unwrap_err().reason(),
+        "PAGE_TOKEN_STALE"
+    );
+    let listed = portal.call(proto::ListCasesRequest::default()).await.expect("listed");
+    assert_eq!(Vec::from_iter(listed.cases.iter().map(|case| &case.case_id)), [&own.case_id]);
+    cluster.officer().add(&own.case_id, "after the restore").await.expect("added");
+    let mut watch = watch(listed.meta.expect("a token").resume_token);
+    loop {
+        if let Some(proto::watch_cases_response::Change::Changed(one)) =
+            watch.next().await.expect("an update").change
+            && one.event.is_some_and(|event| event.kind == "document_added")
+        {
+            return assert_eq!(one.case_id, own.case_id);
+        }
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     let mut cluster = Cluster::prepare(3);
@@ -76,6 +101,8 @@ async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     let (kept, early) = (officer.open(1).await.expect("opened"), erased::open(&officer).await);
     extend_and_prove(&cluster, &kept, "before the backup").await;
     officer.add(&kept, "after the first checkpoint").await.expect("added");
+    let portal = cluster.desk("portal", "region");
+    let own = portal.call(okno_e2e::desk::open(okno_e2e::people::QUIET_OFFICE, 2)).await.expect("opened");
     let survivor = cluster.follower().await;
     let moment = cluster.status(cluster.leader().await).await.expect("a status").applied_index;
     cluster.wait_applied(survivor, moment).await;
@@ -122,6 +149,7 @@ async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     cluster.set("backup", "target", "");
     cluster.start_all();
     assert_erased_again(&cluster, &[&early, &late]).await;
+    assert_resynchronises(&cluster, own).await;
     let proved = extend_and_prove(&cluster, &kept, "after the restore").await;
     let checkpoints = proved["checkpoints"].as_array().expect("checkpoints");
     assert!(checkpoints.iter().any(|one| one["restored_after"][0] == restored["index"]), "{proved}");

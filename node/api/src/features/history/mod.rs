@@ -2,6 +2,7 @@
 //! caller's language, and key-value details.
 
 pub(crate) mod handlers;
+pub(crate) mod openers;
 pub(crate) mod watch;
 
 use super::cases::{convert::step_note, corrections, fee};

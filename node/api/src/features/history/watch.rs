@@ -9,7 +9,7 @@ use crate::{
     backend::Backend,
     failure::{Failure, Language},
     features::history,
-    journal_stream::{self, Subscriber, Wakeup},
+    journal_stream::{self, BATCH_DELAY, Subscriber, Wakeup},
     middleware::CallContext,
     wire,
 };
@@ -22,13 +22,20 @@ use okno_domain::{
 };
 use okno_infra::identity::{self, Caller};
 use okno_proto::v1::{self, watch_cases_response::Change as WireChange};
-use std::{collections::HashMap, pin::Pin, sync::Arc};
+use std::{
+    collections::HashMap,
+    pin::Pin,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tonic::Status;
 
 /// The maximum number of journal rows read in one batch, so that the reads of many watches interleave.
 const ROWS_MAX: usize = 256;
 /// The maximum number of cases in each cache of a watch.
 const CACHE_MAX: usize = 10_000;
+/// How long a portal whose cases are quiet waits before it reads new commits, so that many such watches rarely wake.
+const QUIET_DELAY: Duration = Duration::from_millis(500);
 
 pub type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>;
 
@@ -59,6 +66,8 @@ pub fn start(
             after,
             states: HashMap::new(),
             hidden: HashMap::new(),
+            shown: HashMap::new(),
+            last_change: None,
             subscriber,
         };
         watch.run()
@@ -79,6 +88,9 @@ struct Watch {
     states: HashMap<String, State>,
     /// The cases that this watch skips.
     hidden: HashMap<String, Hidden>,
+    /// The other cases, with the last applied index at which each was judged. A block that is applied later is noticed at once.
+    shown: HashMap<String, (u64, Visibility)>,
+    last_change: Option<Instant>,
     subscriber: Subscriber<v1::WatchCasesResponse>,
 }
 
@@ -113,7 +125,7 @@ impl Watch {
             // The journal is read before waiting, because commits may have been applied before the
             // subscription.
             loop {
-                let (commit, through) = match self.read_batch() {
+                let (commit, through) = match self.read_next().await {
                     Ok(found) => found,
                     Err(failure) => return Some(failure),
                 };
@@ -135,7 +147,7 @@ impl Watch {
                     return end;
                 }
             }
-            match self.subscriber.wait(&self.backend, &mut slices).await {
+            match self.subscriber.wait(&self.backend, &mut slices, self.delay()).await {
                 Ok(Wakeup::Applied) => {}
                 Ok(Wakeup::Idle) => {
                     if let Err(end) = self.send_progress().await {
@@ -147,15 +159,38 @@ impl Watch {
         }
     }
 
+    fn delay(&self) -> Duration {
+        let quiet = self.last_change.map_or(QUIET_DELAY, |at| at.elapsed());
+        quiet.clamp(BATCH_DELAY, if self.is_of_own_cases() { QUIET_DELAY } else { BATCH_DELAY })
+    }
+
+    fn is_of_own_cases(&self) -> bool {
+        self.caller.kind == identity::Kind::Portal && self.case.is_none()
+    }
+
+    /// Like [`Self::read_batch`], but passes over the recent commits of cases that a portal did not open.
+    async fn read_next(&self) -> Result<(Vec<CaseCommit>, u64), Failure> {
+        if !self.is_of_own_cases() {
+            return self.read_batch(ROWS_MAX);
+        }
+        match self.backend.openers.skip(&self.backend, &self.caller.id, self.after).await? {
+            Some(through) if through > self.after || through >= self.backend.query.applied().0 => {
+                Ok((Vec::new(), through))
+            }
+            Some(_) => self.read_batch(1),
+            None => self.read_batch(ROWS_MAX),
+        }
+    }
+
     /// Reads the next batch of the journal. Returns the commits that changed cases, and the index up to which
     /// it has read.
-    fn read_batch(&self) -> Result<(Vec<CaseCommit>, u64), Failure> {
+    fn read_batch(&self, rows: usize) -> Result<(Vec<CaseCommit>, u64), Failure> {
         if let Some(id) = &self.case {
             let through = self.backend.query.applied().0;
             let target = EntityRef { kind: Kind::Case, id: id.clone() };
             let found =
-                self.backend.blocking_read(|| self.backend.query.history(&target, self.after, ROWS_MAX))?;
-            let full = found.len() == ROWS_MAX;
+                self.backend.blocking_read(|| self.backend.query.history(&target, self.after, rows))?;
+            let full = found.len() == rows;
             let last = found.last().map_or(0, |entry| entry.index);
             let commit = found.into_iter().map(|entry| CaseCommit {
                 index: entry.index,
@@ -166,7 +201,7 @@ impl Watch {
             });
             return Ok((commit.collect(), if full { last } else { through.max(last) }));
         }
-        let found = self.backend.blocking_read(|| self.backend.query.changes(self.after, ROWS_MAX))?;
+        let found = self.backend.blocking_read(|| self.backend.query.changes(self.after, rows))?;
         let commit = found.changes.into_iter().filter_map(|change| {
             let entity = change.entity.filter(|entity| entity.kind == Kind::Case)?;
             Some(CaseCommit {
@@ -185,6 +220,7 @@ impl Watch {
             self.states.remove(&commit.id);
             return Ok(());
         };
+        self.last_change = Some(Instant::now());
         let count = commit.events.len();
         for (number, event) in commit.events.iter().enumerate() {
             state = state_after(event).unwrap_or(state);
@@ -224,6 +260,12 @@ impl Watch {
             return Ok(None);
         }
         let applied = backend.query.applied().0;
+        if let (Some((judged, visibility)), Some(state)) =
+            (self.shown.get(&commit.id), self.states.get(&commit.id))
+            && *judged == applied
+        {
+            return Ok(Some((*visibility, *state)));
+        }
         let read = backend.query.case(&commit.id).map_err(|error| backend.storage_failure(error))?;
         let visibility = match &read {
             Some(read) => self.visibility(&read.value),
@@ -234,6 +276,7 @@ impl Watch {
             remember(&mut self.hidden, commit.id.clone(), Hidden { directory, through });
             return Ok(None);
         }
+        remember(&mut self.shown, commit.id.clone(), (applied, visibility));
         let is_stateless = commit.events.iter().all(|event| state_after(event).is_none());
         let state = match (self.states.get(&commit.id), read) {
             (Some(state), _) => *state,

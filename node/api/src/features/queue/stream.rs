@@ -145,7 +145,7 @@ impl QueueStreamer {
             if let Err(end) = self.send_hindered().await {
                 return end;
             }
-            match self.reader.wait(&self.backend, &mut slices).await {
+            match self.reader.wait(&self.backend, &mut slices, journal_stream::BATCH_DELAY).await {
                 Ok(Wakeup::Applied) => {}
                 Ok(Wakeup::Idle) => {
                     if let Err(end) = self.send(self.after, v1::WatchQueueResponse::default()).await {

@@ -92,19 +92,6 @@ fn document(case: &str) -> proto::AddDocumentRequest {
     proto::AddDocumentRequest { note: "x".repeat(NOTE_BYTES), ..desk::document(case, "0000 000000") }
 }
 
-/// Returns the processor time that all nodes have used.
-fn processor_time(cluster: &Cluster) -> Duration {
-    let ticks = |node| {
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", cluster.pid(node)?)).ok()?;
-        // proc(5): `utime` and `stime` are fields 14 and 15, in hundredths of a second. The name is field 2.
-        let fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
-        fields.map(|field| field.parse::<u64>().ok()).sum::<Option<u64>>()
-    };
-    Duration::from_millis(
-        10 * cluster.ids().into_iter().map(|node| ticks(node).expect("it runs")).sum::<u64>(),
-    )
-}
-
 /// Returns the largest resident size that a node has had.
 fn peak_kib(cluster: &Cluster, node: u64) -> u64 {
     crate::status_kib(cluster.pid(node).expect("it runs"), "VmHWM:")
@@ -114,9 +101,9 @@ fn peak_kib(cluster: &Cluster, node: u64) -> u64 {
 async fn wait_idle(cluster: &Cluster) {
     let began = Instant::now();
     loop {
-        let before = processor_time(cluster);
+        let before = cluster.processor_time();
         tokio::time::sleep(Duration::from_secs(1)).await;
-        if processor_time(cluster) - before < IDLE_BELOW {
+        if cluster.processor_time() - before < IDLE_BELOW {
             return;
         }
         assert!(began.elapsed() < IDLE_WITHIN, "the nodes do not become idle");
@@ -139,7 +126,7 @@ async fn writes(cluster: &Cluster, client: &Client, cases: &[String]) -> Value {
     // The first pass loads the working set.
     run(cases.len()).await;
     wait_idle(cluster).await;
-    let (before, count, mut rates) = (processor_time(cluster), cases.len() * DOCUMENTS_PER_RUN, Vec::new());
+    let (before, count, mut rates) = (cluster.processor_time(), cases.len() * DOCUMENTS_PER_RUN, Vec::new());
     for _ in 0..RUNS {
         rates.push(run(count).await);
     }
@@ -147,7 +134,7 @@ async fn writes(cluster: &Cluster, client: &Client, cases: &[String]) -> Value {
     rates.sort_by(f64::total_cmp);
     json!({
         "writes_a_second": [rates[0], rates[RUNS / 2], rates[RUNS - 1]],
-        "processor_us_a_write": (processor_time(cluster) - before).as_micros() / (RUNS * count) as u128,
+        "processor_us_a_write": (cluster.processor_time() - before).as_micros() / (RUNS * count) as u128,
     })
 }
 
