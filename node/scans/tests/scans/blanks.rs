@@ -53,6 +53,12 @@ fn text(pdf: &[u8], within: Option<[f64; 4]>) -> String {
     String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+fn picture(pdf: &[u8]) -> image::GrayImage {
+    image::load_from_memory(&worker().draw(pdf, 1, 0, Size::Small).expect("drawn"))
+        .expect("a JPEG")
+        .to_luma8()
+}
+
 /// Returns the sample blank after a change to its document and its page.
 fn changed(change: impl FnOnce(&mut Document, lopdf::ObjectId)) -> Vec<u8> {
     let mut document = Document::load_mem(BLANK).expect("a PDF");
@@ -152,11 +158,6 @@ fn rotation_crop_and_leftover_graphics_state_do_not_move_values() {
         assert_eq!([surname.left, surname.top].map(f64::floor), corner, "{degrees}");
 
         // Without values, the page looks as poppler draws the original.
-        let picture = |pdf: &[u8]| {
-            image::load_from_memory(&worker().draw(pdf, 1, 0, Size::Small).expect("drawn"))
-                .expect("a JPEG")
-                .to_luma8()
-        };
         let (before, after) = (picture(&blank), picture(&fill("blank-empty", &blank, Vec::new())));
         assert_eq!(before.dimensions(), after.dimensions());
         let differing =
@@ -179,14 +180,48 @@ fn unusable_files_are_refused_with_their_cause() {
     let xfa = changed(|document, _| {
         let form = dictionary! { "XFA" => Object::string_literal("<xdp/>") };
         document.catalog_mut().expect("a catalog").set("AcroForm", form);
+        document.catalog_mut().expect("a catalog").set("NeedsRendering", true);
     });
     for (file, why) in [
         (xfa, Refusal::Xfa),
         (samples::locked_pdf("secret"), Refusal::Encrypted),
-        (samples::locked_pdf(""), Refusal::Encrypted),
         (samples::pdf(21), Refusal::TooManyPages { most: 20 }),
         (samples::picture(image::ImageFormat::Png), Refusal::NotPdf { is: Content::Png }),
     ] {
         assert_eq!(refusal(worker().inspect_blank(&file[..])), why);
     }
+}
+
+#[test]
+fn a_blank_that_any_viewer_opens_is_taken_with_its_frames_and_units() {
+    let input = |name: &str| {
+        std::fs::read(format!("{}/../../tests/e2e/data/imports/{name}", env!("CARGO_MANIFEST_DIR")))
+            .expect(name)
+    };
+    assert_eq!(
+        worker()
+            .inspect_blank(&input("g4-owner-password.pdf")[..])
+            .expect("no password is needed")
+            .pages
+            .len(),
+        1
+    );
+    assert!(
+        !worker()
+            .inspect_blank(&input("g5-hybrid-xfa.pdf")[..])
+            .expect("it has pages of its own")
+            .fields
+            .is_empty()
+    );
+    let framed = input("g6-field-borders.pdf");
+    let mut bare = Document::load_mem(&framed).expect("a PDF");
+    bare.get_dictionary_mut(bare.get_pages()[&1]).expect("a page").remove(b"Annots");
+    let mut without = Vec::new();
+    bare.save_to(&mut without).expect("saved");
+    assert!(
+        picture(&fill("framed", &framed, Vec::new())) != picture(&fill("unframed", &without, Vec::new()))
+    );
+    let doubled =
+        changed(|document, page| document.get_dictionary_mut(page).expect("a page").set("UserUnit", 2));
+    assert_eq!(worker().inspect_blank(&doubled[..]).expect("a blank").pages[0].width.round(), 420.0);
 }

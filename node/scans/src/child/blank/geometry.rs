@@ -61,6 +61,8 @@ pub struct Geometry {
     pub visible: Rectangle,
     /// The number of clockwise quarter turns with which it is displayed.
     quarters: i64,
+    /// The number of points in a unit of the page.
+    unit: f64,
 }
 
 impl Geometry {
@@ -72,18 +74,26 @@ impl Geometry {
         Ok(Self {
             visible: intersection(media, crop).ok_or(DAMAGED)?,
             quarters: degrees.rem_euclid(360) / 90,
+            unit: page
+                .get(b"UserUnit")
+                .and_then(Object::as_float)
+                .ok()
+                .map(f64::from)
+                .filter(|unit| (0.01..=75_000.0).contains(unit))
+                .unwrap_or(1.0),
         })
     }
 
     /// Returns the matrix from the page's coordinates to the displayed page, with its origin at bottom left.
     pub fn upright(&self) -> Matrix {
         let [left, bottom, right, top] = self.visible;
-        Matrix(match self.quarters {
+        let turned = match self.quarters {
             1 => [0.0, -1.0, 1.0, 0.0, -bottom, right],
             2 => [-1.0, 0.0, 0.0, -1.0, right, top],
             3 => [0.0, 1.0, -1.0, 0.0, top, -left],
             _ => [1.0, 0.0, 0.0, 1.0, -left, -bottom],
-        })
+        };
+        Matrix(turned.map(|value| value * self.unit))
     }
 
     pub fn size(&self) -> PageSize {

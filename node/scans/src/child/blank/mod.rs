@@ -31,12 +31,7 @@ fn open(bytes: &[u8]) -> Result<(Composed, Vec<ObjectId>), Fault> {
         return Err(Refusal::NotPdf { is }.into());
     }
     let source = Source::open(bytes, PAGES_MAX)?;
-    if source.was_encrypted {
-        return Err(Refusal::Encrypted.into());
-    }
-    if source.section("AcroForm").is_some_and(|form| form.has(b"XFA")) {
-        return Err(Refusal::Xfa.into());
-    }
+    source.expect_static()?;
     let numbers = 1..=source.pages.len() as u32;
     let pages: Vec<Page> = numbers.map(|number| Page { file: 0, number, turn: 0 }).collect();
     let mut composed = Composed::new();
@@ -131,6 +126,7 @@ fn background(
         objects.set(format!("A{index}"), drawing);
         content.push_str(&format!("q {} cm /A{index} Do Q\n", matrix.operands()));
     }
+    content.push_str(&widgets::frames(document, &page));
     content.push_str("Q\n");
     Ok((Canvas { size: geometry.size(), content }, objects))
 }

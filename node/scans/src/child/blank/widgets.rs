@@ -141,3 +141,25 @@ pub fn appearances(
     };
     annotations(document, page).filter(|one| one.number("F") & PRINTED != 0).filter_map(drawing).collect()
 }
+
+/// Returns the operators that draw the borders of the fields which leave their appearance to the viewer (ISO 32000-1, 12.5.6.19).
+pub fn frames(document: &Document, page: &Dictionary) -> String {
+    let frame = |one: Annotation<'_>| {
+        let look = one.get("MK")?.as_dict().ok().filter(|_| one.get("AP").is_none())?;
+        let colour = array::<1>(document, look, "BC").map(|[grey]| format!("{grey} G"));
+        let colour =
+            colour.or_else(|| array(document, look, "BC").map(|[r, g, b]| format!("{r} {g} {b} RG")));
+        let colour = colour
+            .or_else(|| array(document, look, "BC").map(|[c, m, y, k]| format!("{c} {m} {y} {k} K")))?;
+        let style = |key: &str| one.get("BS")?.as_dict().ok()?.get_deref(key.as_bytes(), document).ok();
+        let width = style("W").and_then(|width| width.as_float().ok()).map_or(1.0, f64::from);
+        let [left, bottom, right, top] = rectangle(document, one.own, "Rect").filter(|_| width > 0.0)?;
+        let (x, y) = (left + width / 2.0, bottom + width / 2.0);
+        let path = match style("S").and_then(|name| name.as_name().ok()) {
+            Some(b"U") => format!("{left} {y} m {right} {y} l"),
+            _ => format!("{x} {y} {} {} re", right - left - width, top - bottom - width),
+        };
+        Some(format!("q {colour} {width} w {path} S Q\n"))
+    };
+    annotations(document, page).filter(|one| one.number("F") & PRINTED != 0).filter_map(frame).collect()
+}

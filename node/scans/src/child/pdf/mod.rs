@@ -39,7 +39,7 @@ pub struct Source {
     pub pages: Vec<Dictionary>,
     /// The ids of the pages and of the other nodes of their tree.
     tree: HashSet<ObjectId>,
-    pub was_encrypted: bool,
+    was_encrypted: bool,
 }
 
 fn inflates(error: &lopdf::Error) -> bool {
@@ -68,6 +68,12 @@ fn whole_length(bytes: &[u8]) -> Option<usize> {
 }
 
 impl Source {
+    /// Refuses a dynamic XFA form, whose only page is a notice that asks for Adobe's viewer.
+    pub fn expect_static(&self) -> Result<(), Refusal> {
+        let is_dynamic = self.document.catalog().ok().and_then(|catalog| self.get(catalog, "NeedsRendering"));
+        if is_dynamic == Some(&Object::Boolean(true)) { Err(Refusal::Xfa) } else { Ok(()) }
+    }
+
     /// Parses a PDF of at most `most` pages. One that is encrypted only to forbid changes opens without a password and is
     /// accepted, because authorities send such files.
     pub fn open(bytes: &[u8], most: u32) -> Result<Self, Fault> {
@@ -226,11 +232,9 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Fault> {
             }
         }
     }
-    // The only page of a portfolio or a dynamic form is a notice that asks for Adobe's viewer.
-    let is_dynamic = document.catalog().ok().and_then(|catalog| source.get(catalog, "NeedsRendering"));
-    if is_dynamic == Some(&Object::Boolean(true)) {
-        Err(Refusal::Xfa.into())
-    } else if source.section("Collection").is_some() && !attachments::of(&source).is_empty() {
+    source.expect_static()?;
+    // The only page of a portfolio is a notice that asks for Adobe's viewer.
+    if source.section("Collection").is_some() && !attachments::of(&source).is_empty() {
         Err(Refusal::Portfolio.into())
     } else if source.pages.iter().all(|page| source.has_area(page)) {
         Ok(source.pages.len() as u32)
