@@ -44,6 +44,8 @@ const COUNTRY: [&str; 3] = ["россия", "рф", "российская фед
 const TERRITORIES: [&str; 19] = ["г", "город", "с", "село", "д", "деревня", "п", "пос", "посёлок", "поселок", "пгт",
     "мкр", "микрорайон", "квартал", "снт", "тер", "уч", "участок", "км"];
 
+const SETTLEMENTS: [&str; 8] = ["с", "село", "д", "деревня", "п", "пос", "посёлок", "поселок"];
+
 /// Only the locality is required, because a plot of land may have no street or house.
 pub(crate) fn members() -> &'static [Field] {
     static MEMBERS: LazyLock<Vec<Field>> = LazyLock::new(|| {
@@ -83,6 +85,15 @@ fn named_part(piece: &str) -> Option<usize> {
     let words = words(piece);
     // «д. 5» is a house, but «д. Примерово» is a village.
     let numbered = words.get(1).is_some_and(|word| is_numbered(word));
+    // «с. Красный Край» is a village too.
+    if !numbered
+        && words.len() > 1
+        && SETTLEMENTS.contains(&words[0].as_str())
+        && words.iter().all(|word| !PARTS[STREET].words.contains(&word.as_str()))
+        && piece.split(' ').skip(1).all(|word| word.starts_with(char::is_uppercase))
+    {
+        return Some(LOCALITY);
+    }
     PARTS.iter().position(|part| match part.prefix {
         "" => words.iter().any(|word| part.words.contains(&word.as_str())),
         _ => numbered && part.words.contains(&words[0].as_str()),
@@ -159,6 +170,8 @@ pub fn split(text: &str) -> Answers {
             last == LOCALITY && !has_street && !in_country && is_plain(piece)
         };
         last = match named[at] {
+            // After a flat, «к. 2» is a room.
+            Some(_) if last == FLAT && words(piece).first().is_some_and(|word| word == "к") => FLAT,
             Some(index) => index,
             None if is_postcode(piece) => POSTCODE,
             None if last == STREET && is_numbered(piece) => HOUSE,
@@ -201,6 +214,9 @@ mod tests {
             ("Казань, пос. Примерный, д. 5", "Казань, пос. Примерный||5|"),
             ("Россия, Казань, д. 5", "Россия, Казань||5|"),
             ("Казань, квартал 12", "Казань, квартал 12|||"),
+            ("Казань, ул. Мира, д. 5, кв. 3, к. 2", "Казань|ул. Мира|5|3, к. 2"),
+            ("с. Красный Край, ул. Мира, д. 5", "с. Красный Край|ул. Мира|5|"),
+            ("ул. Мира, д. 5, г. Примерск", "г. Примерск|ул. Мира|5|"),
         ] {
             let parts = split(text);
             let part = |name: &str| parts.get(name).and_then(Value::as_str).unwrap_or_default();

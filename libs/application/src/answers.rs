@@ -64,6 +64,14 @@ pub(crate) fn is_empty(value: &Value) -> bool {
     }
 }
 
+fn says_no(value: &Value) -> bool {
+    match value {
+        Value::Array(values) => values.iter().any(says_no),
+        Value::Object(members) => members.values().any(says_no),
+        other => *other == false,
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Validator {
     reader: Reader,
@@ -158,7 +166,13 @@ impl Validator {
     fn group(&mut self, field: &Field, given: &Answers, path: &str, required: bool) -> Option<Value> {
         let (reported, wrong) = (self.problems.0.len(), self.wrong);
         let answers = self.members(&field.members(), given, path);
-        if !required && self.wrong == wrong && answers.values().all(is_empty) {
+        // A "no" that somebody chose is an answer, unless the rest of the group is missing.
+        let is_chosen = |member: &Field| {
+            answers.get(&member.name).is_some_and(says_no)
+                && crate::value::boolean(&member.default) != Some(false)
+        };
+        let is_answered = self.problems.0.len() == reported && field.members().iter().any(is_chosen);
+        if !required && self.wrong == wrong && answers.values().all(is_empty) && !is_answered {
             self.problems.0.truncate(reported);
             return None;
         }
@@ -171,7 +185,9 @@ impl Validator {
     fn list(&mut self, field: &Field, given: &[Value], path: &str) -> Option<Value> {
         let (min, max) = field.counts(MAX_ROWS);
         let mut rows = Vec::new();
-        for (index, row) in given.iter().enumerate().filter(|(_, row)| !is_empty(row)) {
+        for (index, row) in
+            given.iter().enumerate().filter(|(_, row)| !is_empty(row) || (row.is_object() && says_no(row)))
+        {
             let path = join(path, index);
             match row {
                 _ if rows.len() > MAX_ROWS => break,

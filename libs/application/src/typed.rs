@@ -21,7 +21,7 @@ pub use document::{
     issuer_code, series,
 };
 pub use identifier::{inn_of_entity, inn_of_person, kpp, ogrn, ogrnip, postcode, snils};
-pub use name::{name_doubts, person_name, split_name};
+pub use name::{is_patronymic, name_doubts, person_name, split_name};
 pub use nearest::nearest;
 pub use okno_text::{
     date, date_until, decimal, folded, is_dash, is_invisible, is_russian, kopecks, latin, latin_look_alike,

@@ -41,6 +41,9 @@ pub(crate) fn length_limit(kind: FieldType) -> usize {
     }
 }
 
+/// The years beyond which a date counts as mistyped.
+const YEARS: std::ops::Range<i16> = 1_700..2_300;
+
 /// Reads values, and compiles each pattern once.
 #[derive(Debug, Default)]
 pub(crate) struct Reader {
@@ -69,14 +72,18 @@ impl Reader {
                 Some(self.text(field, lines.join("\n").trim().to_owned())?)
             }
             FieldType::Integer => {
-                bounded(field, typed::decimal(text).filter(|number| !number.contains('.')))?
+                // `1.000` may be a thousand.
+                let is_unclear = text.trim().rsplit_once(['.', ',']).is_some_and(|(_, last)| last.len() == 3);
+                bounded(field, typed::decimal(text).filter(|number| !number.contains('.') && !is_unclear))?
             }
             FieldType::Number => bounded(field, typed::decimal(text))?,
             FieldType::Money => bounded(field, typed::money(text))?,
             FieldType::Date if field.is_birth_date() => {
                 typed::BirthDate::parse(text).map(|born| born.to_string())
             }
-            FieldType::Date => typed::date(text).map(|date| date.to_string()),
+            FieldType::Date => {
+                typed::date(text).filter(|date| YEARS.contains(&date.year())).map(|date| date.to_string())
+            }
             FieldType::Choice | FieldType::MultipleChoice => choice(field, text).map(|one| one.value.clone()),
             FieldType::CadastralNumber => typed::cadastral_number(text),
             FieldType::Coordinates => typed::coordinates(text),

@@ -170,7 +170,7 @@ fn is_trailing(word: &str) -> bool {
     TRAILING.contains(&word.to_lowercase().replace(APOSTROPHES, "").as_str())
 }
 
-fn is_patronymic(text: &str) -> bool {
+pub fn is_patronymic(text: &str) -> bool {
     let lower = text.to_lowercase();
     ["ич", "вна", "чна", "vich", "vna"].iter().chain(&TRAILING).any(|ending| lower.ends_with(ending))
         || lower.rsplit(' ').next().is_some_and(is_trailing)

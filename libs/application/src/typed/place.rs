@@ -47,6 +47,13 @@ pub fn coordinates(text: &str) -> Option<String> {
         }
     }
     let numbers: Vec<String> = numbers.into_iter().collect::<Option<_>>()?;
+    // Degrees, minutes and seconds would pass for several points.
+    if numbers.len() > 2
+        && !text.contains(';')
+        && numbers.iter().filter(|one| !one.contains('.')).count() * 2 >= numbers.len()
+    {
+        return None;
+    }
     let within = |number: &str, limit: f64| number.parse::<f64>().is_ok_and(|degrees| degrees.abs() <= limit);
     let points = numbers.chunks(2).map(|point| match point {
         [latitude, longitude] if within(latitude, 90.0) && within(longitude, 180.0) => {
