@@ -146,6 +146,12 @@ fn a_mistake_is_named_with_its_line_and_nothing_is_written() {
         ("\"region-42\"", "\"Регион\"", ":3: name: required: 1 to 63 of a-z"),
         ("id = 3", "id = 2", ":10: nodes.id: two nodes have the id 2"),
         ("id = 11", "id = 1", ":26: standby.nodes.id: two nodes have the id 1"),
+        (
+            "id = 3",
+            "ssh = \"n2.okno.mfc.example\", id = 3",
+            ":10: nodes.ssh: two nodes are reached at n2.okno.mfc.example",
+        ),
+        ("id = 3", "pages = \"n2.okno.mfc.example\", id = 3", ":10: nodes.pages: expected a name of its own"),
         ("n3.okno", "n2.okno", ":10: nodes.host: two nodes have the host n2.okno.mfc.example"),
         ("n3.okno", "n3.\u{43e}kno", "where '\u{43e}' is U+043E"),
         ("n3.okno.mfc.example", "n3.okno.mfc.example:7400", ":10: nodes.host: expected a host"),

@@ -126,6 +126,8 @@ impl Checker<'_> {
         let (mut ids, mut hosts, mut names) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         for placed in topology.all_nodes() {
             let node = placed.node;
+            let others =
+                || topology.all_nodes().map(|other| other.node).filter(|other| !std::ptr::eq(*other, node));
             if node.id == 0 {
                 self.fail(&placed.key("id"), "expected a number from 1");
             } else if !ids.insert(node.id) {
@@ -136,10 +138,15 @@ impl Checker<'_> {
             }
             if let Some(ssh) = &node.ssh {
                 self.host(&placed.key("ssh"), ssh);
+                if others().any(|other| other.ssh.as_ref().unwrap_or(&other.host) == ssh) {
+                    self.fail(&placed.key("ssh"), format!("two nodes are reached at {ssh}"));
+                }
             }
             if let Some(name) = &node.pages
                 && self.name(&placed.key("pages"), name)
-                && (!topology.pages.covers(name) || !names.insert(name))
+                && (!topology.pages.covers(name)
+                    || !names.insert(name)
+                    || others().any(|other| other.host == *name))
             {
                 let detail = format!("expected a name of its own under {}", topology.pages.domain);
                 self.fail(&placed.key("pages"), detail);
@@ -194,6 +201,11 @@ impl Checker<'_> {
             }
             if self.name(&key("host"), &office.host) && !hosts.insert(&office.host) {
                 self.fail(&key("host"), format!("two offices have the host {}", office.host));
+            }
+            if topology.pages.public.as_ref() == Some(&office.host)
+                || topology.all_nodes().any(|one| one.node.host == office.host)
+            {
+                self.fail(&key("host"), "expected a name that neither the public site nor a node has");
             }
             if topology.pages.covers(&office.host) {
                 self.fail(
