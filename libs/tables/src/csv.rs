@@ -17,7 +17,10 @@ pub(crate) fn read(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error> {
         return Err(unreadable(bytes));
     }
     let start: String = text.trim_start().chars().take(9).flat_map(char::to_lowercase).collect();
-    if ["<?xml", "<html", "<!doctype", "<table"].iter().any(|tag| start.starts_with(tag)) {
+    if ["<?xml", "<html", "<!", "<table", "<meta", "<head", "<body", "<style", "<div", "<tr>"]
+        .iter()
+        .any(|tag| start.starts_with(tag))
+    {
         return Err(Error::NotATable("HTML / XML"));
     }
     let (delimiter, text) = stated_delimiter(text).unwrap_or_else(|| (detect_delimiter(text), text));

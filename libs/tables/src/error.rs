@@ -1,6 +1,6 @@
 //! The reasons why a file cannot be read as a table, in Russian and in English.
 
-use crate::{BYTES_MAX, CELLS_MAX, COLUMNS_MAX, LARGE, ROWS_MAX, UNPACKED_MAX};
+use crate::{BYTES_MAX, CELLS_MAX, COLUMNS_MAX, LARGE, UNPACKED_MAX};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -12,8 +12,8 @@ pub enum Error {
     UnpackedTooLarge,
     #[error("the file has more than {CELLS_MAX} cells: split it, or delete the values far from the table")]
     TooManyCells,
-    #[error("cell {0} is beyond the limit of {ROWS_MAX} rows and {COLUMNS_MAX} columns: delete it")]
-    CellOutOfRange(String),
+    #[error("cell {0} is beyond the limit of {1} rows and {COLUMNS_MAX} columns: delete it")]
+    CellOutOfRange(String, usize),
     #[error(
         "the formula in cell {0} has no saved result: open the file in a spreadsheet program, recalculate and save it"
     )]
@@ -52,10 +52,8 @@ impl Error {
                     "в файле больше {CELLS_MAX} ячеек: разделите его или удалите значения вдали от таблицы"
                 )
             }
-            Self::CellOutOfRange(cell) => {
-                format!(
-                    "ячейка {cell} лежит за пределом в {ROWS_MAX} строк и {COLUMNS_MAX} столбцов: удалите её"
-                )
+            Self::CellOutOfRange(cell, rows) => {
+                format!("ячейка {cell} лежит за пределом в {rows} строк и {COLUMNS_MAX} столбцов: удалите её")
             }
             Self::Uncalculated(cell) => format!(
                 "у формулы в ячейке {cell} не сохранён результат: откройте файл в редакторе таблиц, пересчитайте и сохраните"

@@ -1,17 +1,26 @@
 //! Reads Excel workbooks: XLSX cell by cell, and XLS within the limit of cells.
 
 use crate::{
-    CELLS_MAX, Error, Sheet, format,
+    CELLS_MAX, Error, Sheet, Zip, biff, entry, format,
     grid::{Grid, cell_name, number_text},
+    ods::attribute,
 };
-use calamine::{Data, DataRef, Reader as _, SheetType, Xls, XlsError, XlsOptions, Xlsx};
-use std::io::Cursor;
+use calamine::{Data, DataRef, Reader as _, SheetType, SheetVisible, Xls, XlsError, XlsOptions, Xlsx};
+use quick_xml::events::{BytesStart, Event};
+use std::{collections::HashMap, io::Cursor};
 
 /// `is_uncalculated` is true if the workbook asks to be calculated when it is opened. The programs that write such
 /// workbooks store a zero for each formula.
-pub(crate) fn read_xlsx(bytes: &[u8], is_uncalculated: bool, mut grid: Grid) -> Result<Vec<Sheet>, Error> {
+pub(crate) fn read_xlsx(
+    bytes: &[u8],
+    (zip, workbook): (&mut Zip<'_>, &str),
+    is_uncalculated: bool,
+    mut grid: Grid,
+) -> Result<Vec<Sheet>, Error> {
     let mut book = Xlsx::new(Cursor::new(bytes)).map_err(Error::damaged)?;
-    for name in worksheets(book.sheets_metadata()) {
+    let paths = sheet_paths(zip, workbook);
+    for (_, name, is_hidden) in worksheets(book.sheets_metadata()) {
+        (grid.sheet.is_hidden, grid.sheet.counts_from_1904) = (is_hidden, book.has_1904_epoch());
         {
             let mut cells = book.worksheet_cells_reader(&name).map_err(Error::damaged)?;
             while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(Error::damaged)? {
@@ -31,6 +40,9 @@ pub(crate) fn read_xlsx(bytes: &[u8], is_uncalculated: bool, mut grid: Grid) -> 
                 }
             }
         }
+        if let Some((_, path)) = paths.iter().find(|(one, _)| *one == name) {
+            hide(&entry(zip, path).unwrap_or_default(), &mut grid);
+        }
         for area in book.merge_cells_by_sheet_name(&name).map_err(Error::damaged)? {
             grid.merge(area.start, area.end)?;
         }
@@ -48,13 +60,22 @@ pub(crate) fn read_xls(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error
     let mut options = XlsOptions::default();
     options.max_cells = CELLS_MAX * grid.scale;
     let mut book = Xls::new_with_options(Cursor::new(bytes), options).map_err(failure)?;
-    for name in worksheets(book.sheets_metadata()) {
+    let records = biff::Book::open(bytes);
+    for (at, name, is_hidden) in worksheets(book.sheets_metadata()) {
+        (grid.sheet.is_hidden, grid.sheet.counts_from_1904) = (is_hidden, book.has_1904_epoch());
+        let extras = records.as_ref().and_then(|records| records.sheet(at)).unwrap_or_default();
         let range = book.worksheet_range(&name).map_err(failure)?;
         let (top, left) = range.start().unwrap_or_default();
         for (row, column, value) in range.used_cells() {
             let position = (top + row as u32, left + column as u32);
-            grid.put_shown(position, &text(value), shown(value, None).as_deref())?;
+            grid.put_shown(
+                position,
+                &text(value),
+                shown(value, extras.formats.get(&position).copied()).as_deref(),
+            )?;
         }
+        extras.hidden_rows.into_iter().for_each(|row| grid.hide_rows(row..row + 1));
+        extras.hidden_columns.into_iter().for_each(|columns| grid.hide_columns(columns));
         for area in book.merge_cells_by_sheet_name(&name).map_err(failure)? {
             grid.merge(area.start, area.end)?;
         }
@@ -63,12 +84,58 @@ pub(crate) fn read_xls(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error
     Ok(grid.into_sheets())
 }
 
-/// Returns the names of the sheets that have cells, as opposed to charts and macros.
-fn worksheets(sheets: &[calamine::Sheet]) -> Vec<String> {
-    sheets.iter().filter(|sheet| sheet.typ == SheetType::WorkSheet).map(|sheet| sheet.name.clone()).collect()
+/// Returns the position, name and invisibility of each sheet that has cells, as opposed to charts and macros.
+fn worksheets(sheets: &[calamine::Sheet]) -> Vec<(usize, String, bool)> {
+    let own = sheets.iter().enumerate().filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet);
+    own.map(|(at, sheet)| (at, sheet.name.clone(), sheet.visible != SheetVisible::Visible)).collect()
 }
 
-/// Returns what a cell displays. `code` is its number format, which the reader of XLS does not report.
+/// Returns the opening tags of a document.
+fn tags(xml: &str) -> impl Iterator<Item = BytesStart<'_>> {
+    let mut reader = quick_xml::Reader::from_str(xml);
+    let events = std::iter::from_fn(move || reader.read_event().ok().filter(|event| *event != Event::Eof));
+    events
+        .filter_map(|event| if let Event::Start(tag) | Event::Empty(tag) = event { Some(tag) } else { None })
+}
+
+/// Returns the name of each sheet with the path of its XML.
+fn sheet_paths(zip: &mut Zip<'_>, workbook: &str) -> Vec<(String, String)> {
+    let links = entry(zip, "xl/_rels/workbook.xml.rels").unwrap_or_default();
+    let links: HashMap<_, _> =
+        tags(&links).filter_map(|tag| attribute(&tag, "Id").zip(attribute(&tag, "Target"))).collect();
+    let path = |tag: BytesStart<'_>| {
+        let target = links.get(&attribute(&tag, "r:id")?)?;
+        Some((
+            attribute(&tag, "name")?,
+            target.strip_prefix('/').map_or_else(|| format!("xl/{target}"), str::to_owned),
+        ))
+    };
+    tags(workbook).filter_map(path).collect()
+}
+
+/// Marks the hidden rows and columns of a sheet, which calamine does not report.
+fn hide(xml: &str, grid: &mut Grid) {
+    if !["hidden=\"1", "hidden=\"t"].iter().any(|flag| xml.contains(flag)) {
+        return;
+    }
+    let mut row = 0_u32;
+    for tag in tags(xml) {
+        let number = |name: &str| attribute(&tag, name).and_then(|text| text.parse::<u32>().ok());
+        let is_hidden = || attribute(&tag, "hidden").is_some_and(|flag| flag == "1" || flag == "true");
+        match tag.name().0.rsplit(':').next() {
+            Some("row") => {
+                row = number("r").unwrap_or(row.saturating_add(1));
+                grid.hide_rows(row.saturating_sub(is_hidden().into())..row);
+            }
+            Some("col") if is_hidden() => {
+                grid.hide_columns(number("min").unwrap_or(0).saturating_sub(1)..number("max").unwrap_or(0))
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns what a cell displays. `code` is its number format, if that is known.
 fn shown(value: &Data, code: Option<&str>) -> Option<String> {
     match value {
         Data::Float(number) => format::display(*number, code?),

@@ -1,7 +1,10 @@
 //! Collects the cells of any format into sheets, and checks the limits before it stores a cell.
 
 use crate::{CELLS_MAX, COLUMNS_MAX, Error, ROWS_MAX, UNPACKED_MAX};
-use std::collections::BTreeMap;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::{Range, RangeInclusive},
+};
 
 /// The size from which a spreadsheet loses the last digits of a whole number.
 pub(crate) const EXACT_MAX: f64 = 1e15;
@@ -11,6 +14,11 @@ pub struct Sheet {
     pub name: String,
     /// The rows that have any value, from top to bottom.
     pub rows: Vec<Row>,
+    pub is_hidden: bool,
+    /// The positions of the hidden columns.
+    pub hidden_columns: BTreeSet<usize>,
+    /// True if the workbook counts days from 1904, as Excel for Mac did.
+    pub counts_from_1904: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -19,17 +27,36 @@ pub struct Row {
     pub number: u32,
     /// The trimmed texts up to the last value. A cell that is merged downwards repeats in each of its rows.
     pub cells: Vec<String>,
-    /// True if a value in the row is merged across several columns.
-    pub merged_across: bool,
+    pub is_hidden: bool,
+    /// The positions of the values that are merged across several columns.
+    pub(crate) spans: Vec<RangeInclusive<usize>>,
     /// What the cells display, where it is not their value.
     shown: BTreeMap<usize, Option<String>>,
 }
 
 impl Row {
+    pub fn cell(&self, position: usize) -> &str {
+        self.cells.get(position).map_or("", String::as_str)
+    }
+
+    /// Returns the values with their positions.
+    pub fn filled(&self) -> impl Iterator<Item = (usize, &str)> {
+        self.cells.iter().map(String::as_str).enumerate().filter(|(_, text)| !text.is_empty())
+    }
+
+    /// Returns the value that covers a position. CSV has no merged cells, so there a value covers the empty cells after it.
+    pub(crate) fn group(&self, position: usize) -> &str {
+        if self.spans.is_empty() {
+            return self.filled().take_while(|(at, _)| *at <= position).last().map_or("", |(_, text)| text);
+        }
+        self.cell(
+            self.spans.iter().find(|span| span.contains(&position)).map_or(position, |span| *span.start()),
+        )
+    }
+
     /// Returns what a cell displays, such as `000123` or `50%`, or `None` if that is not known.
     pub fn shown(&self, position: usize) -> Option<&str> {
-        let value = self.cells.get(position).map_or("", String::as_str);
-        self.shown.get(&position).map_or(Some(value), Option::as_deref)
+        self.shown.get(&position).map_or(Some(self.cell(position)), Option::as_deref)
     }
 }
 
@@ -42,6 +69,8 @@ pub(crate) struct Grid {
     bytes: usize,
     /// The factor of the limits.
     pub scale: usize,
+    /// The current sheet without its name and rows.
+    pub sheet: Sheet,
 }
 
 impl Grid {
@@ -55,7 +84,7 @@ impl Grid {
             return Ok(());
         }
         if row as usize >= ROWS_MAX as usize * self.scale || column >= COLUMNS_MAX {
-            return Err(Error::CellOutOfRange(cell_name(row, column)));
+            return Err(Error::CellOutOfRange(cell_name(row, column), ROWS_MAX as usize * self.scale));
         }
         let cells =
             &mut self.rows.entry(row).or_insert_with(|| Row { number: row + 1, ..Row::default() }).cells;
@@ -100,7 +129,9 @@ impl Grid {
         let Some(text) = first.cells.get(left as usize).filter(|text| !text.is_empty()).cloned() else {
             return Ok(());
         };
-        first.merged_across |= right > left;
+        if right > left && first.spans.len() < COLUMNS_MAX as usize {
+            first.spans.push(left as usize..=right as usize);
+        }
         let shown = first.shown(left as usize).map(str::to_owned);
         // A row that has nothing of its own stays empty.
         let below = self.rows.range(top..=bottom.clamp(top, last)).skip(1).map(|(row, _)| *row);
@@ -110,10 +141,19 @@ impl Grid {
             .try_for_each(|row| self.put_shown((row, left), &text, shown.as_deref()))
     }
 
+    /// Marks rows as hidden. Call it after their last `put`.
+    pub fn hide_rows(&mut self, rows: Range<u32>) {
+        self.rows.range_mut(rows).for_each(|(_, row)| row.is_hidden = true);
+    }
+
+    pub fn hide_columns(&mut self, columns: Range<u32>) {
+        self.sheet.hidden_columns.extend(columns.start as usize..columns.end.min(COLUMNS_MAX) as usize);
+    }
+
     pub fn end_sheet(&mut self, name: &str) {
-        let rows = std::mem::take(&mut self.rows);
+        let (rows, sheet) = (std::mem::take(&mut self.rows), std::mem::take(&mut self.sheet));
         if !rows.is_empty() {
-            self.sheets.push(Sheet { name: name.to_owned(), rows: rows.into_values().collect() });
+            self.sheets.push(Sheet { name: name.to_owned(), rows: rows.into_values().collect(), ..sheet });
         }
     }
 
@@ -124,12 +164,17 @@ impl Grid {
 
 /// Returns a cell's name as spreadsheet programs display it, such as `B7`.
 pub(crate) fn cell_name(row: u32, column: u32) -> String {
-    let (mut letters, mut rest) = (String::new(), u64::from(column) + 1);
+    format!("{}{}", column_name(column as usize), u64::from(row) + 1)
+}
+
+/// Returns the letters of a column, which is counted from 0.
+pub fn column_name(position: usize) -> String {
+    let (mut letters, mut rest) = (String::new(), position as u64 + 1);
     while rest > 0 {
         letters.insert(0, char::from(b'A' + ((rest - 1) % 26) as u8));
         rest = (rest - 1) / 26;
     }
-    format!("{letters}{}", u64::from(row) + 1)
+    letters
 }
 
 /// Formats a number with the 15 significant digits that spreadsheets keep. A longer whole number has lost its

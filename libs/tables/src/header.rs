@@ -1,226 +1,203 @@
-//! Finds a sheet's header, and separates the records under it from titles, totals and repeated headers.
+//! Says which column a header's words mean, and how sure that is.
+//!
+//! A header is certain if each of its words belongs to the column's name, to the column's subject, or means nothing. A word
+//! about another subject, as in «ИНН ведомства», excludes the column. Any other word leaves the header only similar.
 
-use crate::{
-    Row, Sheet,
-    values::{clean, date, fold},
-};
+use crate::values::fold;
 use std::sync::LazyLock;
 
-/// The number of rows with values among which the header is looked for.
-const HEADER_ROWS_MAX: usize = 30;
-/// The maximum length of a header, and of the label of a total, in characters.
+/// The maximum length of a header, in characters.
 const HEADER_LENGTH_MAX: usize = 200;
-const TOTAL_LENGTH_MAX: usize = 60;
-static TOTALS: LazyLock<[String; 7]> =
-    LazyLock::new(|| ["итого", "итог", "всего", "общий итог", "total", "subtotal", "grand total"].map(fold));
+
+static FILLERS: LazyLock<Stems> = LazyLock::new(|| {
+    Stems::new(
+        "в во и или по для на при с о об из за 1 полн контактн текущ основн фактическ сведени данны информаци наличи аис \
+         систем прежн стар мобильн сотов связи обязательн необязательн государственн муниципальн дд мм гггг чч of the in is full current",
+    )
+});
+static UNITS: LazyLock<Stems> = LazyLock::new(|| {
+    Stems::new(
+        "в дн дни дней днях день суток сутк раб рабоч кал календарн р д к рд кд мес месяц нед недел руб рубл тыс тысяч млн коп копе \
+        час часы часов часах мин минут лет год года годах day days working business calendar month week rub kopeck",
+    )
+});
+/// The people and bodies that a header may be about.
+static PARTIES: LazyLock<Stems> = LazyLock::new(|| {
+    Stems::new(
+        "представител доверен опекун родител ребен детей несовершеннолет супруг мужа жены отца матери умерш наследни получател \
+         плательщик собственник правообладат арендатор продав покупат заявител посетител клиент сотрудник работник специалист \
+         оператор исполнител руководител директор начальник бухгалтер пользовател автор курьер принял приняв регистратор \
+         ответственн ведомств орган оив огв омсу министерств администраци работодател учредител поставщик банк нотариус школ \
+         representative user authority agency clerk officer child spouse employer",
+    )
+});
+/// The things and events that a header may be about.
+static THINGS: LazyLock<Stems> = LazyLock::new(|| {
+    Stems::new(
+        "адрес объект недвижим участк помещени сайт веб страниц район город округ регион субъект территори офис мфц филиал подразделен \
+         отдел окна окно талон кабинет услуг дело дела дел документ паспорт договор регламент платеж оплат пошлин квитанц чека \
+         счет выда созда изменен обновлен редактир загрузк выгрузк печат закрыт завершен окончан отмен передач направлени отправк \
+         доставк пересылк хранен ожидан действи приостан продлен обжалов исправлен рождени смерт брак увольнен результат жалоб \
+         уведомлен смс запрос ответа дополнительн вышестоящ головн почт юридическ факс кадастр должност категори групп раздел \
+         ip url site created updated transfer storage delivery payment",
+    )
+});
+/// The words that say least about a column. A header that has only one of them yields to any other.
+static VAGUE: LazyLock<[String; 11]> = LazyLock::new(|| {
+    ["дата", "время", "код", "номер", "название", "наименование", "фио", "name", "number", "date", "code"]
+        .map(fold)
+});
+
+/// The beginnings of words. One of up to three letters is a whole word.
+#[derive(Debug, Clone, Default)]
+struct Stems(Vec<String>);
+
+impl Stems {
+    fn new(text: &str) -> Self {
+        Self(text.split_whitespace().map(fold).collect())
+    }
+
+    fn have(&self, word: &str) -> bool {
+        self.0.iter().any(|stem| {
+            word.starts_with(stem.as_str()) && (word.len() == stem.len() || stem.chars().count() > 3)
+        })
+    }
+}
 
 /// A column that the caller understands.
 #[derive(Debug, Clone, Copy)]
 pub struct Column<K> {
     pub key: K,
-    /// The headers under which people keep the column. A header matches if it begins with the first word and
-    /// has the others anywhere. A word that ends in `*` matches any ending.
+    /// The headers under which people keep the column; the first is its title. A word that ends in `*` matches any ending. A
+    /// header that begins with `~` yields to any other.
     pub headers: &'static [&'static str],
+    /// The beginnings of the words for the column's own subject, such as `заявител` for «Телефон заявителя».
+    pub about: &'static str,
 }
 
-/// The folded words of a known header. A word marked `true` matches any ending.
-type Words = Vec<(String, bool)>;
-
-/// The records of a sheet.
-#[derive(Debug, Clone)]
-pub struct Table<'a, K> {
-    /// The recognised columns with their positions, from 0.
-    pub columns: Vec<(K, usize)>,
-    pub header: &'a Row,
-    /// The headers of the other columns.
-    pub unknown: Vec<String>,
-    pub records: Vec<Record<'a, K>>,
-    /// The numbers of the rows that have values but are no records, except for the header itself.
-    pub skipped: Vec<(u32, Skipped)>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Skipped {
-    /// A row above the header, or a heading that is merged across the table.
+/// How well a header fits a column. A greater one wins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rank {
+    Similar,
+    Vague,
+    /// The header is certain, but begins with another word.
+    Reordered,
+    Certain,
     Title,
-    /// The header again, or a row that numbers the columns.
-    Header,
-    Total,
+    Chosen,
 }
 
-#[derive(Debug, Clone)]
-pub struct Record<'a, K> {
-    /// The row's number as a spreadsheet program displays it.
-    pub number: u32,
-    pub row: &'a Row,
-    /// The values in recognised columns. Empty cells are left out.
-    pub values: Vec<(K, &'a str)>,
-    /// The values in columns without a header.
-    pub stray: Vec<&'a str>,
+struct Pattern<K> {
+    key: K,
+    /// The folded words. One that is marked `true` matches any ending.
+    words: Vec<(String, bool)>,
+    rank: Rank,
+    about: Stems,
 }
 
-impl<'a, K: PartialEq> Record<'a, K> {
-    /// Returns a cell's text with its line breaks, or an empty text if the column is absent.
-    pub fn raw(&self, key: K) -> &'a str {
-        self.values.iter().find(|(one, _)| *one == key).map_or("", |(_, text)| text)
-    }
+pub(crate) struct Vocabulary<K>(Vec<Pattern<K>>);
 
-    /// Returns a cell's text as one [`clean`] line.
-    pub fn text(&self, key: K) -> String {
-        clean(self.raw(key))
-    }
+pub(crate) fn header_words(text: &str) -> String {
+    // Programs write a header as «ДатаПриема». A capital that does not begin a word, as in «ФИО», stays.
+    let letters = Vec::from_iter(text.chars());
+    let begins_word = |at: usize| {
+        at > 1
+            && letters[at - 1].is_lowercase()
+            && letters[at].is_uppercase()
+            && letters.get(at + 1).is_some_and(|next| next.is_lowercase())
+    };
+    let spaced =
+        (0..letters.len()).flat_map(|at| begins_word(at).then_some(' ').into_iter().chain([letters[at]]));
+    fold(&String::from_iter(spaced).replace(['№', '#'], " n "))
 }
 
-impl<K: PartialEq> Table<'_, K> {
-    pub fn has(&self, key: K) -> bool {
-        self.columns.iter().any(|(one, _)| *one == key)
-    }
+fn pattern_words(pattern: &str) -> Vec<(String, bool)> {
+    pattern.split([' ', '/', '-']).map(|word| (header_words(word), word.ends_with('*'))).collect()
 }
 
-impl Sheet {
-    /// Returns the table under the row that looks most like a header with at least one of the `required`
-    /// columns, or `None` if there is no such row.
-    pub fn table<K: Copy + PartialEq>(&self, columns: &[Column<K>], required: &[K]) -> Option<Table<'_, K>> {
-        let words = |header: &str| header.split(' ').map(|word| (fold(word), word.ends_with('*'))).collect();
-        let known: Vec<(K, Words)> = columns
-            .iter()
-            .flat_map(|column| column.headers.iter().map(|header| (column.key, words(header))))
-            .collect();
-        self.table_under(&known, required)
-    }
-
-    /// Like [`Self::table`], for columns whose names users defined. A header must have exactly a name's words.
-    pub fn named_table<K: Copy + PartialEq>(&self, names: &[(K, &str)]) -> Option<Table<'_, K>> {
-        let exact = |name: &str| header_words(name).split(' ').map(|word| (word.to_owned(), false)).collect();
-        let cells = || self.rows.iter().take(HEADER_ROWS_MAX).flat_map(|row| &row.cells);
-        let is_present = |name: &str| cells().any(|cell| header_words(cell) == header_words(name));
-        let known: Vec<(K, Words)> = names
-            .iter()
-            .filter(|(_, name)| is_present(name))
-            .map(|(key, name)| (*key, exact(name)))
-            .collect();
-        let keys: Vec<K> = known.iter().map(|(key, _)| *key).collect();
-        self.table_under(&known, &keys)
-    }
-
-    fn table_under<K: Copy + PartialEq>(&self, known: &[(K, Words)], required: &[K]) -> Option<Table<'_, K>> {
-        let candidates = self.rows.iter().take(HEADER_ROWS_MAX).map(|row| recognise(row, known)).enumerate();
-        let (at, found) =
-            candidates.filter(|(_, found)| found.iter().any(|(key, ..)| required.contains(key))).min_by_key(
-                |(_, found)| std::cmp::Reverse(found.iter().map(|(.., score)| score).sum::<usize>()),
-            )?;
-        let header = &self.rows[at];
-        let columns: Vec<(K, usize)> = found.into_iter().map(|(key, position, _)| (key, position)).collect();
-        let is_known = |position: usize| columns.iter().any(|(_, one)| *one == position);
-        let unknown = filled(header).filter(|(position, _)| !is_known(*position));
-        let unknown = unknown.map(|(_, text)| clean(text)).collect();
-        let mut skipped: Vec<_> = self.rows[..at].iter().map(|row| (row.number, Skipped::Title)).collect();
-        let mut records = Vec::new();
-        for row in &self.rows[at + 1..] {
-            if let Some(kind) = classify(row, header, &columns) {
-                skipped.push((row.number, kind));
-                continue;
-            }
-            let values = columns.iter().map(|(key, position)| (*key, cell(row, *position)));
-            let stray = filled(row).filter(|(position, _)| cell(header, *position).is_empty());
-            records.push(Record {
-                number: row.number,
-                row,
-                values: values.filter(|(_, text)| !text.is_empty()).collect(),
-                stray: stray.map(|(_, text)| text).collect(),
-            });
-        }
-        Some(Table { columns, header, unknown, records, skipped })
-    }
+fn is_word(word: &str, (stem, any_ending): &(String, bool)) -> bool {
+    if *any_ending { word.starts_with(stem.as_str()) } else { word == stem }
 }
 
-fn header_words(text: &str) -> String {
-    fold(&text.replace(['№', '#'], " n "))
+/// Returns true if a text has only units, such as «тыс. руб.».
+pub fn is_unit(text: &str) -> bool {
+    header_words(text).split(' ').all(|word| UNITS.have(word))
 }
 
-fn cell(row: &Row, position: usize) -> &str {
-    row.cells.get(position).map_or("", String::as_str)
+/// Returns true if a text names a person or a body, and nothing else.
+pub fn is_party(text: &str) -> bool {
+    let text = header_words(text);
+    text.split(' ').any(|word| PARTIES.have(word))
+        && text.split(' ').all(|word| PARTIES.have(word) || FILLERS.have(word) || word == "фио")
 }
 
-fn filled(row: &Row) -> impl Iterator<Item = (usize, &str)> {
-    row.cells.iter().map(String::as_str).enumerate().filter(|(_, text)| !text.is_empty())
+/// Returns true if a label names a subject other than those that begin with a word of `about`.
+pub fn names_other_subject(label: &str, about: &str) -> bool {
+    let about = Stems::new(about);
+    fold(label).split(' ').any(|word| !about.have(word) && (PARTIES.have(word) || THINGS.have(word)))
 }
 
-/// Reads a row as a header. Returns each recognised column with its position and the score of the match.
-fn recognise<K: Copy + PartialEq>(row: &Row, known: &[(K, Words)]) -> Vec<(K, usize, usize)> {
-    let mut matches = Vec::new();
-    for (position, text) in filled(row).filter(|(_, text)| text.chars().count() <= HEADER_LENGTH_MAX) {
-        let text = header_words(text);
-        let words: Vec<&str> = text.split(' ').collect();
-        let scores = known.iter().filter_map(|(key, header)| Some((*key, position, score(&words, header)?)));
-        matches.extend(scores.min_by_key(|(.., score)| std::cmp::Reverse(*score)));
-    }
-    // If several cells claim a column, the best match gets it.
-    matches.sort_by_key(|(.., score)| std::cmp::Reverse(*score));
-    let mut found: Vec<(K, usize, usize)> = Vec::new();
-    for one in matches {
-        if !found.iter().any(|(key, ..)| *key == one.0) {
-            found.push(one);
-        }
-    }
-    found
-}
-
-/// Scores a cell's words against a known header. The score grows with the share of the words that match.
-fn score(words: &[&str], header: &Words) -> Option<usize> {
-    for (n, (stem, any_ending)) in header.iter().enumerate() {
-        let fits =
-            |word: &&str| if *any_ending { word.starts_with(stem.as_str()) } else { *word == stem.as_str() };
-        if !words.iter().take(if n == 0 { 1 } else { words.len() }).any(fits) {
+impl<K: Copy> Pattern<K> {
+    fn rank(&self, words: &[&str]) -> Option<Rank> {
+        if !self.words.iter().all(|own| words.iter().any(|word| is_word(word, own))) {
             return None;
         }
+        let (mut is_certain, mut is_clause) = (true, false);
+        for word in words {
+            if !(self.words.iter().any(|own| is_word(word, own))
+                || self.about.have(word)
+                || FILLERS.have(word)
+                || UNITS.have(word))
+            {
+                if !is_clause && (PARTIES.have(word) || THINGS.have(word)) {
+                    return None;
+                }
+                is_certain = false;
+            }
+            // In «услуги, оказываемой органом», the clause does not change the subject.
+            is_clause |= ["емой", "емых", "емые", "емая", "соответствии", "согласно"]
+                .iter()
+                .any(|end| word.ends_with(end));
+        }
+        let begins = is_word(words[0], &self.words[0]);
+        Some(match self.rank {
+            _ if !is_certain => begins.then_some(Rank::Similar)?,
+            _ if words.len() == 1 && VAGUE.iter().any(|vague| vague == words[0]) => Rank::Vague,
+            Rank::Title if words.len() == self.words.len() => Rank::Title,
+            rank => rank.min(if begins { Rank::Certain } else { Rank::Reordered }),
+        })
     }
-    Some(100 + 100 * header.len() / words.len())
 }
 
-fn classify<K>(row: &Row, header: &Row, columns: &[(K, usize)]) -> Option<Skipped> {
-    let count = filled(row).count();
-    let repeated = columns.iter().filter(|(_, position)| cell(row, *position) == cell(header, *position));
-    let numbers_columns = count > 1 && filled(row).zip(1_u32..).all(|((_, text), n)| text.parse() == Ok(n));
-    if repeated.count() * 2 > columns.len() || numbers_columns {
-        return Some(Skipped::Header);
+impl<K: Copy> Vocabulary<K> {
+    pub fn new(columns: &[Column<K>]) -> Self {
+        let patterns = columns.iter().flat_map(|column| {
+            let about = Stems::new(column.about);
+            column.headers.iter().enumerate().map(move |(at, header)| Pattern {
+                key: column.key,
+                words: pattern_words(header),
+                rank: match at {
+                    _ if header.starts_with('~') => Rank::Vague,
+                    0 => Rank::Title,
+                    _ => Rank::Certain,
+                },
+                about: about.clone(),
+            })
+        });
+        Self(patterns.collect())
     }
-    if is_total_row(row) {
-        return Some(Skipped::Total);
+
+    /// Returns the column that a header means. Among equally sure ones, that with the most words in common wins.
+    pub fn meaning(&self, header: &str) -> Option<(K, Rank)> {
+        header.chars().nth(HEADER_LENGTH_MAX).is_none().then_some(())?;
+        let text = header_words(header);
+        let words: Vec<&str> = text.split(' ').collect();
+        let all = self.0.iter().rev().filter_map(|one| Some((one, one.rank(&words)?)));
+        let best = all.max_by_key(|(one, rank)| (*rank > Rank::Similar, one.words.len(), *rank));
+        best.map(|(one, rank)| (one.key, rank))
     }
-    (count == 1 && row.merged_across && !header.merged_across).then_some(Skipped::Title)
-}
 
-/// Returns true if a row's first words are the label of a total. A label that could also be a name, such as «Всего
-/// понемногу», counts only if the row has nothing else but numbers.
-fn is_total_row(row: &Row) -> bool {
-    let cells = || filled(row).map(|(_, text)| text);
-    let has_words = |text: &&str| text.contains(char::is_alphabetic) && date(text).is_none();
-    let Some(rest) = cells().find(has_words).and_then(after_total) else { return false };
-    is_scope(&rest) || (cells().filter(has_words).count() == 1 && !cells().any(|text| date(text).is_some()))
-}
-
-/// Returns true if a cell is the label of a total, such as «Итого за январь».
-pub fn is_total(text: &str) -> bool {
-    after_total(text).is_some()
-}
-
-/// Returns true if the folded words after «Итого» are absent, or say what is added up.
-fn is_scope(rest: &str) -> bool {
-    let first = rest.split(' ').next().unwrap_or_default();
-    !first.contains(char::is_alphabetic) || ["по", "за", "for", "by"].iter().any(|word| fold(word) == first)
-}
-
-/// Returns the folded words that follow «Итого» or a similar word, unless the text is an organisation's name.
-fn after_total(text: &str) -> Option<String> {
-    if text.chars().count() > TOTAL_LENGTH_MAX {
-        return None;
+    pub fn is_certain(&self, header: &str) -> bool {
+        self.meaning(header).is_some_and(|(_, rank)| rank > Rank::Similar)
     }
-    let label = fold(text);
-    let mut rests = TOTALS.iter().filter_map(|total| label.strip_prefix(total.as_str()));
-    let rest = rests.find(|rest| rest.is_empty() || rest.starts_with(' '))?.trim_start();
-    let legal_forms = ["ооо", "оао", "зао", "пао", "ао", "ип", "ано", "llc", "ltd", "inc"].map(fold);
-    let is_name = text.starts_with(['«', '"'])
-        || rest.split(' ').any(|word| legal_forms.iter().any(|form| form == word));
-    (is_scope(rest) || !is_name).then(|| rest.to_owned())
 }

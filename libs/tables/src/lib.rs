@@ -1,9 +1,10 @@
 //! Reads tables as people save them: XLSX, XLS, ODS and CSV.
 //!
 //! [`read`] recognises the format by the content and returns every cell as text. A number has a decimal point,
-//! and a date is written as `2026-03-01`; [`Row::shown`] has what the cell displays. [`Sheet::table`] then finds the
-//! header among the rows and separates the records from titles and totals. The functions of [`values`] read what people type into a cell.
+//! and a date is written as `2026-03-01`; [`Row::shown`] has what the cell displays. [`Sheet::tables`] then finds the
+//! headers among the rows and separates the records from titles and totals. The functions of [`values`] read what people type into a cell.
 
+mod biff;
 mod csv;
 mod error;
 mod excel;
@@ -11,12 +12,16 @@ mod format;
 mod grid;
 mod header;
 mod ods;
+mod table;
+mod totals;
 pub mod values;
 pub mod write;
 
 pub use error::Error;
-pub use grid::{Row, Sheet};
-pub use header::{Column, Record, Skipped, Table, is_total};
+pub use grid::{Row, Sheet, column_name};
+pub use header::{Column, is_party, is_unit, names_other_subject};
+pub use table::{Certainty, Heading, Layout, Record, Skipped, Table};
+pub use totals::is_total;
 
 use grid::Grid;
 use std::io::{self, Cursor, Read as _};
@@ -122,7 +127,7 @@ fn read_zip(bytes: &[u8], grid: Grid) -> Result<Vec<Sheet>, Error> {
         None if has(&zip, "[Content_Types].xml") => {
             let book = entry(&mut zip, "xl/workbook.xml").unwrap_or_default();
             let flags = ["fullCalcOnLoad=\"1\"", "fullCalcOnLoad=\"true\""];
-            excel::read_xlsx(bytes, flags.iter().any(|flag| book.contains(flag)), grid)
+            excel::read_xlsx(bytes, (&mut zip, &book), flags.iter().any(|flag| book.contains(flag)), grid)
         }
         None => Err(Error::NotATable("ZIP")),
     }

@@ -13,6 +13,8 @@ use quick_xml::{
     events::{BytesStart, Event},
 };
 
+use std::collections::HashSet;
+
 /// A cell with a value in the current row.
 #[derive(Default)]
 struct Cell {
@@ -55,6 +57,10 @@ struct Parser {
     cells: Vec<Cell>,
     cell: Option<Cell>,
     in_paragraph: bool,
+    is_row_hidden: bool,
+    /// The name of the last style, and the names of those that hide a sheet.
+    style: String,
+    hiding_styles: HashSet<String>,
 }
 
 pub(crate) fn read(xml: &str, grid: Grid) -> Result<Vec<Sheet>, Error> {
@@ -80,7 +86,7 @@ pub(crate) fn read(xml: &str, grid: Grid) -> Result<Vec<Sheet>, Error> {
     }
 }
 
-fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
+pub(crate) fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
     let found = tag.try_get_attribute(name).ok()??;
     Some(unescape(&found.value).ok()?.into_owned())
 }
@@ -106,10 +112,28 @@ impl Parser {
     }
 
     fn start(&mut self, tag: &BytesStart<'_>) {
+        let is_hidden = || attribute(tag, "table:visibility").is_some_and(|value| value != "visible");
         match tag.name().0 {
-            "table:table" => (self.sheet, self.row) = (attribute(tag, "table:name").unwrap_or_default(), 0),
+            "style:style" => self.style = attribute(tag, "style:name").unwrap_or_default(),
+            "style:table-properties"
+                if attribute(tag, "table:display").is_some_and(|value| value == "false") =>
+            {
+                self.hiding_styles.insert(std::mem::take(&mut self.style));
+            }
+            "table:table" => {
+                (self.sheet, self.row, self.column) =
+                    (attribute(tag, "table:name").unwrap_or_default(), 0, 0);
+                self.grid.sheet.is_hidden = attribute(tag, "table:style-name")
+                    .is_some_and(|style| self.hiding_styles.contains(&style));
+            }
+            "table:table-column" => {
+                let first = self.column;
+                self.column = first.saturating_add(count(tag, "table:number-columns-repeated"));
+                self.grid.hide_columns(first..if is_hidden() { self.column } else { first });
+            }
             "table:table-row" => {
-                (self.row_repeats, self.column) = (count(tag, "table:number-rows-repeated"), 0)
+                (self.row_repeats, self.column, self.is_row_hidden) =
+                    (count(tag, "table:number-rows-repeated"), 0, is_hidden());
             }
             "table:table-cell" | "table:covered-table-cell" => {
                 let repeats = count(tag, "table:number-columns-repeated");
@@ -156,6 +180,9 @@ impl Parser {
                 let next = self.row.saturating_add(self.row_repeats);
                 for cell in std::mem::take(&mut self.cells) {
                     (self.row..next).skip(1).try_for_each(|row| self.put(row, &cell))?;
+                }
+                if self.is_row_hidden {
+                    self.grid.hide_rows(self.row..next);
                 }
                 self.row = next;
             }

@@ -11,7 +11,7 @@ const WIDTH: (usize, usize) = (14, 70);
 pub enum Csv {
     /// Excel in Russia opens it: it has a byte order mark and semicolons. What looks like a formula gets an apostrophe.
     Sheet,
-    /// It is a sheet that is edited and imported again. What looks like a formula becomes `="…"`, which keeps its text.
+    /// It is a sheet that is edited and imported again. What a spreadsheet would take for a formula, or retype, becomes `="…"`, which keeps its text.
     Editable,
     /// A program reads it: it has commas and no byte order mark.
     Plain,
@@ -28,6 +28,7 @@ impl Csv {
             Self::Plain => ",",
         };
         let escaped = |text: &str| match self {
+            Self::Editable if is_retyped(text) => format!("={}", quoted(text)),
             _ if !text.trim_start().starts_with(['=', '+', '-', '@']) && !text.starts_with(['\t', '\r']) => {
                 text.to_owned()
             }
@@ -49,6 +50,17 @@ impl Csv {
     pub fn file(self, lines: impl IntoIterator<Item = String>) -> String {
         (self != Self::Plain).then(|| "\u{feff}".to_owned()).into_iter().chain(lines).collect()
     }
+}
+
+/// Returns true for a text such as `000777`, `12-26` or twelve digits, which a spreadsheet would turn into another number or a date.
+fn is_retyped(text: &str) -> bool {
+    let parts: Vec<&str> = text.split(['-', '/', '.', 'E', 'e']).collect();
+    parts.iter().all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()))
+        && match parts[..] {
+            [all] => all.len() >= 12 || (all.len() > 1 && all.starts_with('0')),
+            [day, _, year] => !(text.contains('.') && day.len() == 2 && year.len() == 4),
+            _ => parts.len() == 2,
+        }
 }
 
 /// Returns the rows as an editable sheet.
@@ -94,6 +106,10 @@ mod tests {
     fn cells_stay_text_and_in_their_place() {
         let cells = ["МФЦ «Тихая»", "=1+1", "-5", "a;b", "say \"hi\"", "12,5", ""];
         assert_eq!(Csv::Sheet.row(cells), "МФЦ «Тихая»;'=1+1;'-5;\"a;b\";\"say \"\"hi\"\"\";12,5;\r\n");
+        assert_eq!(
+            Csv::Editable.row(["007", "12-26", "777", "01.02.2026"]),
+            "\"=\"\"007\"\"\";\"=\"\"12-26\"\"\";777;01.02.2026\r\n"
+        );
         assert!(Csv::Sheet.file([Csv::Sheet.row(["a"])]).as_bytes().starts_with(&[0xef, 0xbb, 0xbf]));
     }
 }

@@ -5,10 +5,12 @@ use okno_tables::{BYTES_MAX, Column, Error, Skipped, UNPACKED_MAX, read, values}
 use std::io::{Cursor, Write as _};
 
 const COLUMNS: [Column<&str>; 4] = [
-    Column { key: "name", headers: &["наименование", "услуг*"] },
-    Column { key: "authority", headers: &["ведомство", "наименование орган*"] },
-    Column { key: "fee", headers: &["пошлина"] },
-    Column { key: "date", headers: &["дата"] },
+    Column { key: "name", headers: &["наименование", "услуг*"], about: "услуг" },
+    Column {
+        key: "authority", headers: &["ведомство", "наименование орган*"], about: "услуг"
+    },
+    Column { key: "fee", headers: &["пошлина"], about: "услуг" },
+    Column { key: "date", headers: &["дата"], about: "услуг" },
 ];
 
 fn sample(name: &str) -> Vec<u8> {
@@ -18,7 +20,7 @@ fn sample(name: &str) -> Vec<u8> {
 /// Returns the row number, authority and name of each record.
 fn records(bytes: &[u8]) -> Vec<(u32, String, String)> {
     let sheets = read(bytes).expect("a table");
-    let table = sheets[0].table(&COLUMNS, &["name"]).expect("a header");
+    let table = sheets[0].tables_with(&COLUMNS, &["name"]).remove(0);
     table.records.iter().map(|one| (one.number, one.text("authority"), one.text("name"))).collect()
 }
 
@@ -43,7 +45,7 @@ fn every_format_gives_the_same_records() {
         let (sheets, is_csv) = (read(&sample(file)).expect(file), file.ends_with("csv"));
         let names: Vec<_> = sheets.iter().map(|sheet| sheet.name.as_str()).collect();
         assert_eq!(names, if is_csv { &[""][..] } else { &["Услуги", "Заметки"] }, "{file}");
-        let table = sheets[0].table(&COLUMNS, &["name"]).expect(file);
+        let table = sheets[0].tables_with(&COLUMNS, &["name"]).remove(0);
         assert_eq!(table.skipped, [(1, Skipped::Title), (7, Skipped::Total)], "{file}");
         let found: Vec<_> = table
             .records
@@ -92,10 +94,13 @@ fn a_single_column_keeps_its_commas_and_row_numbers() {
 #[test]
 fn repeated_headers_unknown_columns_and_stray_values_are_reported() {
     let sheets = read("Услуга;Цвет\n1;2\nСправка;синий;лишнее\nУслуга;Цвет\n".as_bytes()).unwrap();
-    let table = sheets[0].table(&COLUMNS, &["name"]).unwrap();
+    let table = sheets[0].tables_with(&COLUMNS, &["name"]).remove(0);
     assert_eq!(table.skipped, [(2, Skipped::Header), (4, Skipped::Header)]);
-    assert_eq!((table.unknown, &table.records[0].stray), (vec!["Цвет".to_owned()], &vec!["лишнее"]));
-    assert!(sheets[0].table(&COLUMNS, &["fee"]).is_none());
+    assert_eq!(
+        (table.unknown().collect(), &table.records[0].stray),
+        (vec!["Цвет", "[C]"], &vec![(2, "лишнее")])
+    );
+    assert!(sheets[0].tables_with(&COLUMNS, &["fee"]).is_empty());
 }
 
 #[test]
@@ -131,7 +136,10 @@ fn limits_apply_before_memory_is_spent() {
 
     let mut book = rust_xlsxwriter::Workbook::new();
     book.add_worksheet().write(0, 0, "a").unwrap().write(1_048_575, 16_383, "b").unwrap();
-    assert_eq!(read(&book.save_to_buffer().unwrap()), Err(Error::CellOutOfRange("XFD1048576".to_owned())));
+    assert_eq!(
+        read(&book.save_to_buffer().unwrap()),
+        Err(Error::CellOutOfRange("XFD1048576".to_owned(), 100_000))
+    );
 
     let row = |rows: u32, columns: u32, text: &str| {
         format!(
@@ -141,7 +149,7 @@ fn limits_apply_before_memory_is_spent() {
     };
     let padded = read(&ods(&(row(2, 2, "a") + &row(1_048_574, 16_384, "")))).unwrap();
     assert_eq!(padded[0].rows.iter().map(|row| row.cells.concat()).collect::<Vec<_>>(), ["aa", "aa"]);
-    assert_eq!(read(&ods(&row(1, 16_384, "a"))), Err(Error::CellOutOfRange("GS1".to_owned())));
+    assert_eq!(read(&ods(&row(1, 16_384, "a"))), Err(Error::CellOutOfRange("GS1".to_owned(), 100_000)));
     assert_eq!(read(&ods(&row(1_048_576, 200, "a"))), Err(Error::TooManyCells));
 }
 
@@ -193,6 +201,25 @@ fn a_name_that_begins_like_a_total_is_a_record() {
         ("Итог аттестации;;бесплатно", false),
     ] {
         let sheets = read(format!("Услуга;Дата;Пошлина\n{row}").as_bytes()).unwrap();
-        assert_eq!(sheets[0].table(&COLUMNS, &["name"]).unwrap().records.is_empty(), is_total, "{row}");
+        assert_eq!(
+            sheets[0].tables_with(&COLUMNS, &["name"]).remove(0).records.is_empty(),
+            is_total,
+            "{row}"
+        );
+    }
+}
+
+#[test]
+fn hidden_rows_columns_and_sheets_are_known_in_every_format() {
+    for file in ["hidden.xlsx", "hidden.xls", "hidden.ods"] {
+        let sheets = read(&sample(file)).expect(file);
+        assert_eq!(Vec::from_iter(sheets.iter().map(|sheet| sheet.is_hidden)), [false, true], "{file}");
+        assert_eq!(
+            Vec::from_iter(sheets[0].rows.iter().map(|row| row.is_hidden)),
+            [false, true, false],
+            "{file}"
+        );
+        assert_eq!(sheets[0].hidden_columns, [1].into(), "{file}");
+        assert_eq!([0, 2].map(|at| sheets[0].rows[2].shown(at)), [Some("000223"), Some("0301")], "{file}");
     }
 }

@@ -21,6 +21,7 @@ pub mod node_backend;
 pub mod offline;
 pub mod paging;
 pub mod platform;
+mod preview;
 pub mod purge;
 pub mod rpc;
 mod secrets;

@@ -384,7 +384,7 @@ impl DemoClient {
             &mut files,
             jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year(),
         );
-        self.read(proto::LoadCatalogueRequest { meta: None, files }).await
+        self.read(proto::LoadCatalogueRequest { meta: None, files, confirm: false }).await
     }
 
     pub async fn list_services(&self) -> Result<Vec<proto::Service>, CallError> {

@@ -167,6 +167,7 @@ impl Extractor {
         if self.cases.peek(id).is_none_or(|cached| revokes && cached.counted.is_none()) {
             let counts = |event: &E| match event {
                 E::Stepped(stepped) => stepped.record.step != Step::Archive,
+                E::Erased { tombstone, .. } => okno_domain::erasure::is_take_back(&tombstone.act),
                 other => matches!(other, E::Marked { .. } | E::Asked(_) | E::Exchanged(_)),
             };
             let mut cached = CaseHistory { counted: revokes.then(Vec::new), ..CaseHistory::default() };
@@ -319,6 +320,10 @@ impl CaseHistory {
                     self.step(stepped, &LocalEntry { entry, ..at }, facts);
                 }
                 E::Marked { mark: Marker::DeadlinePassed } => self.record_overdue(&at, facts),
+                E::Erased { tombstone, .. } if okno_domain::erasure::is_take_back(&tombstone.act) => {
+                    self.retract_expiry(&at, facts);
+                    self.retract_overdue(&at, facts);
+                }
                 E::Marked { mark: Marker::StorageOver } => {
                     let fact = self.fact(FactKind::StorageOver, &at);
                     self.storage_over = Some((fact.day, fact.office.clone()));
@@ -434,24 +439,36 @@ impl CaseHistory {
             }
         }
         // Retract the expiry if an offline office handed the result out in time, or if it was never really ready.
-        if (annuls
+        if annuls
             || (record.to == State::Issued || revoked.is_some())
-                && stepped.cleared.contains(&Marker::StorageOver))
-            && let Some((day, office)) = self.storage_over.take()
+                && stepped.cleared.contains(&Marker::StorageOver)
         {
+            self.retract_expiry(at, facts);
+        }
+        let cleared = annuls || stepped.cleared.contains(&Marker::DeadlinePassed);
+        let was_overdue = (cleared || before != self.deadline) && self.retract_overdue(at, facts);
+        if was_overdue && !cleared {
+            self.record_overdue(at, facts);
+        }
+    }
+
+    fn retract_expiry(&mut self, at: &LocalEntry<'_>, facts: &mut Vec<Fact>) {
+        if let Some((day, office)) = self.storage_over.take() {
             facts
                 .push(Fact { retracts: true, ..self.about(at.fact_on(FactKind::StorageOver, day, &office)) });
         }
-        let cleared = annuls || stepped.cleared.contains(&Marker::DeadlinePassed);
-        if (cleared || before != self.deadline)
-            && let Some((day, officer)) = self.overdue.take()
-        {
-            let fact = self.about(at.fact_on(FactKind::Overdue, day, &self.office));
-            facts.push(Fact { officer, hour: 0, retracts: true, ..fact });
-            if !cleared {
-                self.record_overdue(at, facts);
-            }
-        }
+    }
+
+    /// Returns true if the case was counted as overdue.
+    fn retract_overdue(&mut self, at: &LocalEntry<'_>, facts: &mut Vec<Fact>) -> bool {
+        let Some((day, officer)) = self.overdue.take() else { return false };
+        facts.push(Fact {
+            officer,
+            hour: 0,
+            retracts: true,
+            ..self.about(at.fact_on(FactKind::Overdue, day, &self.office))
+        });
+        true
     }
 
     fn record_overdue(&mut self, at: &LocalEntry<'_>, facts: &mut Vec<Fact>) {

@@ -163,7 +163,8 @@ async function send(form, button) {
     if ('personal' in form.dataset) return await go(form.getAttribute('action'), true, `${fields}`);
     if (form.method === 'get') return await go(`${form.getAttribute('action') || location.pathname}?${fields}`);
     if (document.body.classList.contains('kiosk') && fields.has('request')) tap(form, fields);
-    const answer = await ask(form.getAttribute('action'), { method: 'POST', body: fields });
+    const action = button?.getAttribute('formaction') ?? form.getAttribute('action');
+    const answer = await ask(action, { method: 'POST', body: fields });
     if (answer.status < 500) sessionStorage.removeItem('taps');
     // A refused choice needs a new id.
     if (answer.status === 422) taps = {};

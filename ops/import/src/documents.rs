@@ -68,10 +68,25 @@ pub fn without_marker(item: &str) -> &str {
     Some(rest.trim_start()).filter(|rest| !rest.is_empty()).unwrap_or(item)
 }
 
+/// Breaks a list such as `1) заявление 2) паспорт` before each number.
+pub(crate) fn with_line_breaks(list: &str) -> String {
+    let Some(mark) = [") ", ". "].into_iter().find(|mark| list.starts_with(&format!("1{mark}"))) else {
+        return list.to_owned();
+    };
+    let (mut lines, mut rest) = (String::new(), list);
+    for number in 2.. {
+        let Some(at) = rest.find(&format!(" {number}{mark}")) else { break };
+        lines += rest[..at].trim_end_matches(',');
+        lines.push('\n');
+        rest = &rest[at..];
+    }
+    lines + rest
+}
+
 /// Splits a line at the commas that separate documents. A comma in brackets or before a clause, as in «документ,
 /// удостоверяющий личность», belongs to the name.
 pub(crate) fn split_at_commas(line: &str) -> Vec<String> {
-    let mut names: Vec<String> = Vec::new();
+    let (mut names, is_digit) = (Vec::<String>::new(), |letter: char| letter.is_ascii_digit());
     for piece in line.split(',') {
         let word = piece.split_whitespace().next().unwrap_or_default().to_lowercase();
         let is_clause = ["в", "если", "при", "а", "или", "либо", "на", "с", "для", "не"]
@@ -80,7 +95,11 @@ pub(crate) fn split_at_commas(line: &str) -> Vec<String> {
                 .iter()
                 .any(|part| word.contains(part));
         match names.last_mut() {
-            Some(last) if is_clause || last.matches('(').count() > last.matches(')').count() => {
+            Some(last)
+                if is_clause
+                    || (last.ends_with(is_digit) && piece.starts_with(is_digit))
+                    || last.matches('(').count() > last.matches(')').count() =>
+            {
                 last.push(',');
                 last.push_str(piece);
             }

@@ -11,9 +11,32 @@ pub(crate) struct Fee {
     pub legal_entity: Option<u64>,
 }
 
-pub(crate) fn read(text: &str) -> Result<Fee, Message> {
+/// Reads a cell under a header, which may name the unit of its bare numbers.
+pub(crate) fn read(text: &str, header: &str) -> Result<Fee, Message> {
+    if let Some((number, "" | "." | ". руб." | ". руб" | " руб." | " руб" | ". рублей")) =
+        text.split_once(" тыс")
+    {
+        return read(number, "тыс");
+    }
     let single = sum(text).map(|kopecks| Fee { kopecks, legal_entity: None });
-    single.or_else(|| by_applicant(text)).ok_or_else(|| {
+    let (header, has_unit) =
+        (header.to_lowercase(), text.contains('₽') || text.to_lowercase().contains("руб"));
+    let scaled = |sum: u64| match () {
+        () if has_unit => Some(sum),
+        () if header.contains("тыс") => sum.checked_mul(1_000),
+        () if header.contains("млн") => sum.checked_mul(1_000_000),
+        () if (header.contains("коп") || header.contains("kop")) && !header.contains("руб") => {
+            sum.is_multiple_of(100).then_some(sum / 100)
+        }
+        () => Some(sum),
+    };
+    let scale = |fee: Fee| {
+        Some(Fee {
+            kopecks: scaled(fee.kopecks)?,
+            legal_entity: fee.legal_entity.map_or(Some(None), |sum| scaled(sum).map(Some))?,
+        })
+    };
+    single.or_else(|| by_applicant(text)).and_then(scale).ok_or_else(|| {
         Message::new(
             "услуга не импортирована, потому что пошлина непонятна: напишите «1200,50», «200 для ФЛ, 600 для ЮЛ» или «бесплатно»",
             "the service was not imported because its fee is unclear: write \"1200.50\", \"200 for persons, 600 for legal entities\" or \"free\"",
@@ -22,8 +45,15 @@ pub(crate) fn read(text: &str) -> Result<Fee, Message> {
 }
 
 fn sum(text: &str) -> Option<u64> {
-    let free = ["бесплатно", "нет", "не взимается", "не предусмотрена", "без оплаты", "free", "none"];
-    if free.iter().any(|word| fold(word) == fold(text)) { Some(0) } else { kopecks(text) }
+    const FREE: &str =
+        "бесплатно бесплатная бесплатной безвозмездно безвозмездной нет не без отсутствует free none";
+    const OTHERS: &str = "услуга предоставляется оказывается на основе взимается взимания предусмотрена требуется оплаты платы плата \
+                      оплата пошлина госпошлина государственная за предоставление услуги of charge";
+    let among = |words: &str, word: &str| words.split(' ').any(|one| fold(one) == word);
+    let words = fold(text);
+    let is_free = words.split(' ').filter(|word| among(FREE, word)).count() == 1
+        && words.split(' ').all(|word| among(FREE, word) || among(OTHERS, word));
+    if is_free { Some(0) } else { kopecks(text) }
 }
 
 /// A sole trader pays as a person does, so a different sum for one cannot be taken.
@@ -57,6 +87,10 @@ fn by_applicant(text: &str) -> Option<Fee> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn read(text: &str) -> Result<Fee, Message> {
+        super::read(text, "")
+    }
 
     #[test]
     fn fees_may_differ_by_applicant_and_are_never_guessed() {

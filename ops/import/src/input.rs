@@ -1,6 +1,6 @@
 //! Collects the files of an import from a table, a folder or an archive. Nothing is ever written to disk.
 
-use crate::{Message, schema::Files};
+use crate::{Mapping, Message, schema::Files};
 use std::{
     collections::BTreeSet,
     fs,
@@ -50,6 +50,7 @@ pub struct Input {
     pub index: Option<File>,
     /// A table of the authorities' full and short names.
     pub authorities: Option<File>,
+    pub mapping: Mapping,
 }
 
 impl File {
@@ -104,7 +105,7 @@ impl Input {
     }
 
     fn new(name: String, source: Source) -> Self {
-        Self { name, source, index: None, authorities: None }
+        Self { name, source, index: None, authorities: None, mapping: Mapping::default() }
     }
 }
 

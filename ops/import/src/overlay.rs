@@ -17,6 +17,33 @@ pub const DEFAULT_TERM: Term = Term { days: 30, kind: DayKind::Calendar as i32 }
 /// The ticket letter of a new service whose authority has no services yet.
 pub const DEFAULT_GROUP: &str = "И";
 const NO_AUTHORITY: &str = "Ведомство не указано";
+/// The sources of the documents of a service that an import created, and of one whose creation was taken back.
+const IMPORTED: &str = "Перечень импортирован";
+const TAKEN_BACK: &str = "Импорт отменён";
+
+fn has_mark(definition: &ServiceDefinition, mark: &str) -> bool {
+    definition
+        .service
+        .iter()
+        .flat_map(|service| &service.documents_source)
+        .any(|source| source.against == mark)
+}
+
+pub(crate) fn is_imported(definition: &ServiceDefinition) -> bool {
+    has_mark(definition, IMPORTED)
+}
+
+pub(crate) fn is_taken_back(definition: &ServiceDefinition) -> bool {
+    has_mark(definition, TAKEN_BACK) && definition.service.as_ref().is_some_and(|service| !service.active)
+}
+
+/// Closes a service that an import created, because the catalogue removes none. The next import starts it afresh.
+pub(crate) fn taken_back(mut definition: ServiceDefinition) -> ServiceDefinition {
+    let service = definition.service.get_or_insert_default();
+    service.active = false;
+    TAKEN_BACK.clone_into(&mut service.documents_source.get_or_insert_default().against);
+    definition
+}
 
 /// The values for what the source lacks.
 #[derive(Debug, Clone, Default)]
@@ -25,6 +52,7 @@ pub struct Options {
     /// The authority's name or code.
     pub authority: Option<String>,
     pub group: Option<String>,
+    pub mode: crate::Mode,
 }
 
 pub(crate) struct Overlay<'a> {
@@ -45,9 +73,12 @@ impl Overlay<'_> {
         let mut definition =
             existing.cloned().unwrap_or_else(|| ServiceDefinition { create: true, ..Default::default() });
         let service = definition.service.get_or_insert_with(|| self.blank(draft));
-        let awaits_name = draft.form.is_some() && is_file_name(service);
+        let is_unnamed = |service: &v1::Service| {
+            lacks_russian_name(service) || (draft.form.is_some() && is_file_name(service))
+        };
+        let awaits_name = is_unnamed(service);
         copy(service, draft);
-        if awaits_name && existing.is_some() && !is_file_name(service) {
+        if awaits_name && existing.is_some() && !is_unnamed(service) {
             service.active = true;
         }
         let mut assumed: Vec<Message> =
@@ -65,8 +96,13 @@ impl Overlay<'_> {
                 "NAMED AFTER THE FILE: the applicant signs this name on the application and the receipt, \
                  so a new service is inactive. \
                  Add the names to the index (--index, columns service and file) and import again, \
-                 or rename and activate the services at /services",
-            ));
+                 or rename and activate the services at /services", ));
+        } else if lacks_russian_name(service) && existing.is_none() {
+            service.active = false;
+            assumed.push(Message::new(
+"НЕТ РУССКОГО НАЗВАНИЯ: приём по новой услуге закрыт, и её нет в киоске и на сайте. Назовите её и откройте приём в разделе «Услуги»",
+"NO RUSSIAN NAME: a new service is inactive, and is off the kiosk and the site. Name and activate it at /services",
+));
         }
         let is_unlisted = service.documents.is_empty();
         // Staff may have removed the identity document from an existing service.
@@ -105,7 +141,7 @@ impl Overlay<'_> {
                 .to_vec(),
             delivery: Some(Term { days: 0, kind: DayKind::Working.into() }),
             delivery_source: Some(self.unverified("Срок доставки при импорте не указан")),
-            documents_source: Some(self.unverified("Перечень импортирован")),
+            documents_source: Some(self.unverified(IMPORTED)),
             route: v1::Route::Authority.into(),
             ..Default::default()
         }
@@ -188,6 +224,13 @@ impl Overlay<'_> {
             format!("tickets get the letter {letter}: check that some window calls it"),
         ))
     }
+}
+
+/// Returns true if the service's name has no Russian word that says what it is.
+fn lacks_russian_name(service: &v1::Service) -> bool {
+    let name = service.name.as_ref().map(|name| name.ru.to_lowercase()).unwrap_or_default();
+    let mut words = name.split(|letter| !matches!(letter, 'а'..='я' | 'ё'));
+    !words.any(|word| word.chars().count() > 1 && !["версия", "вариант", "форма", "редакция"].contains(&word))
 }
 
 /// Returns true if the service's name does not begin with a Russian letter.

@@ -1,7 +1,8 @@
 //! What an import's files say about services and authorities, before it is compared with the catalogue.
 
 use crate::{
-    Input, Message, authorities::Listed, fee::Fee, forms, input::Source, list, report::Notes, variants,
+    Halt, Input, Message, Reading, authorities::Listed, fee::Fee, forms, input::Source, list,
+    mapping::PREVIEW_ROWS, report::Notes, variants,
 };
 use okno_application::Form;
 use okno_proto::v1;
@@ -52,6 +53,7 @@ pub struct Plan {
     pub(crate) notes: Notes,
     /// True if the source has a column of authorities, so that a row without one is incomplete.
     pub(crate) names_authorities: bool,
+    pub reading: Reading,
 }
 
 /// The numbers of services for which the source gives no term, no authority and no ticket letter.
@@ -64,21 +66,22 @@ pub struct Lacks {
 
 impl Plan {
     /// Reads the files. It fails only if a whole file is unusable. It may take seconds of processor time.
-    pub fn new(input: Input) -> Result<Self, Message> {
+    pub fn new(input: Input) -> Result<Self, Halt> {
         let mut notes = Notes::default();
-        let Input { name, source, index, authorities } = input;
+        let Input { name, source, index, authorities, mapping } = input;
         let mut listed = Vec::new();
         if let Some(file) = authorities {
-            listed = list::read_authorities(&file.name, &file.bytes, &mut notes)?;
+            listed = list::read_authorities(&file.name, &file.bytes, &mapping, &mut notes)?;
         }
-        let (entries, names_authorities) = match (source, index) {
+        let (entries, names_authorities, mut reading) = match (source, index) {
             (Source::Table(_), Some(index)) => {
                 let ru = "указатель нужен только для папки или архива с формами";
                 return Err(Message::new(ru, "an index applies only to a folder or an archive of forms")
-                    .about(&index.name));
+                    .about(&index.name)
+                    .into());
             }
             (Source::Table(bytes), None) => {
-                let list = list::read(&name, &bytes, &mut notes)?;
+                let list = list::read(&name, &bytes, &mapping, &mut notes)?;
                 listed.extend(list.authorities);
                 for entry in list.entries.iter().filter(|entry| !entry.form_file.is_empty()) {
                     notes.remark(
@@ -87,12 +90,16 @@ impl Plan {
                         "the form was not loaded: import the folder or archive of forms, with this list as the index",
                     );
                 }
-                (list.entries, list.names_authorities)
+                (list.entries, list.names_authorities, list.reading)
             }
             (Source::Folder(folder), index) => {
-                let index =
-                    index.map(|file| list::read_index(&file.name, &file.bytes, &mut notes)).transpose()?;
-                (forms::read(&folder, index, &mut notes).map_err(|message| message.about(&name))?, false)
+                let index = index
+                    .map(|file| list::read_index(&file.name, &file.bytes, &mapping, &mut notes))
+                    .transpose()?;
+                let (index, reading) = index.map(|list| (list.entries, list.reading)).unzip();
+                let entries =
+                    forms::read(&folder, index, &mut notes).map_err(|message| message.about(&name))?;
+                (entries, false, reading.unwrap_or_else(list::no_reading))
             }
         };
         if entries.len() > SERVICES_MAX {
@@ -101,10 +108,12 @@ impl Plan {
                 ru,
                 format!("it has more than {SERVICES_MAX} services: import them in parts"),
             )
-            .about(&name));
+            .about(&name)
+            .into());
         }
         let drafts = variants::arrange(entries, &mut notes);
-        Ok(Self { drafts, authorities: listed, notes, names_authorities })
+        reading.show(&Vec::from_iter(drafts.iter().take(PREVIEW_ROWS).map(list::written)));
+        Ok(Self { drafts, authorities: listed, notes, names_authorities, reading })
     }
 
     pub fn lacks(&self) -> Lacks {

@@ -4,7 +4,7 @@
 use crate::{
     Message, Options, Plan, Report, Severity,
     authorities::{self, Authorities},
-    overlay::Overlay,
+    overlay::{Overlay, is_imported, is_taken_back, taken_back},
     plan::Draft,
     report::Notes,
 };
@@ -16,6 +16,17 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum size of a batch, which leaves room below the request limit of 192 KiB.
 const BATCH_BYTES_MAX: usize = 128 << 10;
 const BATCH_SERVICES_MAX: usize = 100;
+
+/// What becomes of the records that an earlier import stored.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Mode {
+    #[default]
+    Import,
+    /// Those that nobody has worked on give way to the file's.
+    Replace,
+    /// Those that nobody has worked on are taken back, and nothing is imported.
+    Undo,
+}
 
 /// The calls that an import makes.
 pub trait Catalogue: Sync {
@@ -87,7 +98,7 @@ impl<C: Catalogue> Import<'_, C> {
     async fn all(&mut self, plan: &Plan, options: &Options) -> Result<(), CallError> {
         let present = self.catalogue.call(v1::ListAuthoritiesRequest::default()).await?.authorities;
         let mut authorities = Authorities::new(present, &plan.authorities);
-        if plan.drafts.is_empty() {
+        if plan.drafts.is_empty() && options.mode != Mode::Undo {
             return self.load_authorities(plan, &mut authorities).await;
         }
         let present = self.catalogue.call(v1::ListServiceSummariesRequest::default()).await?.services;
@@ -105,13 +116,39 @@ impl<C: Catalogue> Import<'_, C> {
                 );
                 continue;
             }
-            let existing = if exists { Some(self.latest(&draft.service.code).await?) } else { None };
-            let (definition, assumed) = overlay.apply(draft, existing.as_ref());
-            if existing.as_ref() == Some(&definition) {
+            let editions =
+                if exists { self.editions(&draft.service.code, options.mode).await? } else { Vec::new() };
+            let existing = editions.first();
+            let (definition, assumed) = match editions.as_slice() {
+                _ if options.mode == Mode::Undo => (self.undone(draft, &editions, &mut overlay), Vec::new()),
+                [latest, earlier @ ..]
+                    if is_taken_back(latest)
+                        || (options.mode == Mode::Replace
+                            && is_imported(latest)
+                            && earlier.iter().all(is_taken_back)) =>
+                {
+                    let (fresh, assumed) = overlay.apply(draft, None);
+                    let is_same =
+                        fresh.service.iter().zip(&latest.service).all(|(new, old)| is_same_service(new, old))
+                            && fresh.form_json == latest.form_json;
+                    let replaced = ServiceDefinition {
+                        create: false,
+                        seen_edition: latest.seen_edition,
+                        rules_stated: true,
+                        ..fresh
+                    };
+                    ((!is_same).then_some(replaced), assumed)
+                }
+                _ => {
+                    let (definition, assumed) = overlay.apply(draft, existing);
+                    (Some(definition).filter(|new| Some(new) != existing), assumed)
+                }
+            };
+            let Some(definition) = definition else {
                 self.report.unchanged.push(draft.service.code.clone());
                 self.report.forms += usize::from(draft.form.is_some());
                 continue;
-            }
+            };
             let definition = dated(definition, &today.to_string());
             let size = definition.encoded_len()
                 + self.unwritten.get(&draft.service.parent).map_or(0, |one| one.encoded_len());
@@ -131,23 +168,59 @@ impl<C: Catalogue> Import<'_, C> {
         self.publish(batch, &overlay.authorities).await
     }
 
-    /// Fetches a service's latest edition, which may not be in force yet.
-    async fn latest(&self, code: &str) -> Result<ServiceDefinition, CallError> {
-        let request = v1::GetServiceRequest { code: code.to_owned(), with_form: true, ..Default::default() };
-        let mut found = self.catalogue.call(request.clone()).await?;
-        let current = found.service.as_ref().map(|service| service.edition);
-        let edition = found.editions.last().map(|last| last.edition).or(current);
-        if edition != current {
-            found = self.catalogue.call(v1::GetServiceRequest { edition, ..request }).await?;
+    /// Returns the definition that takes a service's import back, if there is anything to take back.
+    fn undone(
+        &mut self,
+        draft: &Draft,
+        editions: &[ServiceDefinition],
+        overlay: &mut Overlay<'_>,
+    ) -> Option<ServiceDefinition> {
+        let mut agrees = |edition: &ServiceDefinition| {
+            !is_taken_back(edition) && overlay.apply(draft, Some(edition)).0 == *edition
+        };
+        match editions {
+            [latest] if is_imported(latest) => Some(taken_back(latest.clone())),
+            [latest, before] if agrees(latest) && !agrees(before) => Some(ServiceDefinition {
+                seen_edition: latest.seen_edition,
+                rules_stated: true,
+                ..before.clone()
+            }),
+            [latest, _] if !is_taken_back(latest) && (is_imported(latest) || !agrees(latest)) => {
+                let ru = "услуга оставлена: её последняя редакция не из этого файла";
+                self.notes.not_taken(
+                    &draft.place,
+                    ru,
+                    "the service was kept: its latest edition is not from this file",
+                );
+                None
+            }
+            _ => None,
         }
-        let v1::GetServiceResponse { service, form_json, .. } = found;
-        Ok(ServiceDefinition {
-            rules_stated: false,
-            service,
-            form_json,
-            seen_edition: edition,
-            create: false,
-        })
+    }
+
+    /// Fetches a service's latest edition, which may not be in force yet, and the one before it if the mode needs that.
+    async fn editions(&self, code: &str, mode: Mode) -> Result<Vec<ServiceDefinition>, CallError> {
+        let request = v1::GetServiceRequest { code: code.to_owned(), with_form: true, ..Default::default() };
+        let found = self.catalogue.call(request.clone()).await?;
+        let current = found.service.as_ref().map(|service| service.edition);
+        let mut numbers: Vec<_> = found.editions.iter().rev().map(|one| Some(one.edition)).collect();
+        numbers.resize(numbers.len().clamp(1, if mode == Mode::Import { 1 } else { 2 }), current);
+        let mut editions = Vec::new();
+        for edition in numbers {
+            let v1::GetServiceResponse { service, form_json, .. } = if edition == current {
+                found.clone()
+            } else {
+                self.catalogue.call(v1::GetServiceRequest { edition, ..request.clone() }).await?
+            };
+            editions.push(ServiceDefinition {
+                rules_stated: false,
+                service,
+                form_json,
+                seen_edition: edition,
+                create: false,
+            });
+        }
+        Ok(editions)
     }
 
     async fn publish(&mut self, batch: Vec<Change<'_>>, authorities: &Authorities) -> Result<(), CallError> {
@@ -215,9 +288,12 @@ impl<C: Catalogue> Import<'_, C> {
     ) -> Result<(), CallError> {
         for listed in &plan.authorities {
             let Some(record) = authorities.record(listed) else { continue };
-            let request = v1::LoadCatalogueRequest { meta: None, files: vec![authorities::to_file(&record)] };
-            let loaded =
-                if self.report.dry_run { Ok(()) } else { self.catalogue.call(request).await.map(drop) };
+            let files = vec![authorities::to_file(&record)];
+            let loaded = if self.report.dry_run {
+                self.catalogue.call(v1::CheckCatalogueRequest { files, ..Default::default() }).await.map(drop)
+            } else {
+                self.catalogue.call(v1::LoadCatalogueRequest { files, ..Default::default() }).await.map(drop)
+            };
             match loaded {
                 Ok(()) => drop(self.authorities.insert(record.code)),
                 Err(error) if concerns_content(&error) => {
@@ -232,6 +308,21 @@ impl<C: Catalogue> Import<'_, C> {
         }
         Ok(())
     }
+}
+
+/// Returns true if two services agree in everything that a source can say.
+fn is_same_service(new: &v1::Service, old: &v1::Service) -> bool {
+    let stated = |one: &v1::Service| {
+        let names = [&one.name, &one.short_name].map(|text| text.clone().unwrap_or_default());
+        let texts = [&one.parent, &one.department, &one.ticket_group].map(String::clone);
+        let lists = [&one.synonyms, &one.situations, &one.registry_ids].map(Vec::clone);
+        let documents =
+            Vec::from_iter(one.documents.iter().map(|document| (document.code.clone(), document.need)));
+        let fee = one.fee.as_ref().map(|fee| (fee.kopecks, fee.legal_entity_kopecks));
+        let authority = one.authority.as_ref().map(|authority| authority.code.clone());
+        (names, texts, lists, documents, fee, authority, one.execution, one.active, one.receivers.clone())
+    };
+    stated(new) == stated(old)
 }
 
 /// Makes a change take effect at once if it is based on the edition in force. A change to a planned edition keeps

@@ -4,14 +4,50 @@ use crate::Message;
 use okno_proto::v1::{DayKind, Term};
 use okno_tables::values::{clean, fold};
 
+const NUMERALS: &str = "од дв тр четыр пят шест сем вос дев десят сорок ст";
+
 /// Reads a term such as `30 calendar`, `5 рабочих дней` or `не более 10 р.д.`. Days are calendar days unless the
 /// text says otherwise. A week is 7 calendar days, and a month is 30.
 pub fn parse_term(text: &str) -> Result<Term, Message> {
     term_in(text, DayKind::Calendar)
 }
 
-/// Like [`parse_term`], for a column whose header names the kind of days.
-pub(crate) fn term_in(text: &str, mut kind: DayKind) -> Result<Term, Message> {
+/// Like [`parse_term`], for a cell under a header that may name the unit. Also returns what was assumed.
+pub(crate) fn term_under(
+    header: &str,
+    is_working: bool,
+    text: &str,
+) -> Result<(Term, Option<Message>), Message> {
+    let header = format!(" {} ", fold(header));
+    let has = |stems: &[&str]| {
+        stems.iter().any(|stem| {
+            header.contains(&format!(" {}{}", fold(stem), if stem.ends_with(' ') { " " } else { "" }))
+        })
+    };
+    let is_working = is_working || has(&["раб", "р д ", "рд ", "working", "business"]);
+    let unit = match () {
+        () if text.contains(char::is_alphabetic) => "",
+        () if has(&["час ", "часы ", "часов", "часах", "мин ", "минут", "лет ", "годах"])
+            || (is_working && has(&["кал", "к д "])) =>
+        {
+            "unclear"
+        }
+        () if has(&["мес ", "месяц", "month"]) => "мес",
+        () if has(&["нед ", "недел", "week"]) => "нед",
+        () => "",
+    };
+    let text = format!("{text} {unit}");
+    let month = Message::new(
+        "месяц принят за 30 календарных дней, срок помечен как непроверенный",
+        "a month is taken as 30 calendar days, and the term is marked unverified",
+    );
+    Ok((
+        term_in(&text, if is_working { DayKind::Working } else { DayKind::Calendar })?,
+        is_in_months(&text).then_some(month),
+    ))
+}
+
+fn term_in(text: &str, mut kind: DayKind) -> Result<Term, Message> {
     let unclear = || {
         Message::new(
             "нужен один срок в днях, например «30 календарных» или «5 рабочих»",
@@ -22,7 +58,14 @@ pub(crate) fn term_in(text: &str, mut kind: DayKind) -> Result<Term, Message> {
     if same_day.iter().any(|phrase| fold(phrase) == fold(text)) {
         return Ok(Term { days: 0, kind: DayKind::Working.into() });
     }
-    let text = clean(text).to_lowercase();
+    let mut text = clean(text).to_lowercase();
+    // Legal texts repeat a number in words, as in «10 (десять) дней».
+    if let Some((before, (words, after))) =
+        text.split_once('(').and_then(|(before, rest)| Some((before, rest.split_once(')')?)))
+        && words.split(' ').all(|word| NUMERALS.split(' ').any(|stem| word.starts_with(stem)))
+    {
+        text = format!("{before}{after}");
+    }
     // The event from which the term runs does not change its length.
     let is_other_number = |rest: &str| rest.contains(|letter: char| letter.is_ascii_digit());
     let cut = [" со дня", " с момента", " с даты"].iter().find_map(|start| text.split_once(start));
@@ -58,7 +101,7 @@ pub(crate) fn term_in(text: &str, mut kind: DayKind) -> Result<Term, Message> {
 }
 
 /// Returns true if a term is given in months, which have no exact number of days.
-pub(crate) fn is_in_months(text: &str) -> bool {
+fn is_in_months(text: &str) -> bool {
     let text = text.to_lowercase();
     text.split(|letter: char| !letter.is_alphabetic())
         .any(|word| word == "мес" || word.starts_with("месяц") || word.starts_with("month"))
@@ -98,6 +141,7 @@ mod tests {
         {
             assert_eq!(read(text), Some((5, DayKind::Working)), "{text}");
         }
+        assert_eq!(read("10 (десяти) рабочих дней"), Some((10, DayKind::Working)));
         assert_eq!(read("2 недели"), Some((14, DayKind::Calendar)));
         assert_eq!(read("1 месяц"), Some((30, DayKind::Calendar)));
         assert_eq!(read("В день обращения"), Some((0, DayKind::Working)));

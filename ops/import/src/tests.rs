@@ -70,6 +70,7 @@ impl Memory {
                     self.services.lock().unwrap()[&code].clone();
                 v1::GetServiceResponse { service, form_json, ..Default::default() }.encode_to_vec()
             }
+            "CheckCatalogue" => Vec::new(),
             "LoadCatalogue" => {
                 let files = v1::LoadCatalogueRequest::decode(request).unwrap().files;
                 self.files.lock().unwrap().extend(files.into_iter().map(|file| file.text));
@@ -111,6 +112,11 @@ fn ru(text: &Option<v1::Text>) -> &str {
 
 fn file(name: &str, text: &str) -> File {
     File { name: name.to_owned(), bytes: text.into() }
+}
+
+/// Reads one of the generated files that invite a wrong guess.
+pub(crate) fn sample(name: &str) -> Vec<u8> {
+    std::fs::read(format!("{}/../../tests/e2e/data/imports/{name}", env!("CARGO_MANIFEST_DIR"))).expect(name)
 }
 
 fn list(csv: &str) -> Input {
@@ -231,7 +237,7 @@ async fn a_list_of_authorities_supplies_full_names() {
 fn unusable_files_are_refused_with_their_cause() {
     let cause = |bytes: &[u8]| {
         let input = Input::of_file(File { name: "file".into(), bytes: bytes.into() });
-        input.and_then(Plan::new).unwrap_err().en
+        input.map_err(Into::into).and_then(Plan::new).unwrap_err().message.en
     };
     assert!(cause(b"a;b\n1;2").contains("header row"));
     assert!(cause(b"%PDF-1.7").contains("PDF"));
@@ -337,4 +343,107 @@ async fn dittos_fees_terms_and_documents_are_read_as_people_write_them() {
     assert_eq!(codes, ["passport", "power-of-attorney"]);
     let text = report.to_text(true, 3);
     assert!(text.contains("2 × a month is taken as 30") && text.contains("separated by commas"), "{text}");
+}
+
+#[test]
+fn each_sample_list_gives_its_right_result() {
+    let inputs: &[(&str, usize, &[&str])] = &[
+        (
+            "Услуга;Срок;Ед. изм.\nА;5;раб. дни\nБ;2;мес.\nВ;3;смены",
+            3,
+            &["Срок=5 раб. дн.;", "Срок=60 кал. дн.;", "нужен один срок"],
+        ),
+        (
+            "name;term;term_type;fee_kopecks;is_active\nА;5;working;15000;t\nБ;5;calendar;0;0",
+            1,
+            &["Срок=5 раб. дн.;Госпошлина=150,00 ₽;", "Действует «0»"],
+        ),
+        (
+            "Услуга;Госпошлина, руб.;\n;физ. лица;юр. лица\nА;350;1500",
+            1,
+            &["Госпошлина=350,00 ₽; ЮЛ 1500,00 ₽;"],
+        ),
+        (
+            "Услуга;Госпошлина (ЮЛ);Госпошлина для физических лиц;Заявители\nА;2 тыс. руб.;350;все",
+            1,
+            &["Госпошлина=350,00 ₽; ЮЛ 2000,00 ₽;", "юридическое лицо"],
+        ),
+        ("Услуга;Пометка удаления\nА;Нет\nБ;Да", 1, &["Удалено «Да»"]),
+        (
+            "Услуга;Статус;Дата окончания действия\nА;Черновик;\nБ;;31.12.2020\nВ;3;",
+            1,
+            &["Статус «3»: ПРОВЕРЬТЕ"],
+        ),
+        (
+            "Услуга;Документы\nА;1) заявление 2) договор (для нанимателей) 3) фото 3,5х4,5",
+            1,
+            &["заявление; договор (для нанимателей) [не всегда]; фото 3,5х4,5;"],
+        ),
+        ("a8-transfer-term.csv", 1, &["Срок=30 кал. дн.;"]),
+        ("a9-storage-term.csv", 1, &["Срок=5 раб. дн.;"]),
+        ("a10-units.csv", 1, &["Срок=90 кал. дн.;Госпошлина=7500,00 ₽;", "месяц принят за 30"]),
+        ("a11-working-days.csv", 1, &["Срок=10 раб. дн.;Госпошлина=350,00 ₽;"]),
+        ("a12-authority-as-name.csv", 1, &["услуги=Выдача охотничьего билета;", "Ведомство=Минпример;"]),
+        ("d7-sections.csv", 2, &["«Федеральные услуги» принято за заголовок", "утративший силу"]),
+        (
+            "e8-wordings.csv",
+            4,
+            &[
+                "b1;Срок=5 кал. дн.;Госпошлина=0,00 ₽;Заявители=физическое лицо; иностранный гражданин;",
+                "10 раб. дн.;Госпошлина=0,00 ₽;Заявители=физическое лицо;",
+            ],
+        ),
+        (
+            "e9-documents.csv",
+            1,
+            &[
+                "(при наличии) [не всегда]",
+                "инициативе) [не всегда]",
+                "заявителя [не всегда]; Копия паспорта;",
+            ],
+        ),
+        (
+            "Услуга;Срок;Плата\n;рабочих дней;тыс. руб.\nСправка;5;2",
+            1,
+            &["Срок=5 раб. дн.;Госпошлина=2000,00 ₽;"],
+        ),
+        (
+            "Услуга;Срок, часов;Заявители\nСправка;5;Заёмщики по ипотеке",
+            1,
+            &["нужен один срок", "заявителей обозначают"],
+        ),
+        ("Услуга;Статус\nСправка;действует\nВыписка;в архиве", 1, &["недействующие"]),
+        ("Услуга;Плата\nСправка;по тарифу", 0, &["пошлина непонятна"]),
+    ];
+    for (name, count, expected) in inputs.iter().copied() {
+        let bytes = if name.contains('\n') { name.into() } else { sample(name) };
+        let plan = Plan::new(Input::of_file(File { name: "list.csv".into(), bytes }).unwrap()).unwrap();
+        let row = |at: usize| {
+            String::from_iter(
+                plan.reading.preview.iter().map(|(title, values)| format!("{title}={};", values[at])),
+            )
+        };
+        let text = Vec::from_iter(
+            (0..plan.drafts.len()).map(row).chain(plan.notes.0.iter().map(|one| one.message.ru.clone())),
+        )
+        .join("\n");
+        assert!(
+            plan.drafts.len() == count && expected.iter().all(|one| text.contains(one)),
+            "{name}: {text}"
+        );
+        assert!(
+            name.contains('\n') || plan.notes.0.iter().all(|one| one.severity != Severity::NotTaken),
+            "{name}: {text}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_listed_service_without_a_russian_name_is_inactive() {
+    let memory = Memory::default();
+    memory.list("Услуга\nверсия #1\nLand plot\n3D-план дома\n").await;
+    assert_eq!(
+        ["версия #1", "Land plot", "3D-план дома"].map(|name| memory.named(name).active),
+        [false, false, true]
+    );
 }

@@ -47,6 +47,9 @@ pub use watch::{CaseWatch, QueueWatch};
 
 /// Reading of text files as editors save them, for programs that read other files besides their context file.
 pub use okno_settings::text;
+
+/// The `meta.workstation` with which an import writes offices and people, so that `TakeBackImport` can tell its changes.
+pub const IMPORT_WORKSTATION: &str = "import";
 /// Parsing of TOML with errors that name the cause.
 pub use okno_settings::{TomlError, from_toml};
 

@@ -1,6 +1,7 @@
 """Checks of the package and of stock gRPC against a running cluster. tests/e2e runs them: checks.py NAME CONTEXT ..."""
 
 import json
+import random
 import sys
 import time
 import tomllib
@@ -34,6 +35,36 @@ def schemas():
             forms += 1
     assert refused > 0
     print("forms", forms, "refused", refused)
+
+
+def imported(folder):
+    """An imported form accepts the answers that an independent validator accepts under its source, and no others."""
+    chance, verdicts = random.Random(1), []
+    for path in sorted(Path(folder).glob("*.json")):
+        schema, pools = json.loads(path.read_text()), {}
+        collect(schema, pools)
+        validator = jsonschema.Draft7Validator(schema)
+        form = json.loads(client.call(v1.GetServiceRequest(code=path.stem, with_form=True)).form_json)
+        names = [field["name"] for field in form["fields"]]
+        for _ in range(150):
+            answers = {key: chance.choice(pool) for key, pool in pools.items() if key in schema["required"] or chance.random() < 0.8}
+            # A field that differs between branches has become several, of which the node drops the hidden ones.
+            given = {name: answers[key] for name in names if (key := name.removesuffix("_2")) in answers}
+            problems = client.call(v1.CheckAnswersRequest(service=path.stem, answers_json=json.dumps(given))).problems
+            assert validator.is_valid(answers) == (not problems), (path.stem, answers, problems)
+            verdicts.append(not problems)
+    assert 0 < sum(verdicts) < len(verdicts)
+    print("agreed", sum(verdicts), "valid of", len(verdicts))
+
+
+def collect(schema, pools):
+    """Gathers for each property the values that its definitions name, their neighbours, and texts of several lengths."""
+    for name, own in schema.get("properties", {}).items() if isinstance(schema, dict) else ():
+        bounds = [own[key] + step for key in ("minimum", "maximum", "exclusiveMinimum") if key in own for step in (-1, 0, 1)]
+        usual = {"boolean": [True, False], "string": ["1" * length for length in (2, 6, 20)]}.get(own.get("type"), [])
+        pools.setdefault(name, []).extend(own.get("enum") or bounds or usual)
+    for part in schema.values() if isinstance(schema, dict) else schema if isinstance(schema, list) else ():
+        collect(part, pools)
 
 
 def load(office, service, count):

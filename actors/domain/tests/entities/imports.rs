@@ -22,6 +22,7 @@ pub const ID: &str = "00000000-0000-8000-8000-000000000140";
 
 pub fn old(state: State) -> OldCase {
     OldCase {
+        others: Vec::new(),
         old_number: "МФЦ-12/26".into(),
         office: "tikhaya".into(),
         service: "paper".into(),

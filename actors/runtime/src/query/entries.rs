@@ -7,8 +7,8 @@ use crate::{
     work::entity_key,
 };
 use okno_domain::{
-    directory::{Directory, ENTITY_ID, Seen},
-    entity::{Entity, EntityRef, Kind, PartName, Principal},
+    directory::{Directory, ENTITY_ID, Event, Seen},
+    entity::{Entity, EntityRef, Kind, Origin, PartName, Principal},
     registry::AnyEvent,
 };
 use okno_storage::error::StorageError;
@@ -28,6 +28,33 @@ pub struct EntrySince {
 }
 
 impl Snapshot {
+    /// Returns the last two changes of a directory entry, the newest first, each with its origin.
+    pub fn last_changes(&self, parts: &[PartName]) -> Result<Vec<(Event, Origin)>, StorageError> {
+        let (mut found, mut before) = (Vec::new(), u64::MAX);
+        let Ok(key) = entity_key(&EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() }) else {
+            return Ok(found);
+        };
+        while found.len() < 2 {
+            let rows = self.view.recent(&key, before, PAGE)?;
+            let Some(last) = rows.last() else { break };
+            before = last.index;
+            for row in rows {
+                found.extend(events(Kind::Directory, &key, &row)?.into_iter().rev().find_map(|event| {
+                    match event {
+                        AnyEvent::Directory(event)
+                            if Directory::touched(&event).iter().any(|name| parts.contains(name)) =>
+                        {
+                            Some((event, origin(&row)))
+                        }
+                        _ => None,
+                    }
+                }));
+            }
+        }
+        found.truncate(2);
+        Ok(found)
+    }
+
     /// Checks whether the entry made of `parts` ([`okno_domain::directory::Command::parts`]) has changed
     /// since `version` of the directory.
     pub fn directory_entry(&self, parts: &[PartName], version: u64) -> Result<EntrySince, StorageError> {

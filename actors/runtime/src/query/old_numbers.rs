@@ -11,6 +11,7 @@ use okno_domain::{
     },
     directory::Directory,
     entity::{EntityRef, Kind},
+    erasure::is_take_back,
     number::CaseNumber,
     registry::AnyEvent,
     rows,
@@ -57,8 +58,11 @@ impl Snapshot {
                 Some(case) => {
                     earlier = earlier.or(case.is_imported_from(old).then_some(ImportTarget::Annulled))
                 }
-                None if self.tombstone(&this)?.is_some() => earlier = Some(ImportTarget::Erased),
-                None => break this,
+                None => match self.tombstone(&this)? {
+                    Some(tombstone) if is_take_back(&tombstone.act) => {}
+                    Some(_) => earlier = Some(ImportTarget::Erased),
+                    None => break this,
+                },
             }
             attempt += 1;
         };
@@ -71,9 +75,16 @@ impl Snapshot {
                 .parse::<CaseNumber>()
                 .ok()
                 .map(|number| self.erased_by_number("", &number.to_string()));
-            for other in
-                directory.offices().map(|office| id_of(&office.code, 0)).chain(number.transpose()?.flatten())
-            {
+            let mut others = Vec::from_iter(number.transpose()?.flatten());
+            for office in directory.offices() {
+                for other in (0..).map(|attempt| id_of(&office.code, attempt)) {
+                    if self.tombstone(&other)?.is_none() {
+                        break;
+                    }
+                    others.push(other);
+                }
+            }
+            for other in others {
                 if self.is_erased_twin(&other, old)? {
                     return Ok(Some(ImportTarget::Erased));
                 }
@@ -105,7 +116,10 @@ impl Snapshot {
 
     /// Returns true if a case is erased, and had the row's service and day of acceptance. Its redacted journal keeps that day.
     fn is_erased_twin(&self, case: &EntityRef, old: &OldCase) -> Result<bool, StorageError> {
-        if self.tombstone(case)?.is_none_or(|tombstone| tombstone.record.service != old.service) {
+        if self
+            .tombstone(case)?
+            .is_none_or(|tombstone| tombstone.record.service != old.service || is_take_back(&tombstone.act))
+        {
             return Ok(false);
         }
         let due = self.history(case, 0, FOUND_MAX)?.into_iter().flat_map(|commit| commit.events).find_map(

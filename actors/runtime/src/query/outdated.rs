@@ -36,14 +36,36 @@ impl Snapshot {
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<Page, StorageError> {
+        self.running_cases(after, limit, |loaded| {
+            let timer =
+                |name: &str| loaded.timers.iter().find(|timer| timer.name == name).map(|timer| timer.due_ms);
+            loaded.state.needs_recount(&world.catalogue, &world.directory, timer)
+        })
+    }
+
+    /// Scans a page of the open cases for those whose deadline the calendars of `world` would move.
+    pub fn moved_cases(
+        &self,
+        world: &World,
+        after: Option<&ListCursor>,
+        limit: usize,
+    ) -> Result<Page, StorageError> {
+        self.running_cases(after, limit, |loaded| {
+            loaded.state.is_moved_by(&world.catalogue, &world.directory)
+        })
+    }
+
+    fn running_cases(
+        &self,
+        after: Option<&ListCursor>,
+        limit: usize,
+        is_wanted: impl Fn(crate::load::LoadedState<Case>) -> bool,
+    ) -> Result<Page, StorageError> {
         // The states from acceptance to hand-over are adjacent in the index.
         let from = rows::case_by_state_prefix(State::Accepted, None);
         let to = after_prefix(&rows::case_by_state_prefix(State::ReadyForIssue, None));
         self.scan_after(Table::CaseByState, (&from, &to), after, limit, |this| {
-            let Some(loaded) = load_state::<Case>(&self.view, this)? else { return Ok(false) };
-            let timer =
-                |name: &str| loaded.timers.iter().find(|timer| timer.name == name).map(|timer| timer.due_ms);
-            Ok(loaded.state.needs_recount(&world.catalogue, &world.directory, timer))
+            Ok(load_state::<Case>(&self.view, this)?.is_some_and(&is_wanted))
         })
     }
 

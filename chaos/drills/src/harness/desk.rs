@@ -90,7 +90,7 @@ impl Desk {
         &self,
         files: &[proto::CatalogueFile],
     ) -> Result<proto::LoadCatalogueResponse, CallError> {
-        self.call(proto::LoadCatalogueRequest { meta: None, files: files.to_vec() }).await
+        self.call(proto::LoadCatalogueRequest { meta: None, files: files.to_vec(), confirm: false }).await
     }
 
     /// Opens a case in the quiet office.

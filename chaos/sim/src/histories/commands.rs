@@ -48,7 +48,7 @@ kinds! {
     request: request::Command { Register Extend Close };
     entry: entry::Command { Add Correct Strike Erase Hold };
     complaint: complaint::Command { Record End Erase Hold Correct Revoke Attach RemoveFile RecordSent };
-    queue: queue::Command { Book CancelBooking CheckIn ImportBooking Guest ReviewBookings EraseVisitor }
+    queue: queue::Command { Book CancelBooking CheckIn ImportBooking Guest ReviewBookings EraseVisitor TakeBackBooking }
     except {
         TakeTicket CallNext Begin Finish CallNumber CallAgain PutOff Redirect Bind ReturnToQueue Leave OpenWindow CloseWindow
         StartBreak Unattended Attended CloseDay Outside SetNote Consult

@@ -53,6 +53,7 @@ pub fn of(request: &dyn Any) -> String {
         TransferLeaderRequest(one) => format!("node={}", one.to),
         RaiseLevelRequest(one) => dry(format!("level={}", one.to), one.dry_run),
         ReleaseEntityRequest(one) => format!("entity={}", one.entity.as_ref().map_or("", |entity| &entity.id)),
+        TakeBackImportRequest(one) => dry(format!("replace={}", one.replace), one.dry_run),
         InstallModuleRequest(one) => dry(format!("module={}", one.path), one.dry_run),
         PutReportSettingRequest(one) => dry(format!("report={}", one.code), one.dry_run),
         GetReportRequest(one) => one.query.as_ref().map(report).unwrap_or_default(),

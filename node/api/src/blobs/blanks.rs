@@ -7,12 +7,10 @@ use super::{
 };
 use crate::{backend::Backend, failure::Failure};
 use bytes::Bytes;
+use okno_application::limits::BLANK_BYTES_MAX;
 use okno_domain::file::{FileId, FileRef};
 use okno_storage::files::FileError;
 use std::{io::Read, sync::Arc};
-
-/// The maximum size of a blank's file. Each office server downloads it, and each print stores a filled copy.
-const BLANK_BYTES_MAX: u64 = 8 * 1024 * 1024;
 
 /// Refuses a file that is too large for a blank.
 pub(super) fn check_size(size: u64) -> Result<(), Failure> {

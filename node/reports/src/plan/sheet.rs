@@ -22,7 +22,9 @@ enum Key {
 
 const COLUMNS: [Column<Key>; 4] = [
     Column {
-        key: Key::Month, headers: &["месяц", "период", "дата", "month", "period", "date"]
+        key: Key::Month,
+        headers: &["месяц", "период", "дата", "month", "period", "date"],
+        about: "план",
     },
     Column {
         key: Key::Office,
@@ -36,6 +38,7 @@ const COLUMNS: [Column<Key>; 4] = [
             "наименование мфц",
             "office",
         ],
+        about: "офис мфц филиал отдел подразделен наименовани названи",
     },
     Column {
         key: Key::Service,
@@ -47,9 +50,12 @@ const COLUMNS: [Column<Key>; 4] = [
             "вид* услуг*",
             "service",
         ],
+        about: "услуг мфц",
     },
     Column {
-        key: Key::Cases, headers: &["план*", "количество", "кол во", "число", "дел", "plan", "cases"]
+        key: Key::Cases,
+        headers: &["план*", "количество", "кол во", "число", "дел", "plan", "cases"],
+        about: "дел дела услуг документ заявител мфц офис результат выда запрос",
     },
 ];
 /// The order of the columns in a table without a header.
@@ -121,10 +127,9 @@ fn stored_form(plan: &Plan) -> String {
 fn read(text: &str, offices: &Known<'_>, services: &Known<'_>) -> Result<Plan, Refusal> {
     let sheets = okno_tables::read(text.as_bytes());
     let sheet = sheets.map_err(|error| invalid_file("file", &error.russian(), &error.to_string()))?.remove(0);
-    let layout = Layout::of(&sheet);
-    let mut lines = Vec::new();
-    layout.expect_nothing_unused(services)?;
-    for row in &layout.rows {
+    let (layouts, mut lines) = (Layout::of(&sheet), Vec::new());
+    layouts.iter().try_for_each(|layout| layout.expect_nothing_unused(services))?;
+    for (layout, row) in layouts.iter().flat_map(|layout| layout.rows.iter().map(move |row| (layout, row))) {
         let number = row.number as usize;
         let cell = |position: usize| row.cells.get(position).map_or("", String::as_str);
         let position = |key: Key| layout.columns.iter().find(|(one, _)| *one == key).map(|(_, at)| *at);
@@ -182,23 +187,29 @@ struct Layout<'a> {
 }
 
 impl<'a> Layout<'a> {
-    fn of(sheet: &'a Sheet) -> Self {
+    fn of(sheet: &'a Sheet) -> Vec<Self> {
         // A record whose office is called «МФЦ …» looks like a header too, but it has a number of cases.
         let is_header =
             |row: &Row| !row.cells.iter().any(|cell| decimal(cell).is_some() && month(cell, None).is_none());
-        let table = sheet.table(&COLUMNS, &[Key::Office]).filter(|table| is_header(table.header));
-        let Some(table) = table else {
+        let tables = sheet.tables_with(&COLUMNS, &[Key::Office]);
+        if tables.first().is_none_or(|table| !is_header(table.header)) {
             let is_title =
                 |row: &&Row| row.cells.iter().filter(|cell| !cell.is_empty()).count() == 1 || !has_digit(row);
             let rows: Vec<&Row> = sheet.rows.iter().skip_while(is_title).collect();
             let year = title_year(sheet, rows.first().map_or(0, |row| row.number));
-            return Self { columns: PLAIN.to_vec(), months: Vec::new(), year, header: None, rows };
+            return vec![Self { columns: PLAIN.to_vec(), months: Vec::new(), year, header: None, rows }];
+        }
+        let layout = |table: okno_tables::Table<'a, Key>| {
+            let year = title_year(sheet, table.header.number);
+            let months = table
+                .header
+                .filled()
+                .filter_map(|(position, text)| Some((month(text, year)?, position)))
+                .collect();
+            let rows = table.records.iter().map(|record| record.row).collect();
+            Self { columns: table.columns, months, year, header: Some(table.header), rows }
         };
-        let year = title_year(sheet, table.header.number);
-        let headers = table.header.cells.iter().enumerate();
-        let months = headers.filter_map(|(position, text)| Some((month(text, year)?, position))).collect();
-        let rows = table.records.iter().map(|record| record.row).collect();
-        Self { columns: table.columns, months, year, header: Some(table.header), rows }
+        tables.into_iter().map(layout).collect()
     }
 
     fn fits(&self, row: &Row) -> bool {

@@ -1,30 +1,34 @@
 //! Reads the sheets of a spreadsheet file that a command needs.
 
 use super::Failure;
-use okno_tables::{BYTES_MAX, LARGE, Sheet, values::fold};
+use okno_tables::{BYTES_MAX, Error, LARGE, Sheet, values::fold};
 use std::{fs::File, io::Read as _, path::Path};
 
 pub(super) fn file_error(path: &Path, cause: impl std::fmt::Display) -> Failure {
     Failure::Usage(format!("{}: {cause}", path.display()))
 }
 
-/// Reads at most one byte more than `limit`, which is enough to refuse the file.
-fn content(path: &Path, limit: usize) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    File::open(path)
-        .and_then(|file| file.take(limit as u64 + 1).read_to_end(&mut bytes))
-        .map_err(|error| file_error(path, error))?;
+/// Reads a file of at most `limit` bytes. A larger one gets the error `too_large` before it is read.
+fn content(path: &Path, limit: usize, too_large: Error) -> Result<Vec<u8>, Failure> {
+    let (file, mut bytes) = (File::open(path).map_err(|error| file_error(path, error))?, Vec::new());
+    if file.metadata().is_ok_and(|about| about.len() > limit as u64) {
+        return Err(file_error(path, too_large));
+    }
+    // A pipe has no size.
+    file.take(limit as u64 + 1).read_to_end(&mut bytes).map_err(|error| file_error(path, error))?;
     Ok(bytes)
 }
 
 /// Returns all sheets of a file that may hold a whole region's cases.
 pub(super) fn read_large(path: &Path) -> Result<Vec<Sheet>, Failure> {
-    okno_tables::read_large(&content(path, BYTES_MAX * LARGE)?).map_err(|error| file_error(path, error))
+    okno_tables::read_large(&content(path, BYTES_MAX * LARGE, Error::BeyondLarge)?)
+        .map_err(|error| file_error(path, error))
 }
 
 /// Returns the sheet called `name`. Without a name, returns the only sheet, or the only one that `fits`.
 pub(super) fn read(path: &Path, name: Option<&str>, fits: impl Fn(&Sheet) -> bool) -> Result<Sheet, Failure> {
-    let sheets = okno_tables::read(&content(path, BYTES_MAX)?).map_err(|error| file_error(path, error))?;
+    let sheets = okno_tables::read(&content(path, BYTES_MAX, Error::TooLarge)?)
+        .map_err(|error| file_error(path, error))?;
     choose(sheets, name, fits).map_err(|cause| file_error(path, cause))
 }
 
@@ -51,7 +55,7 @@ mod tests {
     fn a_sheet_is_never_guessed_among_several() {
         let sheets = || {
             ["Справка", "План 2026", "План 2027"]
-                .map(|name| Sheet { name: name.into(), rows: vec![] })
+                .map(|name| Sheet { name: name.into(), ..Sheet::default() })
                 .to_vec()
         };
         let name = |sheet: Result<Sheet, String>| sheet.map(|sheet| sheet.name);

@@ -1,6 +1,10 @@
 //! The columns of a case's applicant.
 
-use super::cells::{Cells, Choices, Written, serial_date};
+use super::{
+    cells::{Cells, Choices, Written},
+    moments::Moment,
+};
+use crate::authorities::is_name_of_body;
 use okno_application::{
     party,
     typed::{self, BirthDate, DOCUMENT_KINDS, DocumentKind},
@@ -9,7 +13,7 @@ use okno_proto::{
     fields::Fields as _,
     v1::{self, ReceiverKind, applicant::Kind},
 };
-use okno_tables::values::{clean, fold, without_time};
+use okno_tables::values::{clean, fold};
 use std::sync::LazyLock;
 
 pub(super) static KINDS: LazyLock<Choices<ReceiverKind>> = LazyLock::new(|| {
@@ -28,34 +32,142 @@ pub(super) static KINDS: LazyLock<Choices<ReceiverKind>> = LazyLock::new(|| {
     ])
 });
 
+pub(crate) fn kind_label(kind: ReceiverKind) -> String {
+    KINDS.label(kind)
+}
+
 /// Returns a person's fields that are plain text. Each has a column under its label.
 pub(super) fn plain_fields() -> impl Iterator<Item = &'static party::Field> {
     let own = party::fields().filter(|field| field.is_of("person") && field.group().is_empty());
     own.filter(|field| matches!(field.format, party::Format::Line))
 }
 
+fn is_organisation(name: &str) -> bool {
+    const FORMS: &str = "ооо ао пао зао оао нао ано нко тсж тсн снт днт жск гск спк кфх муп гуп фгуп гбу мбу мку гку гау мау фгбу фку \
+                        мбоу маоу мбдоу мадоу гбоу гбуз общество товарищество кооператив предприятие компания банк исполком";
+    let lower = name.to_lowercase();
+    is_name_of_body(name)
+        || name.contains(['«', '"'])
+        || lower.split([' ', '(', ')']).any(|word| FORMS.split(' ').any(|form| form == word))
+}
+
+fn is_russian(citizenship: &str) -> bool {
+    let is_russia = |word: &str| {
+        word.starts_with("росси") || ["рф", "rus", "ru", "643", "russia", "russian"].contains(&word)
+    };
+    citizenship.is_empty() || citizenship.to_lowercase().split([' ', '(', ')', ',']).any(is_russia)
+}
+
+/// Returns a sole trader's name without «ИП».
+fn trader(name: &str) -> Option<&str> {
+    let after = ["ИП ", "Индивидуальный предприниматель "].iter().find_map(|form| name.strip_prefix(form));
+    after.or_else(|| [" ИП", " (ИП)"].iter().find_map(|form| name.strip_suffix(form)))
+}
+
 /// Tells the kind of an applicant from the other cells.
 fn likely_kind(name: &str, inn: &str, citizenship: &str) -> ReceiverKind {
-    let first = name.split(' ').next().unwrap_or_default();
-    let is_russian = ["", "рф", "россия", "российская федерация", "rus", "ru", "643"];
-    if first == "ИП" {
+    if trader(name).is_some() {
         ReceiverKind::SoleTrader
-    } else if ["ООО", "АО", "ПАО", "ЗАО", "ОАО", "АНО", "ТСЖ", "СНТ"].contains(&first)
-        || name.contains(['«', '"'])
-        || typed::inn_of_entity(inn).is_some()
-    {
+    } else if is_organisation(name) || typed::inn_of_entity(inn).is_some() {
         ReceiverKind::LegalEntity
-    } else if is_russian.contains(&citizenship.to_lowercase().as_str()) {
+    } else if is_russian(citizenship) {
         ReceiverKind::Person
     } else {
         ReceiverKind::NonCitizen
     }
 }
 
+/// Splits a cell that names several applicants. A line break or a comma within one name stays.
+fn names(text: &str) -> Vec<String> {
+    let is_name = |piece: &String| {
+        let words: Vec<&str> = piece.split(' ').collect();
+        (2..=4).contains(&words.len()) && words[..2].iter().all(|word| word.starts_with(char::is_uppercase))
+    };
+    let pieces: Vec<String> =
+        text.split([';', ',', '/']).flat_map(|piece| piece.split(" и ")).map(clean).collect();
+    let are_people = pieces.iter().all(|piece| is_name(piece) && !is_organisation(piece));
+    // A long name of an organisation may be broken over lines.
+    let listed: Vec<String> = text.split(';').map(clean).collect();
+    let is_whole = |piece: &String| {
+        if is_organisation(piece) {
+            piece.ends_with(['»', '"']) && !piece.starts_with(['«', '"'])
+        } else {
+            is_name(piece)
+        }
+    };
+    match () {
+        () if are_people => pieces,
+        () if listed.iter().all(is_whole) => listed,
+        () => Vec::from_iter(Some(clean(&text.replace(';', " "))).filter(|whole| !whole.is_empty())),
+    }
+}
+
+/// Splits a name from one cell, in which the surname may also come last.
+fn person_name(cells: &mut Cells, column: &str, whole: &str) -> v1::PersonName {
+    let [mut last_name, mut first_name, mut middle_name] = typed::split_name(trader(whole).unwrap_or(whole));
+    let is_initials = |word: &str| word.ends_with('.') && word.chars().count() <= 4;
+    if (typed::is_patronymic(&first_name) && !middle_name.is_empty() && !typed::is_patronymic(&middle_name))
+        || (is_initials(&last_name) && is_initials(&first_name) && !middle_name.is_empty())
+    {
+        (last_name, first_name, middle_name) = (middle_name, last_name, first_name);
+        cells.remark(column, "фамилией считается последнее слово", "the last word is taken as the surname");
+    } else if is_initials(&last_name) && middle_name.is_empty() && !first_name.is_empty() {
+        std::mem::swap(&mut last_name, &mut first_name);
+    } else if middle_name.contains([' ', ',']) && !typed::is_patronymic(&middle_name)
+        || middle_name.matches(' ').count() > 1
+    {
+        cells.remark(
+            column,
+            "всё после имени записано как отчество: проверьте",
+            "all after the first name is the patronymic: check it",
+        );
+    }
+    v1::PersonName { last_name, first_name, middle_name }
+}
+
+fn other(cells: &mut Cells, column: &str, whole: &str) -> v1::Applicant {
+    let kind = if is_organisation(whole) {
+        Kind::LegalEntity(v1::LegalEntity { name: whole.to_owned(), ..Default::default() })
+    } else if trader(whole).is_some() {
+        Kind::SoleTrader(v1::SoleTrader {
+            name: Some(person_name(cells, column, whole)),
+            ..Default::default()
+        })
+    } else {
+        Kind::Person(v1::Person { name: Some(person_name(cells, column, whole)), ..Default::default() })
+    };
+    v1::Applicant { kind: Some(kind), role: String::new() }
+}
+
+pub(super) fn representative(cells: &mut Cells) -> Option<v1::AuthorisedRepresentative> {
+    let [whole, last_name, first_name, middle_name, phone] = ["", "_last", "_first", "_middle", "_phone"]
+        .map(|part| cells.optional(&format!("representative{part}")));
+    let snils = cells.identifier("representative_snils", |text| typed::snils(text).is_some());
+    let name = match () {
+        () if whole.contains(' ') => person_name(cells, "representative", &whole),
+        () if !last_name.is_empty() => v1::PersonName { last_name, first_name, middle_name },
+        () => {
+            if [whole, first_name, phone, snils].iter().any(|text| !text.is_empty()) {
+                cells.remark(
+                    "representative",
+                    "без фамилии и имени не переносится",
+                    "not imported without a full name",
+                );
+            }
+            return None;
+        }
+    };
+    let contact = Some(v1::Contact { phone, ..Default::default() });
+    Some(v1::AuthorisedRepresentative { name: Some(name), snils, contact, ..Default::default() })
+}
+
 fn identity(cells: &mut Cells, usual: &str) -> Option<v1::IdentityDocument> {
     let series = cells.optional("series");
     let number = cells.optional("identity");
     if number.is_empty() {
+        if !series.is_empty() {
+            cells.remark("series", "без номера не переносится", "not imported without a number");
+        }
         return None;
     }
     let named = fold(&cells.text("identity_kind"));
@@ -81,28 +193,59 @@ fn identity(cells: &mut Cells, usual: &str) -> Option<v1::IdentityDocument> {
 
 fn birth_date(cells: &mut Cells) -> String {
     let text = cells.optional("birth_date");
-    let born = serial_date(&text).map(|day| day.to_string());
-    let born = born.or_else(|| BirthDate::parse(without_time(&text)).map(BirthDate::written));
-    if born.is_none() && !text.is_empty() {
+    // A birth date may lack its day or month, and two digits of a year do not tell the century.
+    let day = Moment::of(&text)
+        .filter(|moment| !moment.is_ambiguous() && moment.zone.is_none())
+        .map(|moment| moment.day);
+    if let Some(born) = day.and_then(BirthDate::parse) {
+        return born.written();
+    }
+    if day.is_some_and(|day| day.matches('.').count() == 2) {
         cells.fault(
             "birth_date",
-            "такой даты нет: пишите как 31.01.1990",
-            "no such date: write it as 31.01.1990",
+            "такой даты нет, или год записан не полностью: пишите как 31.01.1990",
+            "no such date, or the year lacks its century: write it as 31.01.1990",
         );
+        return String::new();
     }
-    born.unwrap_or_default()
+    cells.date("birth_date").map(|day| day.to_string()).unwrap_or_default()
 }
 
-pub(super) fn read(cells: &mut Cells) -> v1::Applicant {
-    let whole = cells.full_name("applicant");
-    if whole.is_empty() {
+/// Returns the first applicant, to whom the row's details belong, and the others.
+pub(super) fn read(cells: &mut Cells) -> (v1::Applicant, Vec<v1::Applicant>) {
+    let mut all = names(&cells.full_name("applicant")).into_iter();
+    let whole = all.next().unwrap_or_default();
+    if whole.is_empty()
+        || typed::is_absent(&whole)
+        || ["не указан", "неизвест"].iter().any(|words| whole.to_lowercase().contains(words))
+    {
         cells.missing("applicant");
     }
-    let [last_name, first_name, middle_name] = match cells.name_parts() {
-        parts if !parts[1].is_empty() => parts,
-        _ => typed::split_name(whole.strip_prefix("ИП ").unwrap_or(&whole)),
+    let mut others: Vec<_> = all.map(|name| other(cells, "applicant", &name)).collect();
+    if !others.is_empty() {
+        cells.remark(
+            "applicant",
+            "заявителей несколько, и сведения строки отнесены к первому",
+            "there are several, and the row's details go to the first",
+        );
+    }
+    others.extend(names(&cells.optional("others")).iter().map(|name| other(cells, "others", name)));
+    let name = |cells: &mut Cells| match cells.name_parts() {
+        [last_name, first_name, middle_name] if !last_name.is_empty() && !first_name.is_empty() => {
+            if !fold(&whole).contains(&fold(&last_name)) {
+                cells.fault(
+                    "applicant",
+                    "в столбце «Фамилия» назван другой человек",
+                    "the column of surnames names another person",
+                );
+            }
+            Some(v1::PersonName { last_name, first_name, middle_name })
+        }
+        [_, first, middle] => {
+            let rest = if whole.contains(' ') { String::new() } else { format!(" {first} {middle}") };
+            Some(person_name(cells, "applicant", format!("{whole}{rest}").trim_end()))
+        }
     };
-    let name = Some(v1::PersonName { last_name, first_name, middle_name });
     let inn =
         cells.identifier("inn", |text| typed::inn_of_entity(text).or(typed::inn_of_person(text)).is_some());
     let snils = cells.identifier("snils", |text| typed::snils(text).is_some());
@@ -117,7 +260,9 @@ pub(super) fn read(cells: &mut Cells) -> v1::Applicant {
         .choice("applicant_kind", &KINDS)
         .unwrap_or_else(|| likely_kind(&whole, &inn, &citizenship))
     {
-        ReceiverKind::SoleTrader => Kind::SoleTrader(v1::SoleTrader { name, inn, ogrnip: ogrn, contact }),
+        ReceiverKind::SoleTrader => {
+            Kind::SoleTrader(v1::SoleTrader { name: name(cells), inn, ogrnip: ogrn, contact })
+        }
         ReceiverKind::LegalEntity => {
             let kpp = cells.identifier("kpp", |text| text.len() == 9);
             Kind::LegalEntity(v1::LegalEntity { name: whole, inn, kpp, ogrn, contact, ..Default::default() })
@@ -134,7 +279,7 @@ pub(super) fn read(cells: &mut Cells) -> v1::Applicant {
         ReceiverKind::NonCitizen => {
             let (birth_date, identity) = (birth_date(cells), identity(cells, "foreign_passport"));
             Kind::ForeignPerson(v1::ForeignPerson {
-                name,
+                name: name(cells),
                 birth_date,
                 citizenship,
                 identity,
@@ -145,23 +290,53 @@ pub(super) fn read(cells: &mut Cells) -> v1::Applicant {
         }
         _ => {
             let (birth_date, identity) = (birth_date(cells), identity(cells, "passport"));
-            Kind::Person(v1::Person { name, birth_date, snils, inn, identity, contact, ..Default::default() })
+            Kind::Person(v1::Person {
+                name: name(cells),
+                birth_date,
+                snils,
+                inn,
+                identity,
+                contact,
+                ..Default::default()
+            })
         }
     };
     let mut applicant = v1::Applicant { kind: Some(kind), role: String::new() };
     for field in plain_fields() {
         applicant.set_field(field.path, &cells.optional(field.path));
     }
-    for column in plain_fields().map(|field| field.path).chain(["birth_date", "snils", "identity"]) {
-        if !cells.optional(column).is_empty() && applicant.field("birth_date").is_none() {
+    let kept = write(applicant.clone());
+    let details = ["birth_date", "snils", "identity", "inn", "kpp", "ogrn", "citizenship"];
+    for column in plain_fields().map(|field| field.path).chain(details) {
+        let given = cells.optional(column);
+        let is_kept = kept.iter().any(|(name, text)| *name == column && !text.is_empty());
+        if !(given.is_empty() || is_kept || (column == "citizenship" && is_russian(&given))) {
             cells.remark(
                 column,
-                "не переносится для ИП и организаций",
-                "not imported for sole traders and organisations",
+                "не переносится для такого вида заявителя",
+                "not imported for this kind of applicant",
             );
         }
     }
-    applicant
+    (applicant, others)
+}
+
+pub(super) fn write_parties(
+    others: Vec<v1::Applicant>,
+    representative: Option<v1::AuthorisedRepresentative>,
+) -> Written {
+    let name = |one: v1::Applicant| {
+        let form = if matches!(one.kind, Some(Kind::SoleTrader(_))) { "ИП " } else { "" };
+        write(one).into_iter().next().map(|(_, name)| format!("{form}{name}"))
+    };
+    let v1::AuthorisedRepresentative { name: own, snils, contact, .. } = representative.unwrap_or_default();
+    let v1::PersonName { last_name, first_name, middle_name } = own.unwrap_or_default();
+    vec![
+        ("others", others.into_iter().filter_map(name).collect::<Vec<_>>().join("; ")),
+        ("representative", clean(&[last_name, first_name, middle_name].join(" "))),
+        ("representative_snils", snils),
+        ("representative_phone", contact.unwrap_or_default().phone),
+    ]
 }
 
 pub(super) fn write(applicant: v1::Applicant) -> Written {

@@ -2,7 +2,8 @@
 
 use super::{
     Known,
-    cells::{Cells, Choices, Written, is_digits, time},
+    cells::{Cells, Choices, Written, is_digits},
+    moments::{Moment, dashed_time},
 };
 use jiff::{Timestamp, tz::Offset};
 use okno_application::typed;
@@ -39,14 +40,19 @@ fn offset(office: &str, known: &Known) -> Offset {
 }
 
 pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::BookingRow {
-    let office = known.office_names.read(cells, "office");
-    let at = time(&cells.text(if cells.text("time").is_empty() { "day" } else { "time" }));
+    let office = known.office(cells);
+    let (time, day) = (cells.text("time"), cells.text("day"));
+    let moment = Moment::of(if time.is_empty() { &day } else { &time });
+    let at = moment.and_then(|moment| Some((moment.time.or_else(|| dashed_time(&time))?, moment.zone)));
     if at.is_none() {
         cells.fault("time", "нужно время, например 09:30", "expected a time such as 09:30");
     }
-    let local = cells.date("day").zip(at).map(|(day, at)| day.to_datetime(at));
+    // A day that has a time of its own, such as midnight in UTC, may be another day in the office.
+    let day =
+        if at.is_some_and(|(_, zone)| zone.is_some()) { cells.written_day("day") } else { cells.date("day") };
+    let local = day.zip(at).map(|(day, (at, zone))| cells.local(day, at, zone));
     let slot = local.and_then(|local| offset(&office, known).to_timestamp(local).ok());
-    let (mut code, mut reference) = (typed::digits(&cells.optional("code")), cells.text("reference"));
+    let (mut code, mut reference) = (typed::digits(&cells.optional("code")), cells.full_name("reference"));
     if is_digits(&code) && code.len() < CODE_DIGITS {
         cells.remark(
             "code",
@@ -61,6 +67,15 @@ pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::BookingRow {
             "a kiosk takes six digits, so the code will be new",
         );
         reference = format!("{} {reference}", std::mem::take(&mut code)).trim_end().to_owned();
+    }
+    let is_nobody =
+        ["", "обед", "перерыв", "свободно", "резерв"].contains(&reference.to_lowercase().as_str());
+    if is_nobody && code.is_empty() {
+        cells.remark(
+            "reference",
+            "нет ни имени, ни кода: проверьте, не свободное ли это время",
+            "there is no name or code: check that this is no free slot",
+        );
     }
     v1::BookingRow {
         office,

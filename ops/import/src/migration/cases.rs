@@ -2,8 +2,9 @@
 
 use super::{
     Known, applicant,
-    cells::{Cells, Choices, Written, written_date},
+    cells::{Cells, Choices, Written, YES_NO},
     known::only,
+    moments::written_date,
 };
 use okno_proto::v1::{self, CaseState};
 use std::sync::LazyLock;
@@ -65,6 +66,7 @@ pub(super) static STATES: LazyLock<Choices<(CaseState, bool)>> = LazyLock::new(|
                 "на выдаче",
                 "к выдаче",
                 "ожидает выдачи",
+                "ожидается выдача",
                 "ready for issue",
                 "ready",
             ],
@@ -75,12 +77,6 @@ pub(super) static STATES: LazyLock<Choices<(CaseState, bool)>> = LazyLock::new(|
     ])
 });
 const CLOSED: [&str; 7] = ["выдан", "закрыт", "заверш", "отозван", "архив", "в архив", "issued"];
-static YES_NO: LazyLock<Choices<bool>> = LazyLock::new(|| {
-    Choices::new(&[
-        (true, &["да", "есть", "1", "истина", "yes", "true"]),
-        (false, &["нет", "0", "ложь", "no", "false"]),
-    ])
-});
 
 pub(super) fn state_label(row: &v1::CaseRow) -> String {
     STATES.label((row.state(), row.refusal || row.suspended_in_office))
@@ -117,19 +113,31 @@ fn officer(cells: &mut Cells, office: &str, known: &Known) -> String {
 
 pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::CaseRow {
     let typed_state = cells.text("state").to_lowercase();
+    let office = known.office(cells);
     if CLOSED.iter().any(|word| typed_state.starts_with(word)) {
+        cells.offer("state");
         cells.fault("state", "закрытые дела не переносятся", "closed cases are not imported");
         // The row still counts in its office's totals.
-        return v1::CaseRow { office: known.office_names.read(cells, "office"), ..Default::default() };
+        return v1::CaseRow { office, old_number: cells.text("old_number"), ..Default::default() };
     }
     let (state, variant) = cells.choice("state", &STATES).unwrap_or_default();
-    let office = known.office_names.read(cells, "office");
     if cells.text("service").is_empty() && cells.text("service_code").is_empty() {
         cells.missing("service");
     }
     let [accepted_on, state_since, deadline, until] =
         ["accepted_on", "state_since", "deadline", until_column(state)]
             .map(|name| cells.date(name).map(|day| day.to_string()).unwrap_or_default());
+    let has_reason = matches!(state, CaseState::Suspended | CaseState::Refused);
+    for (name, applies) in [
+        ("suspended_until", state == CaseState::Suspended),
+        ("keep_until", state == CaseState::ReadyForIssue),
+        ("reason", has_reason),
+    ] {
+        if !applies && !cells.optional(name).is_empty() {
+            cells.remark(name, "в этом состоянии не переносится", "not imported in this state");
+        }
+    }
+    let (applicant, others) = applicant::read(cells);
     if deadline.is_empty() {
         cells.remark(
             "deadline",
@@ -137,10 +145,19 @@ pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::CaseRow {
             "none is given, so it follows from the catalogue",
         );
     }
+    if state_since.is_empty() && state != CaseState::Accepted {
+        cells.remark(
+            "state_since",
+            "не указана и будет днём переноса",
+            "none is given, so it is the day of the import",
+        );
+    }
     v1::CaseRow {
         old_number: cells.text("old_number"),
         service: known.service(cells),
-        applicant: Some(applicant::read(cells)),
+        applicant: Some(applicant),
+        others,
+        representative: applicant::representative(cells),
         accepted_on,
         state: state.into(),
         state_since,
@@ -175,5 +192,6 @@ pub(super) fn write(case: v1::ExportedCase, known: &Known) -> Written {
         ("new_number", case.number),
     ];
     cells.extend(applicant::write(row.applicant.unwrap_or_default()));
+    cells.extend(applicant::write_parties(row.others, row.representative));
     cells
 }

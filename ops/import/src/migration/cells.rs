@@ -1,21 +1,34 @@
 //! Reads the cells of one row, and collects what is wrong with them.
 
-use super::columns::{Kind, Table};
-use crate::{Message, report::quoted};
+use super::{
+    columns::{Field, Kind, Table},
+    moments::{Moment, dashed_time},
+};
+use crate::{
+    Message,
+    mapping::{IGNORED, Resolved},
+    report::quoted,
+    standing::Standing,
+};
 use jiff::{
     ToSpan as _,
-    civil::{Date, Time, date},
+    civil::{Date, DateTime, Time},
 };
 use okno_application::typed;
 use okno_tables::{
-    Row,
-    values::{self, clean, fold, without_time},
+    Row, Sheet,
+    values::{self, clean, fold},
 };
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::LazyLock};
 
-/// The day from which spreadsheets count dates.
-const EPOCH: Date = date(1899, 12, 30);
-const DAY_MINUTES: f64 = 1_440.0;
+/// What databases and scripts write for an absent value.
+const NULLS: [&str; 8] = ["NULL", "null", "\\N", "(null)", "<null>", "None", "NaN", "nan"];
+pub(crate) static YES_NO: LazyLock<Choices<bool>> = LazyLock::new(|| {
+    Choices::new(&[
+        (true, &["да", "есть", "1", "истина", "yes", "true", "t", "y"]),
+        (false, &["нет", "0", "ложь", "no", "false", "f", "n"]),
+    ])
+});
 /// The columns of digits, which some programs write as numbers with a fraction of zeros.
 const WHOLE_NUMBERS: [&str; 8] = ["inn", "kpp", "ogrn", "snils", "region", "phone", "series", "identity"];
 
@@ -23,7 +36,7 @@ const WHOLE_NUMBERS: [&str; 8] = ["inn", "kpp", "ogrn", "snils", "region", "phon
 pub(super) type Written = Vec<(&'static str, String)>;
 
 /// The values that a column may have, each with the words for it. An export writes the first words.
-pub(super) struct Choices<T: 'static> {
+pub(crate) struct Choices<T: 'static> {
     all: &'static [(T, &'static [&'static str])],
     by_words: HashMap<String, T>,
 }
@@ -57,11 +70,23 @@ pub(super) struct Cells {
     /// The reasons why the row cannot be taken.
     pub faults: Vec<Message>,
     pub remarks: Vec<Message>,
+    /// The values that a mapping could explain, by the titles of their columns.
+    pub unknown: Written,
+    /// The title and value of the cell for which the mapping leaves the row out.
+    pub ignored: Option<String>,
+    /// The offset from UTC of the row's office, in minutes.
+    pub offset: i32,
+    counts_from_1904: bool,
 }
 
 impl Cells {
     /// `columns` has the index of each recognised field, with its position in the row.
-    pub fn new(table: Table, columns: &[(usize, usize)], row: &Row) -> Self {
+    pub fn new(
+        table: Table,
+        columns: &[(usize, usize)],
+        (sheet, row): (&Sheet, &Row),
+        mapping: &Resolved<'_, usize>,
+    ) -> Self {
         let mut cells = Self {
             table,
             values: Vec::new(),
@@ -69,9 +94,22 @@ impl Cells {
             dittos: Vec::new(),
             faults: Vec::new(),
             remarks: Vec::new(),
+            unknown: Vec::new(),
+            ignored: None,
+            offset: 0,
+            counts_from_1904: sheet.counts_from_1904,
         };
-        for (field, position) in columns {
-            let field = &table.fields()[*field];
+        for (key, position) in columns {
+            let field = &table.fields()[*key];
+            if let Some(mapped) = mapping.value(*key, row.shown(*position).unwrap_or(row.cell(*position))) {
+                match mapped {
+                    IGNORED => {
+                        cells.ignored = Some(format!("{} {}", field.headers[0], quoted(row.cell(*position))))
+                    }
+                    _ => cells.values.push((field.name, clean(mapped))),
+                }
+                continue;
+            }
             if let Some(mark) = row.cells.get(*position).filter(|value| is_ditto(value)) {
                 let mark = quoted(&clean(mark));
                 cells.dittos.push(field.name);
@@ -86,10 +124,18 @@ impl Cells {
             else {
                 continue;
             };
-            let shown = if field.kind == Kind::Moment { Some(value.as_str()) } else { row.shown(*position) };
+            if NULLS.contains(&value.as_str()) {
+                continue;
+            }
+            let is_moment = field.kind == Kind::Moment || field.name == "ended";
+            if is_moment && field.name != "time" && Moment::of(value).is_some_and(|moment| moment.is_zero()) {
+                cells.remark(field.name, "нулевая дата понята как пустая", "a zero date is read as none");
+                continue;
+            }
+            let shown = if is_moment { Some(value.as_str()) } else { row.shown(*position) };
             let text = shown.unwrap_or(value);
             let text = if WHOLE_NUMBERS.contains(&field.name) { without_zero_fraction(text) } else { text };
-            let separator = if field.name == "offices" { ";" } else { " " };
+            let separator = if ["offices", "applicant", "others"].contains(&field.name) { ";" } else { " " };
             cells.values.push((field.name, clean(&text.replace('\n', separator))));
             if is_damaged(text) || (shown.is_none() && values::date(value).is_some()) {
                 cells.fault(
@@ -149,11 +195,7 @@ impl Cells {
         if self.dittos.contains(&name) {
             return;
         }
-        let substitute = match name {
-            "service" => "service_code",
-            "applicant" | "name" => "last_name",
-            _ => name,
-        };
+        let substitute = Table::substitute(name);
         if self.columns.iter().any(|column| *column == name || *column == substitute) {
             self.fault(name, "не заполнено", "the cell is empty");
         } else {
@@ -167,21 +209,63 @@ impl Cells {
         let found = choices.find(&text);
         if found.is_none() {
             let all = choices.labels();
+            self.offer(name);
             self.fault(name, &format!("нужно одно из: {all}"), &format!("expected one of: {all}"));
         }
         found
     }
 
-    pub fn date(&mut self, name: &str) -> Option<Date> {
+    /// Offers a cell's value for mapping.
+    pub fn offer(&mut self, name: &str) {
+        self.unknown.extend(self.table.column(name).map(|title| (title, self.text(name))));
+    }
+
+    /// Converts a moment in a stated zone to the office's time.
+    pub fn local(&self, day: Date, time: Time, zone: Option<i32>) -> DateTime {
+        day.to_datetime(time).saturating_add(zone.map_or(0, |zone| self.offset - zone).minutes())
+    }
+
+    /// Returns a cell's day as it is written.
+    pub fn written_day(&mut self, name: &str) -> Option<Date> {
         let text = self.text(name);
-        let found = serial_date(&text).or_else(|| typed::short_date(without_time(&text)));
-        if is_ambiguous(&text) {
+        let moment = Moment::of(&text);
+        let found = moment.as_ref().and_then(|moment| moment.date(self.counts_from_1904));
+        if moment.is_some_and(|moment| moment.is_ambiguous()) {
             let ru = "непонятно, где день, а где месяц: пишите как 31.01.2026";
             self.fault(name, ru, "the order of day and month is unclear: write it as 31.01.2026");
         } else if found.is_none() && !self.optional(name).is_empty() {
             self.fault(name, "такой даты нет: пишите как 31.01.2026", "no such date: write it as 31.01.2026");
         }
         found
+    }
+
+    /// Returns a cell's day in the office.
+    pub fn date(&mut self, name: &str) -> Option<Date> {
+        let (day, text) = (self.written_day(name)?, self.text(name));
+        let moment = Moment::of(&text)?;
+        Some(self.local(day, moment.time.unwrap_or_default(), moment.zone).date())
+    }
+
+    /// Rejects the row of a cancelled booking, a dismissed person, a closed office or a deleted case.
+    pub fn expect_current(&mut self) {
+        let ended = self.text("ended");
+        let last_day = Moment::of(&ended).and_then(|moment| moment.date(self.counts_from_1904));
+        // A list that has no column for it marks a dismissed person as «Образцова Анна (уволена)».
+        let marked = self
+            .text("name")
+            .split_once('(')
+            .map(|(_, mark)| Standing::of_status(mark))
+            .filter(|one| *one == Standing::Void);
+        for (name, standing) in [
+            ("status", Standing::of_status(&self.text("status"))),
+            ("ended", Standing::of_ended(&ended, last_day)),
+            ("active", Standing::of_active(&self.text("active"))),
+            ("name", marked.unwrap_or(Standing::Current)),
+        ] {
+            let Some(Message { ru, en }) = standing.message() else { continue };
+            self.offer(name);
+            if standing == Standing::Void { self.fault(name, &ru, &en) } else { self.remark(name, &ru, &en) }
+        }
     }
 }
 
@@ -210,38 +294,21 @@ fn is_damaged(text: &str) -> bool {
         || (text.starts_with('#') && (text.ends_with(['!', '?']) || ["#N/A", "#Н/Д"].contains(&text)))
 }
 
-/// Returns true for a date such as `01/02/2026`, which an American program writes for 2 January.
-fn is_ambiguous(text: &str) -> bool {
-    let mut parts = text.split('/').map(|part| part.parse::<u8>().ok());
-    matches!((parts.next(), parts.next()), (Some(Some(one @ 1..=12)), Some(Some(other @ 1..=12))) if one != other)
-}
-
-/// Reads the number of days that a date cell shows once it has lost its format.
-pub(super) fn serial_date(text: &str) -> Option<Date> {
-    let (days, fraction) = text.split_once(['.', ',']).unwrap_or((text, "0"));
-    let days: i32 =
-        days.parse().ok().filter(|_| days.len() == 5 && is_digits(days) && is_digits(fraction))?;
-    EPOCH.checked_add(days.days()).ok()
-}
-
-/// Reads a time such as `9:30`, `9-30` or `9:30 PM`, alone or after a date, or the fraction of a day.
-pub(super) fn time(text: &str) -> Option<Time> {
-    if (text.starts_with("0.") || text.starts_with("0,") || serial_date(text).is_some())
-        && let Ok(days) = text.replace(',', ".").parse::<f64>()
-    {
-        let minutes = (days.fract() * DAY_MINUTES).round() as i64;
-        return Time::midnight().checked_add(minutes.minutes()).ok().filter(|_| minutes > 0);
+/// Returns true if a value may belong to a column whose header is only similar.
+pub(super) fn fits(field: &Field, text: &str) -> bool {
+    let digits = text.bytes().filter(u8::is_ascii_digit).count();
+    let moment = || Moment::of(text).is_some_and(|one| one.time.is_some() || one.date(false).is_some());
+    match field.name {
+        _ if typed::is_absent(text) => true,
+        "time" => moment() || dashed_time(text).is_some(),
+        _ if field.kind == Kind::Moment => moment(),
+        "snils" | "inn" | "kpp" | "ogrn" | "phone" => digits >= 5,
+        "region" | "series" | "identity" => digits > 0,
+        "email" => text.contains('@'),
+        "last_name" | "first_name" | "middle_name" => digits == 0,
+        "applicant" | "name" | "address" => {
+            text.contains(char::is_alphabetic) && !text.contains(['@', '\\']) && !text.contains("://")
+        }
+        _ => true,
     }
-    let (hour, minute) = match text.split_once(':') {
-        Some((before, after)) => (before.rsplit([' ', 'T']).next()?, after.get(..2)?),
-        None => text.split_once(['.', '-']).filter(|(_, minute)| minute.len() == 2)?,
-    };
-    let hour: i8 = hour.parse().ok()?;
-    let is_afternoon = hour < 12 && text.to_uppercase().ends_with("PM");
-    Time::new(if is_afternoon { hour + 12 } else { hour }, minute.parse().ok()?, 0, 0).ok()
-}
-
-/// Writes an ISO date as people read it.
-pub(super) fn written_date(iso: &str) -> String {
-    iso.parse::<Date>().map(|day| day.strftime("%d.%m.%Y").to_string()).unwrap_or_default()
 }

@@ -1,6 +1,7 @@
 //! The four tables, their columns, and the headers under which other systems keep them.
 
-use crate::Message;
+use crate::{Message, standing};
+use okno_tables::Column;
 use std::sync::LazyLock;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,8 +42,25 @@ const fn part(name: &'static str, headers: &'static [&'static str]) -> Field {
     Field { name, headers, kind: Kind::Part }
 }
 
-const OFFICE: Field =
-    text("office", &["Офис", "код офиса", "мфц", "филиал", "отделение", "наименование офиса", "office"]);
+const OFFICE: Field = text(
+    "office",
+    &[
+        "Офис",
+        "мфц",
+        "филиал",
+        "отделение",
+        "наименование офиса",
+        "подразделение мфц",
+        "~подразделение",
+        "~отдел",
+        "office",
+    ],
+);
+const OFFICE_CODE: Field = part("office_code", &["Код офиса", "код мфц", "office code"]);
+/// These three say that a record no longer counts.
+const STATUS: Field = part("status", standing::STATUS);
+const ENDED: Field = part("ended", standing::ENDED);
+const ACTIVE: Field = part("active", standing::ACTIVE);
 const SERVICE: Field = text("service", &["Услуга", "наименование услуги", "название услуги", "service"]);
 const SERVICE_CODE: Field = text("service_code", &["Код услуги", "service code"]);
 const PHONE: Field = text("phone", &["Телефон", "тел", "номер телефона", "контактный телефон", "phone"]);
@@ -71,6 +89,11 @@ const OFFICES: &[Field] = &[
     OGRN,
     text("legal_address", &["Юридический адрес", "юр адрес", "адрес юр*", "legal address"]),
     text("founder", &["Учредитель", "founder"]),
+    part("latitude", &["Широта", "latitude"]),
+    part("longitude", &["Долгота", "longitude"]),
+    STATUS,
+    ENDED,
+    ACTIVE,
 ];
 
 const STAFF: &[Field] = &[
@@ -84,6 +107,9 @@ const STAFF: &[Field] = &[
     text("offices", &["Офисы", "офис", "код офиса", "мфц", "филиал", "отделение", "office*"]),
     text("authority", &["Ведомство", "authority"]),
     text("department", &["Отдел ведомства", "подразделение ведомства", "department"]),
+    STATUS,
+    ENDED,
+    ACTIVE,
 ];
 
 const CASES: &[Field] = &[
@@ -92,16 +118,23 @@ const CASES: &[Field] = &[
         &[
             "Номер дела",
             "номер",
-            "номер заяв*",
+            "номер заявлени*",
+            "номер заявк*",
+            "номер дела мфц",
             "номер обращения",
             "n дела",
             "n заяв*",
             "n обращения",
-            "рег* номер",
-            "рег* n",
+            "рег номер",
+            "рег n",
+            "регистр* номер",
+            "регистр* n",
             "прежний номер",
             "старый номер",
+            "вх n",
+            "входящий n",
             "old number",
+            "case number",
             "number",
         ],
     ),
@@ -118,10 +151,12 @@ const CASES: &[Field] = &[
             "дата принятия",
             "день приёма",
             "принято",
+            "~дата создания",
+            "~created at",
             "accepted",
         ],
     ),
-    text("state", &["Состояние", "статус", "текущ* статус", "state", "status"]),
+    text("state", &["Состояние", "статус", "текущ* статус", "~этап", "state", "status"]),
     moment("state_since", &["Дата состояния", "дата статуса", "дата приостан*", "state since"]),
     moment(
         "deadline",
@@ -148,12 +183,24 @@ const CASES: &[Field] = &[
             "специалист",
             "фио сотрудника",
             "фио специалиста",
+            "фио исполнителя",
+            "~принял",
+            "~оператор",
             "officer",
         ],
     ),
     text(
         "applicant",
-        &["Заявитель", "фио", "фио заявителя", "ф и о", "фамилия имя", "наименование заявителя", "applicant"],
+        &[
+            "Заявитель",
+            "заявители",
+            "фио",
+            "фио заявителя",
+            "ф и о",
+            "фамилия имя",
+            "наименование заявителя",
+            "applicant",
+        ],
     ),
     LAST_NAME,
     FIRST_NAME,
@@ -178,7 +225,22 @@ const CASES: &[Field] = &[
     text("note", &["Примечание", "комментарий", "note"]),
     text("new_number", &["Номер в Окне", "new number"]),
     // Without this column, a row's ordinal could pass for the case's number.
-    part("ordinal", &["n п", "номер п", "номер пп", "номер порядку", "номер строки"]),
+    part("ordinal", &["№ п/п", "номер п", "номер пп", "номер порядку", "номер строки"]),
+    OFFICE_CODE,
+    part("ended", &["Удалено", "удал*", "пометка удаления", "аннулирован*", "deleted"]),
+];
+
+const PARTIES: &[Field] = &[
+    text("others", &["Другие заявители", "созаявител*", "второй заявитель", "заявитель 2"]),
+    text(
+        "representative",
+        &["Представитель", "фио представителя", "представитель заявителя", "representative"],
+    ),
+    text("representative_snils", &["СНИЛС представителя", "снилс представитель"]),
+    text("representative_phone", &["Телефон представителя", "телефон представитель"]),
+    part("representative_last", &["Фамилия представителя", "фамилия представитель"]),
+    part("representative_first", &["Имя представителя", "имя представитель"]),
+    part("representative_middle", &["Отчество представителя", "отчество представитель"]),
 ];
 
 const BOOKINGS: &[Field] = &[
@@ -189,8 +251,15 @@ const BOOKINGS: &[Field] = &[
     SERVICE_CODE,
     text("purpose", &["Цель", "purpose"]),
     text("code", &["Код записи", "код", "пин", "номер записи", "code"]),
-    text("reference", &["Посетитель", "заявитель", "фио", "ф и о", "фамилия", "reference"]),
+    text("reference", &["Посетитель", "заявитель", "фио", "ф и о", "фамилия имя", "reference"]),
     text("category", &["Льготная категория", "category"]),
+    OFFICE_CODE,
+    LAST_NAME,
+    FIRST_NAME,
+    MIDDLE_NAME,
+    STATUS,
+    ENDED,
+    ACTIVE,
 ];
 
 impl Table {
@@ -223,13 +292,82 @@ impl Table {
         static WITH_PARTY: LazyLock<Vec<Field>> = LazyLock::new(|| {
             let plain = super::applicant::plain_fields()
                 .map(|field| text(field.path, std::slice::from_ref(&field.label.0)));
-            CASES.iter().cloned().chain(plain).collect()
+            CASES.iter().cloned().chain(plain).chain(PARTIES.iter().cloned()).collect()
         });
         match self {
             Self::Offices => OFFICES,
             Self::Staff => STAFF,
             Self::Cases => &WITH_PARTY,
             Self::Bookings => BOOKINGS,
+        }
+    }
+
+    /// Returns the columns, each with the index of its field.
+    pub(super) fn columns(self) -> Vec<Column<usize>> {
+        let column = |(key, field): (usize, &Field)| Column {
+            key,
+            headers: field.headers,
+            about: self.subject(field.name),
+        };
+        self.fields().iter().enumerate().map(column).collect()
+    }
+
+    /// Returns the words that a column's header may add without changing its meaning.
+    fn subject(self, name: &str) -> &'static str {
+        match (self, name) {
+            (_, "status" | "ended" | "active") => {
+                "дата признак запис визит дело дела сотрудник учетн пользовател офис мфц"
+            }
+            (Self::Offices, "email") => "офис мфц филиал учреждени адрес электронн почт",
+            (Self::Offices, "region") => "код номер субъект рф",
+            (Self::Offices, "legal_name" | "legal_address" | "inn" | "kpp" | "ogrn") => {
+                "офис мфц учреждени организаци юридическ лица"
+            }
+            (Self::Offices, _) => {
+                "офис мфц филиал отделени подразделен учреждени центр справочн номер места нахождени"
+            }
+            (_, "office" | "offices" | "office_code") => {
+                "наименовани названи приема подачи работы офис мфц филиал сотрудник"
+            }
+            (Self::Staff, _) => "сотрудник работник специалист пользовател оператор отчество",
+            (_, "service" | "service_code") => "услуг мфц",
+            (Self::Bookings, "day" | "time") => "приема визит посещени начала",
+            (Self::Bookings, "code" | "purpose") => "запис бронировани подтверждени визит посещени обращени",
+            (Self::Bookings, _) => "заявител посетител клиент отчество",
+            (_, "old_number") => "дело дела заявлени заявк обращени входящ внутренн",
+            (_, "deadline") => {
+                "дата исполнени оказани предоставлени рассмотрени готовност окончан выда результат регламент услуг дела"
+            }
+            (_, "accepted_on" | "state" | "state_since" | "note") => {
+                "время дело дела делу заявлени заявк обращени запрос услуг документ мфц"
+            }
+            (_, "suspended_until" | "keep_until" | "reason") => {
+                "отказ приостан результат документ услуг дела"
+            }
+            (_, "officer") => {
+                "фио мфц приема принял приняв ответственн сотрудник специалист исполнител оператор документ"
+            }
+            (_, "applicant" | "others") => {
+                "заявител клиент граждан фио отчество наименовани организаци лица физическ юридическ"
+            }
+            (_, "representative") => "фио законн",
+            (_, "address") => {
+                "заявител клиент регистраци проживани жительств места почтов юридическ организаци"
+            }
+            (_, "email") => "заявител клиент адрес электронн почт",
+            (_, "identity" | "identity_kind" | "series") => "заявител паспорт документ удостоверя личност",
+            _ if name.starts_with("representative") => "номер",
+            _ => "заявител клиент граждан организаци лица физическ юридическ номер",
+        }
+    }
+
+    /// Returns the column that may stand for another one.
+    pub(super) fn substitute(name: &str) -> &str {
+        match name {
+            "office" => "office_code",
+            "service" => "service_code",
+            "applicant" | "name" => "last_name",
+            _ => name,
         }
     }
 

@@ -78,6 +78,17 @@ fn office_texts(office: &mut v1::Office) -> [(&'static str, &mut String); 13] {
     ]
 }
 
+/// Returns the first of an office's telephone numbers.
+fn first_phone(cells: &mut Cells) -> String {
+    let all = cells.optional("phone");
+    let first = all.split([',', ';']).next().unwrap_or_default();
+    if first.len() == all.len() || typed::Phone::parse(&all).is_some() {
+        return all;
+    }
+    cells.remark("phone", "переносится только первый номер", "only the first number is imported");
+    first.to_owned()
+}
+
 pub(super) fn read_office(cells: &mut Cells, known: &Known) -> v1::Office {
     let code = code(cells, "code", &known.offices);
     let present = known.offices.get(&code);
@@ -87,6 +98,10 @@ pub(super) fn read_office(cells: &mut Cells, known: &Known) -> v1::Office {
             "region" => cells.identifier(name, |text| text.len() == 2),
             "inn" => cells.identifier(name, |text| typed::inn_of_entity(text).is_some()),
             "kpp" => cells.identifier(name, |text| text.len() == 9),
+            "phone" => first_phone(cells),
+            "coordinates" if !cells.text("latitude").is_empty() => {
+                format!("{}; {}", cells.text("latitude"), cells.text("longitude"))
+            }
             _ => cells.optional(name),
         };
         if name == "inn" && !given.is_empty() && typed::inn_of_entity(&given).is_none() {
@@ -94,6 +109,27 @@ pub(super) fn read_office(cells: &mut Cells, known: &Known) -> v1::Office {
             cells.fault(name, ru, "expected an organisation's ИНН: 10 digits with a valid check digit");
         }
         overwrite(stored, given);
+    }
+    let zone = cells.text("time_zone").to_lowercase();
+    if zone.starts_with("etc/") {
+        cells.remark(
+            "time_zone",
+            "в таких названиях знак обратный: Etc/GMT+7 — это UTC−7",
+            "such names invert the sign: Etc/GMT+7 is UTC−7",
+        );
+    } else if zone.starts_with(|letter: char| "+-−".contains(letter) || letter.is_ascii_digit()) {
+        cells.remark(
+            "time_zone",
+            "понят как сдвиг от UTC; сдвиг от Москвы пишите как МСК+4",
+            "read as the offset from UTC; write one from Moscow as МСК+4",
+        );
+    }
+    if present.is_none() && office.code.contains(|letter: char| letter.is_uppercase() || letter == '.') {
+        cells.remark(
+            "code",
+            "офису с сервером нужен код без заглавных букв и точек",
+            "an office with a server needs a code without capitals and dots",
+        );
     }
     match present {
         // The cluster derives the offset from the new zone.

@@ -37,6 +37,13 @@ fn written_fields(table: Table) -> impl Iterator<Item = &'static Field> {
     table.fields().iter().filter(|field| field.kind != Kind::Part)
 }
 
+/// Returns the values that a column with this title may have, if they are few.
+pub fn choices(title: &str) -> Vec<String> {
+    let field = Table::ALL.iter().flat_map(|table| table.fields()).find(|field| field.headers[0] == title);
+    let listed = field.filter(|field| ["state", "role", "purpose", "applicant_kind"].contains(&field.name));
+    listed.map_or_else(Vec::new, |field| hint(Table::Cases, field).split(", ").map(str::to_owned).collect())
+}
+
 fn hint(table: Table, field: &Field) -> String {
     let text = match field.name {
         "state" => return cases::STATES.labels(),
@@ -61,6 +68,7 @@ fn hint(table: Table, field: &Field) -> String {
         }
         "reason" => "Причина отказа, или основание приостановления как в каталоге",
         "on_portal" => "«нет», если прежняя система не сообщала о деле на Госуслуги",
+        "others" => "ФИО или названия через точку с запятой",
         "new_number" => "Заполняется при выгрузке",
         _ if field.kind == Kind::Moment => "31.01.2026",
         _ => "",

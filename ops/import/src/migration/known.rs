@@ -1,6 +1,6 @@
 //! The offices, people, services and authorities that a row may name, by code or by name.
 
-use super::cells::Cells;
+use super::{Table, cells::Cells};
 use crate::{Catalogue, codes};
 use okno_application::typed;
 use okno_client::CallError;
@@ -80,8 +80,29 @@ impl Names {
             ("нет в каталоге", "not in the catalogue")
         };
         let near = self.suggestion(text, |_| true);
+        cells.offer(name);
         cells.fault(name, &format!("{ru}{}", near.0), &format!("{en}{}", near.1));
         String::new()
+    }
+
+    /// Reads a column of names with its column of codes. The name decides if the code is unknown, because it may be the other
+    /// system's.
+    fn read_coded(&self, cells: &mut Cells, column: &str, own_code: fn(&str) -> String) -> String {
+        let codes = Table::substitute(column);
+        let (code, name) = (cells.text(codes), cells.text(column));
+        let coded = if code.is_empty() { Vec::new() } else { self.find(&own_code(&code)) };
+        let [coded] = coded[..] else {
+            return self.read(cells, if name.is_empty() { codes } else { column });
+        };
+        let named = self.find(&name);
+        if !named.is_empty() && !named.contains(&coded) {
+            cells.fault(
+                codes,
+                "код не сходится с названием в этой строке",
+                "the code disagrees with the name in the row",
+            );
+        }
+        coded.to_owned()
     }
 
     /// Returns the code that a cell names, or an empty text.
@@ -96,6 +117,7 @@ pub(super) fn only(codes: &[&str], cells: &mut Cells, name: &str) -> String {
     if let [code] = codes {
         return (*code).to_owned();
     }
+    cells.offer(name);
     let all = codes[..codes.len().min(NAMESAKES_SHOWN)].join(", ");
     cells.fault(
         name,
@@ -179,22 +201,15 @@ impl Known {
             .add(&service.code, &[russian(service.name.as_ref()), russian(service.short_name.as_ref())]);
     }
 
-    /// Returns a row's service. The name decides if the code is unknown, because it may be the other system's.
+    /// Returns a row's office, and makes it the zone of the row's times.
+    pub(super) fn office(&self, cells: &mut Cells) -> String {
+        let code = self.office_names.read_coded(cells, "office", str::to_owned);
+        cells.offset = self.offices.get(&code).map_or(0, |office| office.utc_offset_minutes);
+        code
+    }
+
     pub(super) fn service(&self, cells: &mut Cells) -> String {
-        let (code, name) = (cells.text("service_code"), cells.text("service"));
         // The import of services derives the catalogue's code from the other system's in this way.
-        let coded = if code.is_empty() { Vec::new() } else { self.services.find(&codes::of_code(&code)) };
-        let [coded] = coded[..] else {
-            return self.services.read(cells, if name.is_empty() { "service_code" } else { "service" });
-        };
-        let named = self.services.find(&name);
-        if !named.is_empty() && !named.contains(&coded) {
-            cells.fault(
-                "service_code",
-                "это код другой услуги, чем названа в строке",
-                "the row names another service",
-            );
-        }
-        coded.to_owned()
+        self.services.read_coded(cells, "service", codes::of_code)
     }
 }

@@ -11,14 +11,19 @@ mod columns;
 mod directory;
 mod export;
 mod known;
+mod moments;
 mod plan;
 mod report;
 mod send;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod tests_of_meaning;
 
+pub(crate) use applicant::kind_label;
+pub(crate) use cells::YES_NO;
 pub use columns::Table;
-pub use export::{Export, FileFormat, export};
+pub use export::{Export, FileFormat, choices, export};
 pub use known::Known;
 pub use plan::Plan;
 pub use report::{Fate, Line, Report};

@@ -1,24 +1,35 @@
 //! What became of each row of an import, and the totals.
 
 use super::{FileFormat, Table};
-use crate::{Message, input::table_error};
+use crate::{Message, Mode, Reading, input::table_error};
 use okno_client::CallError;
 use okno_tables::write;
 use std::collections::{BTreeMap, HashMap};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Fate {
     Created,
     Changed,
     Unchanged,
     Rejected,
     /// The import stopped before the cluster answered for the row.
+    #[default]
     Unconfirmed,
+    /// The mapping leaves the row out, or another row includes it.
+    Ignored,
+    TakenBack,
 }
 
 impl Fate {
-    pub const ALL: [Self; 5] =
-        [Self::Created, Self::Changed, Self::Unchanged, Self::Rejected, Self::Unconfirmed];
+    pub const ALL: [Self; 7] = [
+        Self::Created,
+        Self::Changed,
+        Self::TakenBack,
+        Self::Unchanged,
+        Self::Ignored,
+        Self::Rejected,
+        Self::Unconfirmed,
+    ];
 
     pub fn title(self) -> Message {
         match self {
@@ -27,12 +38,14 @@ impl Fate {
             Self::Unchanged => Message::new("уже есть", "unchanged"),
             Self::Rejected => Message::new("с ошибками", "rejected"),
             Self::Unconfirmed => Message::new("не обработаны", "unconfirmed"),
+            Self::Ignored => Message::new("пропущены", "ignored"),
+            Self::TakenBack => Message::new("отменены", "undone"),
         }
     }
 }
 
 /// One row of the file.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Line {
     /// The sheet's name, if the file has several.
     pub sheet: String,
@@ -61,10 +74,12 @@ impl Line {
 #[derive(Debug, Clone)]
 pub struct Report {
     pub table: Table,
+    pub mode: Mode,
     pub dry_run: bool,
     pub lines: Vec<Line>,
     /// Remarks on the file as a whole.
     pub notes: Vec<Message>,
+    pub reading: Reading,
     /// The error that ended the import early. The rows that were imported before it stay.
     pub stopped: Option<CallError>,
 }
@@ -74,13 +89,22 @@ impl Report {
         self.lines.iter().filter(|line| line.fate == fate).count()
     }
 
+    fn title(&self, fate: Fate) -> Message {
+        match (self.mode, fate) {
+            (Mode::Undo, Fate::Unchanged) => Message::new("отменять нечего", "nothing to undo"),
+            (Mode::Undo, Fate::Rejected) => Message::new("оставлены", "kept"),
+            _ => fate.title(),
+        }
+    }
+
     pub fn summary(&self, english: bool) -> String {
         let counts = Fate::ALL.map(|fate| (fate, self.count(fate)));
+        let made = if self.mode == Mode::Undo { Fate::TakenBack } else { Fate::Created };
         let shown = counts
             .iter()
-            .filter(|(fate, count)| *count > 0 || !matches!(fate, Fate::Changed | Fate::Unconfirmed));
+            .filter(|(fate, count)| *count > 0 || [made, Fate::Unchanged, Fate::Rejected].contains(fate));
         let parts: Vec<_> =
-            shown.map(|(fate, count)| format!("{}: {count}", fate.title().of(english))).collect();
+            shown.map(|(fate, count)| format!("{}: {count}", self.title(*fate).of(english))).collect();
         let (rows, of) = if english {
             ("Rows in the file", "Of them")
         } else {
@@ -113,9 +137,9 @@ impl Report {
                 let count = counts.entry(group(line)).or_default();
                 count[0] += 1;
                 count[match line.fate {
-                    Fate::Created | Fate::Changed => 1,
+                    Fate::Created | Fate::Changed | Fate::TakenBack => 1,
                     Fate::Unchanged => 2,
-                    Fate::Rejected | Fate::Unconfirmed => 3,
+                    Fate::Rejected | Fate::Unconfirmed | Fate::Ignored => 3,
                 }] += 1;
             }
             let (header, other) = if english {
@@ -130,6 +154,9 @@ impl Report {
             let table: Vec<_> = std::iter::once(header.map(str::to_owned)).chain(rows).collect();
             counts.keys().any(|name| !name.is_empty()).then_some(table)
         };
+        if self.mode == Mode::Undo {
+            return Vec::new();
+        }
         let offices = by(Message::new("Офис", "Office"), |line| &line.office);
         offices.into_iter().chain(by(Message::new("Состояние", "State"), |line| &line.state)).collect()
     }
@@ -163,7 +190,7 @@ impl Report {
         };
         let rows = self.lines.iter().map(|line| {
             let messages: Vec<_> = line.messages.iter().map(|message| message.of(english)).collect();
-            let fate = line.fate.title().of(english).to_owned();
+            let fate = self.title(line.fate).of(english).to_owned();
             vec![
                 line.sheet.clone(),
                 line.row.to_string(),

@@ -1,10 +1,12 @@
 //! Sends the rows of a plan to the cluster. A refused row does not stop the others.
 
 use super::{Fate, Line, Plan, Report, Table};
-use crate::{Catalogue, Message, publish::concerns_content};
+use crate::{Catalogue, Message, Mode, publish::concerns_content};
 use futures::{StreamExt as _, stream::FuturesUnordered};
-use okno_client::CallError;
-use okno_proto::v1::{self, ImportEffect, check_import_row_request::Row};
+use okno_client::{CallError, IMPORT_WORKSTATION};
+use okno_proto::v1::{
+    self, ImportEffect, check_import_row_request::Row, take_back_import_request::Row as Taken,
+};
 
 /// The number of cases in flight. It fills the cluster's batches, and leaves officers most of the 64 places in which an
 /// office's cases wait for a block of numbers.
@@ -22,11 +24,12 @@ pub async fn run(
 ) -> Report {
     let mut report = Report { dry_run, ..plan.report };
     let at_once = if report.table == Table::Cases { CASES_AT_ONCE } else { OTHERS_AT_ONCE };
-    let (mut rows, mut running, version) = (plan.rows.into_iter(), FuturesUnordered::new(), plan.version);
+    let (mut rows, mut running, version, mode) =
+        (plan.rows.into_iter(), FuturesUnordered::new(), plan.version, report.mode);
     loop {
         while running.len() < at_once && report.stopped.is_none() {
             let Some((at, row)) = rows.next() else { break };
-            running.push(async move { (at, send(cluster, row, version, dry_run).await) });
+            running.push(async move { (at, send_in(mode, cluster, row, version, dry_run).await) });
         }
         progress(report.lines.len() - rows.len() - running.len(), report.lines.len());
         let Some((at, answer)) = running.next().await else { return report };
@@ -37,6 +40,36 @@ pub async fn run(
             }
             Err(error) => report.stopped = report.stopped.take().or(Some(error)),
         }
+    }
+}
+
+async fn send_in(
+    mode: Mode,
+    cluster: &impl Catalogue,
+    row: Row,
+    version: u64,
+    dry_run: bool,
+) -> Result<v1::ImportOutcome, CallError> {
+    let mut request =
+        v1::TakeBackImportRequest { dry_run, replace: mode == Mode::Replace, ..Default::default() };
+    match (mode, &row) {
+        (Mode::Import, _) | (Mode::Replace, Row::Office(_) | Row::Person(_)) => {
+            return send(cluster, row, version, dry_run).await;
+        }
+        (_, Row::Office(office)) => request.row = Some(Taken::Office(office.clone())),
+        (_, Row::Person(person)) => request.row = Some(Taken::Person(person.clone())),
+        (_, Row::OpenCase(case)) => request.row = Some(Taken::OpenCase(case.clone())),
+        (_, Row::Booking(booking)) => request.row = Some(Taken::Booking(booking.clone())),
+    }
+    let taken = cluster.call(request).await?.outcome.unwrap_or_default();
+    let effect = ImportEffect::Changed.into();
+    match (mode, taken.effect()) {
+        (Mode::Undo, _) => Ok(taken),
+        (_, ImportEffect::TakenBack) if dry_run => Ok(v1::ImportOutcome { effect, ..taken }),
+        (_, ImportEffect::TakenBack) => {
+            Ok(v1::ImportOutcome { effect, ..send(cluster, row, version, dry_run).await? })
+        }
+        _ => send(cluster, row, version, dry_run).await,
     }
 }
 
@@ -59,7 +92,11 @@ async fn send(
             let writes =
                 !dry_run && outcome.as_ref().is_some_and(|one| one.effect() != ImportEffect::Unchanged);
             // The row was merged with the entry as it was read, so a later change by somebody else must refuse it.
-            let meta = Some(v1::RequestMeta { seen_version, ..Default::default() });
+            let meta = Some(v1::RequestMeta {
+                seen_version,
+                workstation: IMPORT_WORKSTATION.to_owned(),
+                ..Default::default()
+            });
             match row {
                 Row::Office(office) if writes => {
                     cluster.call(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
@@ -80,6 +117,7 @@ pub(super) fn record(line: &mut Line, outcome: v1::ImportOutcome, table: Table) 
         ImportEffect::Created => Fate::Created,
         ImportEffect::Changed => Fate::Changed,
         ImportEffect::Unchanged => Fate::Unchanged,
+        ImportEffect::TakenBack => Fate::TakenBack,
         ImportEffect::Unspecified => Fate::Unconfirmed,
     };
     if line.fate == Fate::Unchanged {

@@ -32,7 +32,14 @@ fn known() -> Known {
 }
 
 fn plan(table: Table, bytes: impl AsRef<[u8]>) -> Plan {
-    Plan::new(table, &okno_tables::read(bytes.as_ref()).unwrap(), &known()).unwrap()
+    Plan::new(
+        table,
+        &okno_tables::read(bytes.as_ref()).unwrap(),
+        &known(),
+        &crate::Mapping::default(),
+        crate::Mode::Import,
+    )
+    .unwrap()
 }
 
 fn typed_case() -> v1::CaseRow {

@@ -9,6 +9,10 @@ use super::{
 use okno_application::{Condition, MAX_FIELDS};
 use std::collections::BTreeSet;
 
+/// The keywords of a branch that are taken, or that constrain nothing.
+const TAKEN: &str = "$ref $comment $defs definitions title description type properties required additionalProperties \
+                     allOf oneOf anyOf if then else dependencies dependentSchemas dependentRequired";
+
 pub(super) struct Member<'a> {
     pub name: &'a str,
     pub layers: Vec<Layer<'a>>,
@@ -53,7 +57,33 @@ pub(super) fn members<'a>(
     }
     let own = members.len();
     let mut sometimes = BTreeSet::new();
+    let mut lost = BTreeSet::new();
     for branch in branches(resolver, node, place)? {
+        for (key, _) in branch
+            .node
+            .layers
+            .iter()
+            .flat_map(|layer| layer.json.entries())
+            .filter(|(key, _)| !TAKEN.split(' ').any(|own| own == *key))
+        {
+            let key = clip(key, 100);
+            resolver.note(
+                place,
+                words!(
+                    "В условной части схемы не перенесено свойство {key}.",
+                    "The keyword {key} of a conditional part was not taken."
+                ),
+            );
+        }
+        if branch.node.layers.iter().any(|layer| *layer.json == Json::Bool(false)) {
+            resolver.note(
+                place,
+                words!(
+                    "Запрет в условной части схемы не перенесён.",
+                    "A conditional part forbids answers, which was not taken."
+                ),
+            );
+        }
         let needed = branch.node.names("required");
         sometimes.extend(
             members[..own]
@@ -65,7 +95,33 @@ pub(super) fn members<'a>(
             expect_few(&members, place)?;
             let required = needed.contains(name);
             let selects = branch.when.as_ref().is_some_and(|when| when.field == name);
-            match members.iter().position(|one| one.name == name) {
+            let is_same = |one: &Member<'_>| {
+                one.layers.iter().map(|layer| layer.json).eq(layers.iter().map(|layer| layer.json))
+            };
+            // Two definitions become two fields, if no answer shows both.
+            let is_apart = |one: &Member<'_>| {
+                one.when.as_ref().zip(branch.when.as_ref()).is_some_and(|(one, other)| {
+                    one.field == other.field && one.equals.iter().all(|value| !other.equals.contains(value))
+                })
+            };
+            let namesakes = || members.iter().enumerate().filter(|(_, one)| one.name == name);
+            let found = namesakes()
+                .find(|(_, one)| is_same(one))
+                .or_else(|| namesakes().find(|(_, one)| !is_apart(one)));
+            if !selects
+                && found.is_some_and(|(_, one)| !is_same(one))
+                && layers.iter().any(|layer| layer.json.size() > 0 || *layer.json == Json::Bool(false))
+            {
+                lost.insert(name);
+            }
+            if found.is_none() && namesakes().next().is_some() {
+                let words = words!(
+                    "При разных ответах поле описано по-разному, поэтому оно стало несколькими полями.",
+                    "The field differs between branches, so it became several fields."
+                );
+                resolver.note(&place.child(name), words);
+            }
+            match found.map(|(position, _)| position) {
                 Some(position) if position < own => {}
                 Some(position) => {
                     let member = &mut members[position];
@@ -84,6 +140,15 @@ pub(super) fn members<'a>(
         }
     }
     expect_few(&members, place)?;
+    // A field must follow the one on which it depends.
+    members[own..].sort_by_key(|member| !member.selects);
+    for name in lost {
+        let words = words!(
+            "При условии схема описывает поле иначе. Это не перенесено.",
+            "Under a condition, the schema describes the field differently. That was not taken."
+        );
+        resolver.note(&place.child(name), words);
+    }
     for member in members[own..].iter_mut().filter(|member| member.when.is_none() && !member.selects) {
         member.required = required.contains(member.name);
         sometimes.insert(member.name);
@@ -167,9 +232,18 @@ fn branches<'a>(
     Ok(branches)
 }
 
-/// Reads the condition that the first property of a schema has certain values.
+/// Reads the condition of the first property that a schema limits to a constant, or else of its first property.
 fn condition(json: &Json) -> Option<Condition> {
-    let (name, test) = *json.get("properties")?.entries().first()?;
+    let all = json.get("properties")?.entries();
+    let is_constant = |test: &Json| {
+        test.get("const").is_some() || test.get("enum").is_some_and(|values| values.size() == 1)
+    };
+    let is_test = |test: &Json| test.get("enum").is_some() && test.get("type").is_none();
+    let (name, test) = *all
+        .first()
+        .filter(|(_, test)| is_test(test))
+        .or_else(|| all.iter().find(|(_, test)| is_constant(test)))
+        .or(all.first())?;
     let values = test.get("const").into_iter().chain(test.get("enum").map(Json::items).unwrap_or_default());
     let equals: Vec<String> = values.filter_map(Json::scalar).collect();
     (!equals.is_empty()).then(|| Condition { field: name.to_owned(), equals })

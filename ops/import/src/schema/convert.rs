@@ -28,7 +28,7 @@ const KNOWN: &str = "$schema $id id $anchor $ref $comment $defs definitions titl
     properties required require items minItems maxItems uniqueItems enum enumNames \
     x-enumNames enum_titles const examples example format pattern minLength maxLength minimum maximum \
     exclusiveMinimum exclusiveMaximum allOf oneOf anyOf if then else dependencies dependentSchemas \
-    dependentRequired contentEncoding contentMediaType";
+    dependentRequired discriminator contentEncoding contentMediaType";
 
 pub(super) fn form(library: &Library, path: &str) -> Result<Converted, Failure> {
     let mut converter = Converter { resolver: Resolver::new(library), blocks: Vec::new(), properties: 0 };
@@ -221,7 +221,7 @@ impl<'a> Converter<'a> {
             name: labels::field_name(member.name),
             label,
             hint,
-            required: member.required,
+            required: member.required && !node.is_nullable(),
             ..Field::default()
         };
         let slot = Slot { name: member.name, field, place, depth };
@@ -293,7 +293,7 @@ impl<'a> Converter<'a> {
         if node.kind() == Some("array") {
             return self.array(node, slot);
         }
-        if !is_object(node) {
+        if !is_object(node) && !self.is_union(node, &slot.place)? {
             let field = self.labelled(&slot);
             return scalar::field(&mut self.resolver, node, field, &slot.place).map(Parts::from);
         }
@@ -314,6 +314,15 @@ impl<'a> Converter<'a> {
             return Ok(self.as_text(&slot).into());
         }
         Ok(self.group(parts, slot))
+    }
+
+    /// Returns true if a value is one of several objects, which references may name.
+    fn is_union(&mut self, node: &Node<'a>, place: &Place) -> Result<bool, Failure> {
+        let mut are_objects = node.kind().is_none() && node.alternatives().len() > 1;
+        for layer in node.alternatives() {
+            are_objects = are_objects && self.resolver.node(vec![layer], place)?.get("properties").is_some();
+        }
+        Ok(are_objects)
     }
 
     fn group(&mut self, mut parts: Parts, slot: Slot<'a>) -> Parts {
@@ -350,7 +359,8 @@ impl<'a> Converter<'a> {
         if shapes::is_file(&item) {
             return Ok(upload(slot));
         }
-        if !is_object(&item) && item.kind() != Some("array") {
+        let is_union = self.is_union(&item, &slot.place)?;
+        if !is_object(&item) && !is_union && item.kind() != Some("array") {
             // If there are no choices, the row repeats the notes about them.
             let notes = self.resolver.notes.len();
             let choices = scalar::choices(&mut self.resolver, &item, &slot.place)?;
@@ -396,7 +406,7 @@ impl<'a> Converter<'a> {
             || shapes::address(item).is_some()
             || shapes::is_full_name(item)
             || shapes::is_phone(item);
-        if is_object(item)
+        if (is_object(item) || self.is_union(item, &list.place)?)
             && !is_single
             && (item.get("properties").is_some() || !item.alternatives().is_empty())
         {
@@ -502,6 +512,13 @@ impl<'a> Converter<'a> {
         let keywords = node.layers.iter().flat_map(|layer| layer.json.entries());
         let mut others: Vec<&str> =
             keywords.filter(|(key, value)| !is_taken(key, value)).map(|(key, _)| key).collect();
+        // Of two different constraints, only the first is read.
+        let is_contested = |key: &&str| node.all(key).iter().any(|layer| Some(layer.json) != node.get(key));
+        others.extend(
+            "minimum maximum minLength maxLength minItems maxItems pattern enum const"
+                .split(' ')
+                .filter(is_contested),
+        );
         others.sort_unstable();
         others.dedup();
         if !others.is_empty() {

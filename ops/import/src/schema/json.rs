@@ -4,7 +4,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Number;
 use std::{collections::BTreeMap, fmt};
 
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(super) enum Json {
     Null,
     Bool(bool),

@@ -103,6 +103,14 @@ impl<'a> Node<'a> {
         self.layers.iter().flat_map(alternatives).collect()
     }
 
+    /// Returns true if the value may be `null`.
+    pub fn is_nullable(&self) -> bool {
+        let is_null = |kind: &Json| kind.items().iter().chain([kind]).any(|one| one.text() == Some("null"));
+        let listed = ["oneOf", "anyOf"].into_iter().filter_map(|key| self.get(key)).flat_map(Json::items);
+        listed.filter_map(|json| json.get("type")).chain(self.get("type")).any(is_null)
+            || self.get("nullable") == Some(&Json::Bool(true))
+    }
+
     pub fn is_empty(&self) -> bool {
         self.layers.iter().all(|layer| layer.json.size() == 0)
     }
@@ -111,7 +119,17 @@ impl<'a> Node<'a> {
 fn alternatives<'a>(layer: &Layer<'a>) -> Vec<Layer<'a>> {
     let listed = ["oneOf", "anyOf"].into_iter().filter_map(|key| layer.json.get(key)).flat_map(Json::items);
     let real = listed.filter(|json| json.get("type").and_then(Json::text) != Some("null"));
-    real.map(|json| layer.inner(json)).collect()
+    let mut real: Vec<_> = real.map(|json| layer.inner(json)).collect();
+    // Pydantic writes a decimal as a number or its text.
+    let is = |one: &Layer<'_>, kind: &str| one.json.get("type").and_then(Json::text) == Some(kind);
+    if let [number, text] = &real[..]
+        && is(number, "number")
+        && is(text, "string")
+        && text.json.size() == 1 + usize::from(text.json.get("pattern").is_some())
+    {
+        real.pop();
+    }
+    real
 }
 
 /// Resolves the schemas of one form, and collects its notes.

@@ -172,7 +172,15 @@ pub(super) fn fill(field: &Field) -> String {
         other => format!("applicant.{other}"),
     };
     let is_known = FILL_SOURCES.iter().any(|(known, ..)| *known == source);
-    if is_known && !matches!(field.kind, FieldType::Group | FieldType::List) { source } else { String::new() }
+    let own = "заявител рождени паспорт документ выда адрес почт организаци юридическ подразделен";
+    if is_known
+        && !okno_tables::names_other_subject(&field.label, own)
+        && !matches!(field.kind, FieldType::Group | FieldType::List)
+    {
+        source
+    } else {
+        String::new()
+    }
 }
 
 fn text_kind(node: &Node<'_>, field: &Field) -> FieldType {

@@ -247,3 +247,53 @@ fn a_kpp_has_nine_characters() {
         |text| validate(&form, &okno_application::from_flat(&form, [("builder_kpp", text)])).problems.len();
     assert_eq!(["12", "1655AB001"].map(problems), [1, 0]);
 }
+
+fn sample(name: &str) -> Converted {
+    convert(&[("form.json", &String::from_utf8(crate::tests::sample(name)).unwrap())])
+}
+
+#[test]
+fn every_branch_is_kept_or_reported() {
+    let fields = sample("f1/two-branches.json").form.fields;
+    assert_eq!(
+        outline(&fields[1..]),
+        ["target*:text«Номер счёта»?way=bank", "target_2*:text«Индекс отделения»?way=post"]
+    );
+    let fields = sample("f2/dependent-list.json").form.fields;
+    assert_eq!(outline(&fields[2..]), ["school_2:choice«Школа»?d=Б"]);
+    assert_eq!(Vec::from_iter(fields[2].choices.iter().map(|one| one.value.as_str())), ["3", "4"]);
+    let bounded = r#"{"properties": {"big": {"type": "boolean"}, "n": {"type": "integer"}},
+        "if": {"properties": {"big": {"const": true}}}, "then": {"properties": {"n": {"minimum": 5}}, "not": {"required": ["n"]}}}"#;
+    let notes = convert(&[("form.json", bounded)]).notes;
+    assert!(noted(&notes, "n", "описывает поле иначе") && noted(&notes, "", "свойство not"), "{notes:?}");
+}
+
+#[test]
+fn only_the_applicants_own_fields_are_prefilled() {
+    assert!(sample("f3/child.json").form.fields.iter().all(|field| field.fill.is_empty()));
+}
+
+#[test]
+fn pydantics_decimals_unions_and_nullable_fields_keep_their_meaning() {
+    let fields = outline(&sample("f4/pydantic.json").form.fields).join(" ");
+    for expected in [
+        "income*:money",
+        "note:",
+        "kind*:choice",
+        "account*:text«Счёт»?kind=bank",
+        "office*:text«Отделение»?kind=post",
+    ] {
+        assert!(fields.contains(expected), "{expected} in {fields}");
+    }
+}
+
+#[test]
+fn doubtful_answers_are_refused_and_a_no_is_kept() {
+    let answers = serde_json::from_slice(&crate::tests::sample("f5-answers.json")).unwrap();
+    let checked = validate(&sample("f5/proba.json").form, &answers);
+    assert_eq!(
+        Vec::from_iter(checked.problems.iter().map(|one| one.path.as_str())),
+        ["count", "day", "point"]
+    );
+    assert_eq!(checked.answers["facts"], serde_json::json!({"a": false, "b": false}));
+}

@@ -182,6 +182,35 @@ async fn the_package_and_a_stock_channel_survive_paused_and_killed_nodes() {
         .await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn imported_forms_agree_with_an_independent_validator() {
+    python("tutorial/portal.py");
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let folder = cluster.scratch().join("forms");
+    std::fs::create_dir(&folder).unwrap();
+    let sample = |name: &str| {
+        std::fs::read_to_string(format!("{}/data/imports/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    };
+    let bounds = r#"{"type": "object", "title": "Границы", "required": ["big", "size"], "properties": {"big": {"type": "boolean"},
+        "size": {"type": "integer", "exclusiveMinimum": 0, "maximum": 9}, "word": {"type": "string", "minLength": 3, "maxLength": 10}},
+        "if": {"properties": {"big": {"const": true}}},
+        "then": {"properties": {"depth": {"type": "integer", "minimum": 5}}, "required": ["depth"]},
+        "else": {"properties": {"depth": {"type": "integer", "maximum": 2}}}}"#;
+    let schools = sample("f2/dependent-list.json").replacen('{', r#"{"required": ["d"], "#, 1);
+    for (name, text) in
+        [("payment", sample("f1/two-branches.json")), ("schools", schools), ("bounds", bounds.to_owned())]
+    {
+        std::fs::write(folder.join(format!("{name}.json")), text).unwrap();
+    }
+    crate::services::migration::oknoctl(&cluster, "catalogue import forms --authority fns", 0);
+
+    println!(
+        "agreed{}",
+        check(&cluster, "imported", 1, &[folder.to_str().unwrap()]).wait_line("agreed", SOON).await
+    );
+}
+
 /// Returns the kinds and states of the events from a token up to the opening of the case `last`.
 async fn events(by: &Desk, resume_token: &str, last: &str) -> Vec<(String, CaseState)> {
     let request = v1::WatchCasesRequest { resume_token: resume_token.into(), ..Default::default() };

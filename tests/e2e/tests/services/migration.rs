@@ -22,7 +22,7 @@ fn command(cluster: &Cluster, line: &str) -> Command {
     command
 }
 
-fn oknoctl(cluster: &Cluster, line: &str, code: i32) -> Value {
+pub fn oknoctl(cluster: &Cluster, line: &str, code: i32) -> Value {
     let output = command(cluster, line).output().expect("oknoctl can be started");
     let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     assert_eq!(output.status.code(), Some(code), "{line}: {errors} {printed}");

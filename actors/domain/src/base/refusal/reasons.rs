@@ -82,8 +82,11 @@ reasons! {
         "Строку нельзя перенести"
         "The row cannot be imported; the message gives the cause, and details name the field";
     IMPORT_CONFLICT FailedPrecondition
-        "Под этим номером в офисе уже есть дело или запись с другой услугой или датой"
-        "The office already has a case or booking with this number, but with another service or date";
+        "Под этим номером или кодом уже есть запись с другими сведениями: услугой, датой, временем или именем"
+        "The record with this number or code has other details: another service, date, time or name";
+    IMPORT_IN_USE FailedPrecondition
+        "Перенос не отменён: с записью уже работали, или она появилась не при переносе"
+        "The import was not taken back: somebody has worked on the record, or no import made it";
     CASE_UNKNOWN NotFound
         "Дело не найдено"
         "There is no such case";
@@ -655,6 +658,9 @@ reasons! {
     CALENDAR_YEAR_MISSING FailedPrecondition
         "Не загружен производственный календарь: срок не может быть вычислен"
         "No production calendar is loaded for a year the deadline needs";
+    CALENDAR_UNCONFIRMED FailedPrecondition
+        "Календарь не загружен: он убирает праздник или останавливает приём"
+        "The calendar was not loaded: it drops a statutory holiday or stops reception, and that was not confirmed";
     DATE_OUT_OF_RANGE FailedPrecondition
         "Дата выходит за допустимые пределы"
         "The date is out of range";

@@ -34,6 +34,14 @@ pub const PART: &str = "erased:0001";
 /// The timer with which an erased case releases its remaining files and bodies.
 pub const TIMER: &str = "erase";
 
+/// The beginning of the acts that take an import back.
+const TAKE_BACK: &str = "import-";
+
+/// Returns true if an act erased cases that were imported by mistake. Unlike others, they may be imported again.
+pub fn is_take_back(act: &str) -> bool {
+    act.starts_with(TAKE_BACK)
+}
+
 /// The specification of every `Erase` command. It is allowed while new work is blocked, because it frees space.
 pub const SPEC: CommandSpec = completes(&[]).by(&["operator", "admin", "node"]).since(level::LIFE_CYCLE);
 
@@ -72,6 +80,16 @@ impl Order {
     /// Creates the order that applies a retention term. It covers open records, because drafts have terms too.
     pub fn by_term() -> Self {
         Self { open: true, only_if_due: true, ..Self::new(Ground::Term, "", "") }
+    }
+
+    /// Creates the order that takes back the import of a case on which nobody has worked. The cases of a day share an act.
+    pub fn take_back(today: jiff::civil::Date) -> Self {
+        let reason = "Дело аннулировано как перенесённое по ошибке";
+        Self { open: true, ..Self::new(Ground::Request, &format!("{TAKE_BACK}{today}"), reason) }
+    }
+
+    pub(crate) fn takes_back(&self) -> bool {
+        self.ground == Ground::Request && is_take_back(&self.act)
     }
 
     /// Refuses to erase a record that must be kept. `age` is `None` while its retention term has not begun. Nothing

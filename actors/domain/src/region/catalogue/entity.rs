@@ -346,7 +346,7 @@ impl Catalogue {
         self.calendars.range(from..).next().is_some_and(|(key, _)| key.region == region)
     }
 
-    fn put(&mut self, part: Part) {
+    pub(super) fn put(&mut self, part: Part) {
         match part {
             Part::Authority(authority) => {
                 self.authorities.insert(authority.code.clone(), authority);

@@ -9,6 +9,7 @@
 //!   events and state.
 
 pub mod calendar;
+mod calendar_review;
 pub mod check;
 mod check_details;
 pub mod details;
@@ -26,6 +27,7 @@ mod service_file;
 pub use calendar::{
     CALENDAR_NOTICE_DAYS, CatalogueError, DayType, Deadline, DeadlineBasis, Pause, ServiceDeadlines,
 };
+pub use calendar_review::CalendarReview;
 pub use check::Problem;
 pub use check_details::form_problem;
 pub use details::{Fee, FeeExemption, FeePayee, Ground, PartyRole, Route, ServiceDetails};

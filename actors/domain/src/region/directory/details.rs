@@ -79,7 +79,10 @@ impl OfficeDetails {
         check("ogrn", &self.ogrn, validators::ogrn)?;
         check("legal_address", &self.legal_address, |_| Ok(()))?;
         check("founder", &self.founder, |_| Ok(()))?;
-        check("phone", &self.phone, validators::phone)?;
+        // Public services have short numbers such as 122.
+        let is_short =
+            self.phone.len() == 3 && self.phone.parse().is_ok_and(|number: u8| (100..200).contains(&number));
+        check("phone", if is_short { "" } else { &self.phone }, validators::phone)?;
         check("email", &self.email, validators::email)?;
         check("coordinates", &self.coordinates, one_point)
     }

@@ -2,6 +2,8 @@
 
 methods! {
     "okno.v1.CatalogueService" {
+        CheckCatalogue "Проверка файлов каталога" "Checking catalogue files" Reads Nothing Online []
+            callers[operator admin] roles[] outside[] admin[Configure];
         LoadCatalogue "Изменение каталога услуг" "Changing the catalogue" SettingsChanged Nothing Online []
             callers[operator admin] roles[] outside[] admin[Configure];
         GetService "Просмотр услуг" "Viewing services" Reads Nothing Replica []

@@ -118,6 +118,8 @@ methods! {
             callers[operator admin] roles[] outside[] admin[ManageAccess];
         ImportBooking "Перенос из прежней системы" "Import from the previous system" Changed Nothing Online []
             callers[operator admin] roles[] outside[] admin[ManageAccess];
+        TakeBackImport "Отмена переноса" "Taking an import back" Changed Nothing Online []
+            callers[operator admin] roles[] outside[] admin[ManageAccess];
         ExportCases "Выгрузка открытых дел" "Exporting open cases" Exported Person Online []
             callers[operator auditor admin] roles[Director] outside[] admin[ReadCases];
     }

@@ -1,11 +1,14 @@
 //! Removes the free text that a queue holds about the visitor of an erased case (ADR 0024).
 
-use super::{BookingRef, Event, Queue, TicketRef, consultations, redact};
+use super::{BookingRef, BookingState, Event, Queue, TicketRef, consultations, redact};
 use crate::{
-    entity::{Decision, PartName, decision_of},
+    directory::Role,
+    entity::{Context, Decision, PartName, Principal, Refusal, decision_of},
     erasure::Notice,
+    refusal::{IMPORT_IN_USE, refuse},
 };
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// The notes of one visit that were removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,6 +68,29 @@ impl Queue {
                 *consultation = redact::consultation(consultation);
             }
         }
+    }
+
+    /// Those who follow the queue see the booking cancelled. It is then removed, so that its code is free again.
+    pub(super) fn take_back_booking(
+        &self,
+        name: &BookingRef,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let by_administrator = |by: &Principal| match by.kind.as_str() {
+            "operator" => {
+                context.directory.person(&by.id).is_some_and(|person| person.role == Role::Administrator)
+            }
+            kind => kind == "admin",
+        };
+        let booking = self
+            .booking(name)
+            .filter(|one| one.state == BookingState::Booked && by_administrator(&one.booked_by));
+        let mut cancelled = redact::booking(booking.ok_or_else(|| refuse(IMPORT_IN_USE))?);
+        Arc::make_mut(&mut cancelled).state = BookingState::Cancelled { at_ms: context.now_ms };
+        Ok(decision_of(
+            vec![Event::BookingChanged(cancelled), Event::Cleared { parts: vec![name.part_name()] }],
+            super::Reply::None,
+        ))
     }
 
     pub(super) fn erase_visitor(&self, name: &BookingRef) -> Decision<Self> {

@@ -574,7 +574,7 @@ impl Entity for Queue {
         let office = &self.id;
         match (context.origin.principal.kind.as_str(), command) {
             ("operator" | "admin", Command::EraseVisitor(_)) => access::expect_responsible(context),
-            (_, Command::ImportBooking(_)) => access::administrator(context),
+            (_, Command::ImportBooking(_) | Command::TakeBackBooking(_)) => access::administrator(context),
             (_, Command::Guest(_)) if context.origin.principal.id != RECEIPT_PORTAL => {
                 Err(access::denied(context))
             }

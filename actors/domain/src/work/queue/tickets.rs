@@ -80,6 +80,7 @@ impl Queue {
                 self.book(*purpose, service, category, *slot_ms, reference, at)
             }
             Command::ImportBooking(old) => self.import_booking(old, at),
+            Command::TakeBackBooking(name) => self.take_back_booking(name, at.context),
             Command::Guest(command) => self.guest_command(command, at),
             Command::EraseVisitor(booking) => Ok(self.erase_visitor(booking)),
             Command::ReviewBookings => Ok(self.text_round(at)),

@@ -171,6 +171,8 @@ pub enum Command {
     ReviewBookings,
     /// Removes what a booking says about its visitor. The visit stays booked.
     EraseVisitor(BookingRef),
+    /// Removes an imported booking that has not changed since.
+    TakeBackBooking(BookingRef),
 }
 
 rows! { Command {
@@ -179,6 +181,7 @@ rows! { Command {
     Self::Guest(_) => begins(&[]).by(&["portal"]).since(level::VISITORS),
     Self::EraseVisitor(_) => crate::erasure::SPEC.since(level::PARTIES),
     Self::ReviewBookings => completes(&[]).since(level::VISITORS),
+    Self::TakeBackBooking(_) => completes(&[Method::TakeBackImport]).since(level::PARTIES),
     Self::ImportBooking(_) => begins(&[Method::ImportBooking]).since(level::SERVICES),
     Self::TakeTicket { .. } => begins(&[Method::TakeTicket]),
     // Visitors already in the hall are still called and served while the kiosk turns others away.
@@ -237,6 +240,7 @@ impl Command {
             | Self::Guest(_)
             | Self::ReviewBookings
             | Self::EraseVisitor(_)
+            | Self::TakeBackBooking(_)
             | Self::CancelBooking { .. }
             | Self::CheckIn { .. }
             | Self::CloseDay

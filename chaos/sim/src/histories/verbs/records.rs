@@ -15,6 +15,7 @@ use okno_domain::{
     catalogue::Route,
     complaint::{self, Complaint, LinkedCase, Lodged},
     entry::{self, Entry, entry_id},
+    erasure::{Ground, Order},
     file::Media,
     grant::RECEIPT_PORTAL,
     queue::{
@@ -27,7 +28,7 @@ use okno_runtime::query::old_numbers::ImportTarget;
 super::verbs! {
     offline {}
     online {
-        import Import 8, import_twin Import 5, export_row Import 2, import_again Import 2, change_entry Registers 4,
+        import Import 8, import_twin Import 5, export_row Import 2, import_again Import 2, take_back Import 2, change_entry Registers 4,
         complain Complaints 5, book Bookings 3, change_booking Bookings 3,
     }
 }
@@ -49,6 +50,7 @@ fn row(w: &World, person: Resident, service: &str, state: State) -> OldCase {
         officer: String::new(),
         note: String::new(),
         on_portal: false,
+        others: Vec::new(),
     }
 }
 
@@ -118,6 +120,23 @@ fn export_row(w: &mut World) -> Option<()> {
     let case = w.case()?;
     w.tracked().row =
         Some(OldCase { old_number: case.head().public_number()?.to_string(), ..exported(w, &case)? });
+    Some(())
+}
+
+/// Takes an import back, which only a case that nobody has worked on allows. Its row can then be imported again.
+fn take_back(w: &mut World) -> Option<()> {
+    let row = w.tracked().row.clone().filter(|_| w.lag == 0)?;
+    let (case, before) = (w.case().filter(|case| case.imported().is_some())?, w.before_erasure());
+    w.send::<Case>(&admin(), case.id(), case::Command::Erase(Order::take_back(w.today()).into()))?;
+    (w.tracked().is_erased, w.tracked().row) = (true, None);
+    w.check_erasure(&before, Ground::Request);
+    let target = w.cluster.snapshot().import_target(&w.cluster.world().directory, &row).expect(IN_MEMORY)?;
+    w.expect(
+        matches!(target, ImportTarget::New(_)),
+        Invariant::Erased,
+        "a row that was taken back cannot be imported",
+        &target,
+    );
     Some(())
 }
 
@@ -278,6 +297,7 @@ fn change_booking(w: &mut World) -> Option<()> {
         (1, Some(own)) => guest(w, GuestCommand::Cancel { id: own.id }),
         (0, None) => w.send::<Queue>(&node(), HOME, queue::Command::ReviewBookings),
         (1, None) => w.send::<Queue>(&by, HOME, queue::Command::CancelBooking { booking }),
+        (2, None) => w.send::<Queue>(&admin(), HOME, queue::Command::TakeBackBooking(booking)),
         _ => w.send::<Queue>(&by, HOME, queue::Command::CheckIn { booking }),
     }
 }

@@ -3,22 +3,29 @@
 use super::{convert, definition::publication_from, unknown_edition, unknown_service};
 use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
+    failure::{Failure, Language},
     features::queue::bookings::BookingScope,
     middleware::CallContext,
     node_backend::NodeBackend,
+    preview::preview,
     wire::required,
 };
 use okno_domain::{
-    catalogue::{Catalogue, Command, ENTITY_ID, Reply, SourceFile, check, files, region_day},
+    catalogue::{
+        CalendarReview, Catalogue, Command, ENTITY_ID, Load, Reply, SourceFile, check, files, region_day,
+    },
     entity::{EntityRef, Kind, Refusal},
     level,
     refusal::{CATALOGUE_EMPTY_LOAD, refuse},
     typed,
 };
 use okno_proto::v1;
+use okno_runtime::world::World;
 use prost::Message;
-use std::sync::Arc;
+use std::{sync::Arc, time::Instant};
+
+/// The number of cases that are examined between two looks at the clock.
+const CASES_PAGE: usize = 200;
 
 /// The maximum size of the definitions in one request. It leaves room for the rest of a commit.
 const PUBLICATION_BYTES_MAX: usize = 192 * 1024;
@@ -57,20 +64,72 @@ async fn submit(
     }
 }
 
+/// Reads the files of a load, and runs the checks that a load and its dry run share.
+async fn review(
+    backend: &Backend,
+    context: &CallContext,
+    files: Vec<v1::CatalogueFile>,
+) -> Result<(Load, CalendarReview), Failure> {
+    let sources: Vec<SourceFile> =
+        files.into_iter().map(|file| SourceFile::new(file.path, file.text)).collect();
+    // The files may refer to existing records, such as an authority loaded earlier. The leader validates the
+    // load again when it decides.
+    let world = backend.query.world();
+    let load = files::read(&sources, &world.catalogue)
+        .map_err(|problems| Failure::Refused(check::refusal(&problems)))?;
+    backend.require_level(context, load.level()).await?;
+    let today = region_day(&world.directory, backend.wall_ms());
+    let review =
+        world.catalogue.review_calendars(&load, &world.directory, today).map_err(Failure::Refused)?;
+    Ok((load, review))
+}
+
+pub(super) async fn check_catalogue(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::CheckCatalogueRequest,
+) -> Result<v1::CheckCatalogueResponse, Failure> {
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    backend.expect_service_editor(&context)?;
+    let (load, CalendarReview { after, risks, warnings }) = review(&backend, &context, message.files).await?;
+    let (world, this) =
+        (backend.query.world(), EntityRef { kind: Kind::Catalogue, id: ENTITY_ID.to_owned() });
+    preview::<Catalogue>(&backend, &context, (&this, &world.catalogue), &Command::Load(load))?;
+    let texts = |all: Vec<(String, String)>| {
+        all.into_iter().map(|(ru, en)| if context.language == Language::English { en } else { ru }).collect()
+    };
+    let mut response = v1::CheckCatalogueResponse {
+        meta: backend.read_meta(),
+        risks: texts(risks),
+        warnings: texts(warnings),
+        ..Default::default()
+    };
+    let Some(after) = after else { return Ok(response) };
+    let (world, mut cursor) = (World { catalogue: Arc::new(after), ..World::clone(&world) }, None);
+    let until = Instant::now() + context.deadline.saturating_duration_since(Instant::now()) * 3 / 4;
+    loop {
+        let (moved, next) = backend
+            .blocking_read(|| backend.query.snapshot()?.moved_cases(&world, cursor.as_ref(), CASES_PAGE))?;
+        (response.deadlines_moved, response.partly_counted) =
+            (response.deadlines_moved + moved.len() as u32, next.is_some());
+        if next.is_none() || Instant::now() > until {
+            return Ok(response);
+        }
+        cursor = next;
+        tokio::task::yield_now().await;
+    }
+}
+
 pub(super) async fn load_catalogue(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
     message: v1::LoadCatalogueRequest,
 ) -> Result<v1::LoadCatalogueResponse, Failure> {
-    let sources: Vec<SourceFile> =
-        message.files.into_iter().map(|file| SourceFile::new(file.path, file.text)).collect();
-    // The files may refer to existing records, such as an authority loaded earlier. The leader validates the
-    // load again when it decides.
-    let current = backend.query.world().catalogue.clone();
-    let load =
-        files::read(&sources, &current).map_err(|problems| Failure::Refused(check::refusal(&problems)))?;
-    backend.require_level(&context, load.level()).await?;
+    let (load, review) = review(&backend, &context, message.files).await?;
+    if !message.confirm {
+        review.expect_no_risk().map_err(Failure::Refused)?;
+    }
     let Loaded { meta, version, changed, unchanged } =
         submit(&backend, &context, request, Command::Load(load)).await?;
     let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), BookingScope::AllOffices).await;

@@ -72,6 +72,7 @@ pub fn routes(routes: &mut Routes) {
     routes.offline().unary(get_service).unary(list_services).unary(list_service_summaries);
     routes.offline().unary(list_authorities).unary(get_calendar).unary(editing::export_service);
     routes.online().write(editing::load_catalogue).write(editing::publish_services);
+    routes.online().unary(editing::check_catalogue);
 }
 
 pub(crate) fn unknown_service(catalogue: &Catalogue, code: &str) -> Failure {

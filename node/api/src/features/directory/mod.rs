@@ -479,7 +479,7 @@ async fn list_people(
 }
 
 /// Refuses to remove an office that owns or holds a case, because nobody could reach that case afterwards.
-fn expect_no_cases(backend: &NodeBackend, office: &str) -> Result<(), Failure> {
+pub(crate) fn expect_no_cases(backend: &NodeBackend, office: &str) -> Result<(), Failure> {
     for filter in
         [CaseFilter::Office(office.to_owned()), CaseFilter::Held { office: office.to_owned(), state: None }]
     {

@@ -22,11 +22,24 @@ use okno_domain::{
 use okno_proto::v1;
 
 pub(super) fn old_case_from(row: v1::CaseRow) -> Result<OldCase, Failure> {
+    let mut applicant = row.applicant.unwrap_or_default();
+    if let Some(own) = row.representative {
+        let own = v1::AuthorisedRepresentative { principal: Some(Box::new(applicant)), ..own };
+        applicant = v1::Applicant {
+            kind: Some(v1::applicant::Kind::AuthorisedRepresentative(Box::new(own))),
+            role: String::new(),
+        };
+    }
     Ok(OldCase {
         old_number: plain_name(row.old_number),
         office: row.office,
         service: row.service,
-        applicant: people::applicant_from("applicant", row.applicant.unwrap_or_default())?,
+        applicant: people::applicant_from("applicant", applicant)?,
+        others: row
+            .others
+            .into_iter()
+            .map(|one| people::applicant_from("others", one))
+            .collect::<Result<_, _>>()?,
         accepted_on: date("accepted_on", &row.accepted_on)?,
         state: state_from("state", row.state)?.ok_or_else(|| invalid_enum("state"))?,
         since: date_opt("state_since", &row.state_since)?,
@@ -53,17 +66,29 @@ pub(super) fn old_booking_from(row: &v1::BookingRow) -> Result<OldBooking, Failu
     })
 }
 
+fn represented(party: &Applicant) -> &Applicant {
+    if let Applicant::AuthorisedRepresentative(one) = party { &one.principal } else { party }
+}
+
 pub(super) fn exported(case: &Case, catalogue: &Catalogue, offset_minutes: i32) -> v1::ExportedCase {
     let root = case.head();
-    let (applicant, is_represented) = match case.applicants().next() {
-        Some(Applicant::AuthorisedRepresentative(one)) => (Some(one.principal.as_ref()), true),
-        other => (other, matches!(other, Some(Applicant::ForeignEntityRepresentative(_)))),
-    };
+    let applicant = case.applicants().next().map(represented);
+    let is_represented = matches!(
+        case.applicants().next(),
+        Some(Applicant::AuthorisedRepresentative(_) | Applicant::ForeignEntityRepresentative(_))
+    );
     let mut row = v1::CaseRow {
         old_number: case.imported().map_or_else(|| number(case), |imported| imported.old_number.clone()),
         office: root.office.clone(),
         service: root.service.clone(),
         applicant: applicant.map(people::applicant),
+        others: case.applicants().skip(1).map(|one| people::applicant(represented(one))).collect(),
+        representative: match case.applicants().next().and_then(|first| people::applicant(first).kind) {
+            Some(v1::applicant::Kind::AuthorisedRepresentative(own)) => {
+                Some(v1::AuthorisedRepresentative { principal: None, ..*own })
+            }
+            _ => None,
+        },
         accepted_on: date_text(root.due.as_ref().map(|due| due.accepted_on)),
         state: state(case.state()).into(),
         deadline: date_text(root.due.as_ref().map(|due| due.deadlines.ready.date)),

@@ -6,6 +6,7 @@
 mod bookings;
 pub(crate) mod cases;
 pub(crate) mod convert;
+mod take_back;
 
 use crate::{
     backend::Backend,
@@ -13,12 +14,13 @@ use crate::{
     features::directory::convert::{office_from, person_from},
     middleware::CallContext,
     node_backend::NodeBackend,
+    preview::{as_caller, preview},
     rpc::Routes,
 };
 use okno_domain::{
     access,
     directory::{self, Directory},
-    entity::{Context, Decision, Entity, EntityRef, Fence, Kind, Origin, Principal, Refusal},
+    entity::{EntityRef, Kind},
     level,
 };
 use okno_proto::v1::{self, ImportEffect, check_import_row_request::Row};
@@ -26,6 +28,7 @@ use std::sync::Arc;
 
 pub fn routes(routes: &mut Routes) {
     routes.online().unary(check_row).write(cases::import).write(bookings::import).unary(cases::export);
+    routes.online().write(take_back::take_back);
 }
 
 fn outcome(effect: ImportEffect) -> v1::ImportOutcome {
@@ -38,41 +41,6 @@ fn row_missing() -> Failure {
 
 fn directory_ref() -> EntityRef {
     EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() }
-}
-
-/// Runs a domain rule in the caller's name, on this node's state.
-fn as_caller<T>(
-    backend: &Backend,
-    context: &CallContext,
-    this: &EntityRef,
-    rule: impl FnOnce(&Context<'_>) -> Result<T, Refusal>,
-) -> Result<T, Failure> {
-    let (caller, world) = (context.caller(), backend.query.world());
-    let principal = Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() };
-    let origin = Origin { principal, workstation: String::new() };
-    let domain = Context {
-        this,
-        now_ms: backend.wall_ms(),
-        origin: &origin,
-        request_id: uuid::Uuid::nil(),
-        catalogue: &world.catalogue,
-        directory: &world.directory,
-        level: backend.platform.level(),
-        fence: Fence::default(),
-    };
-    rule(&domain).map_err(Failure::Refused)
-}
-
-/// Decides a command without committing it.
-fn preview<E: Entity>(
-    backend: &Backend,
-    context: &CallContext,
-    (this, entity): (&EntityRef, &E),
-    command: &E::Command,
-) -> Result<Decision<E>, Failure> {
-    as_caller(backend, context, this, |domain| {
-        entity.authorise(command, domain).and_then(|()| entity.decide(command, domain))
-    })
 }
 
 /// Catches up with the cluster, and refuses everybody but administrators before anything is read.

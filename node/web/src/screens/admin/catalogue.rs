@@ -91,7 +91,7 @@ struct File {
 }
 
 /// Reads the request id and the uploaded files from a multipart form.
-async fn read_upload(l: Language, mut form: Multipart) -> PageResult<(String, Vec<File>)> {
+async fn read_upload(l: Language, mut form: Multipart) -> PageResult<(String, Vec<File>, bool)> {
     let read_failed = |_| {
         PageError::new(
             l,
@@ -101,7 +101,7 @@ async fn read_upload(l: Language, mut form: Multipart) -> PageResult<(String, Ve
             ),
         )
     };
-    let (mut request, mut files) = (String::new(), Vec::new());
+    let (mut request, mut files, mut confirm) = (String::new(), Vec::new(), false);
     while let Some(field) = form.next_field().await.map_err(read_failed)? {
         let (name, path) =
             (field.name().unwrap_or_default().to_owned(), field.file_name().map(str::to_owned));
@@ -112,6 +112,7 @@ async fn read_upload(l: Language, mut form: Multipart) -> PageResult<(String, Ve
         })?;
         match (name.as_str(), path) {
             ("request", _) => request = text,
+            ("confirm", _) => confirm = true,
             ("files", Some(path)) if !path.is_empty() => files.push(File { path, text }),
             // The preview page resubmits the files as JSON.
             ("files", None) => files = serde_json::from_str(&text).map_err(|_| PageError::not_found(l))?,
@@ -122,7 +123,7 @@ async fn read_upload(l: Language, mut form: Multipart) -> PageResult<(String, Ve
         let message = l.t("Выберите файлы", "Choose files");
         return Err(PageError::new(l, message).with_field("files", message));
     }
-    Ok((request, files))
+    Ok((request, files, confirm))
 }
 
 /// A catalogue record from the uploaded files, compared with the current catalogue.
@@ -203,9 +204,15 @@ async fn compare_records(
 
 async fn check(admin: Admin, form: Multipart) -> PageResult<Markup> {
     let l = admin.l;
-    let (_, files) = read_upload(l, form).await?;
+    let (_, files, _) = read_upload(l, form).await?;
     let services = names::service_titles(&admin.visit).await?;
     let entries = compare_records(&admin, &records(l, &files)?, &services).await?;
+    let sent =
+        files.iter().map(|file| v1::CatalogueFile { path: file.path.clone(), text: file.text.clone() });
+    let checked = admin
+        .call(v1::CheckCatalogueRequest { read: None, files: sent.collect() })
+        .await
+        .map_err(|error| with_problems(l, error))?;
     let closing: Vec<&Entry> = entries.iter().filter(|entry| entry.closes).collect();
     let waiting = waiting(&admin, &closing).await?;
     let left: Vec<_> = services
@@ -219,6 +226,10 @@ async fn check(admin: Admin, form: Multipart) -> PageResult<Markup> {
         h1 { (l.t("Что изменится", "What would change")) }
         @if !waiting.is_empty() {
             (note(l, false, &format!("{} {}", l.t("Вы закрываете приём по услугам, которых сейчас ждут:", "You close services that people wait for now:"), waiting.join("; "))))
+        }
+        @for text in checked.risks.iter().chain(&checked.warnings) { (note(l, false, text)) }
+        @if changed.iter().chain(&new).any(|entry| entry.kind == "calendar") {
+            p #moved { (l.t("Открытых дел, у которых сдвинется срок: ", "Open cases whose deadline moves: ")) @if checked.partly_counted { "≥ " } (checked.deadlines_moved) }
         }
         h2 { (l.t("Новое", "New")) " " span.count { (new.len()) } }
         ul { @for entry in &new { li { (entry.markup(l)) } } }
@@ -235,6 +246,7 @@ async fn check(admin: Admin, form: Multipart) -> PageResult<Markup> {
         form method="post" action="/admin/catalogue/load" enctype="multipart/form-data" {
             (request())
             input type="hidden" name="files" value=(serde_json::to_string(&files).unwrap_or_default());
+            @if !checked.risks.is_empty() { p { label { input type="checkbox" name="confirm" required; " " (l.t("Всё равно загрузить", "Load nevertheless")) } } }
             @if new.len() + changed.len() > 0 { button { (l.t("Загрузить", "Load")) } " " }
             a.button.second href="/admin/catalogue" { (l.t("Не загружать", "Do not load")) }
         }
@@ -284,26 +296,25 @@ async fn waiting(admin: &Admin, closing: &[&Entry]) -> PageResult<Vec<String>> {
 
 async fn load(admin: Admin, form: Multipart) -> PageResult {
     let l = admin.l;
-    let (request, files) = read_upload(l, form).await?;
+    let (request, files, confirm) = read_upload(l, form).await?;
     let files =
         files.into_iter().map(|file| v1::CatalogueFile { path: file.path, text: file.text }).collect();
-    let request = v1::LoadCatalogueRequest { meta: forms::meta(&request, 0), files };
-    let loaded = admin.call(request).await.map_err(|mut error| {
-        if error.is("CATALOGUE_INVALID") {
-            // Each detail maps a file, line and key to what was expected there.
-            error.fields = error
-                .details
-                .iter()
-                .map(|(place, detail)| (place.clone(), problem(l, place, detail)))
-                .collect();
-        }
-        error
-    })?;
+    let request = v1::LoadCatalogueRequest { meta: forms::meta(&request, 0), files, confirm };
+    let loaded = admin.call(request).await.map_err(|error| with_problems(l, error))?;
     let message = match l {
         Language::English => format!("version {}, records changed: {}", loaded.version, loaded.changed),
         Language::Russian => format!("версия {}, изменено записей: {}", loaded.version, loaded.changed),
     };
     Ok(redirect_done("/admin/catalogue", &[], "loaded", &message))
+}
+
+fn with_problems(l: Language, mut error: PageError) -> PageError {
+    if error.is("CATALOGUE_INVALID") {
+        // Each detail maps a file, line and key to what was expected there.
+        error.fields =
+            error.details.iter().map(|(place, detail)| (place.clone(), problem(l, place, detail))).collect();
+    }
+    error
 }
 
 fn problem(l: Language, place: &str, detail: &str) -> String {

@@ -6,6 +6,7 @@ use crate::{
     error::{PageError, PageResult},
     forms,
     routing::{get, get_post, post},
+    screens::migration::mapping,
     server::App,
     ui::{
         Language, page,
@@ -20,7 +21,10 @@ use axum::{
 };
 use http::header;
 use maud::{Markup, html};
-use okno_import::{File, Input, Message, Options, Plan, Remote, Report, Severity, UPLOAD_BYTES_MAX};
+use okno_import::{
+    File, Halt, Input, Mapping, Message, Mode, Options, Plan, Reading, Remote, Report, Severity,
+    UPLOAD_BYTES_MAX,
+};
 use serde::Deserialize;
 use std::{
     collections::VecDeque,
@@ -44,13 +48,15 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route(PATH, get_post(show, check).layer(large))
         .route("/services/import/confirm", post(confirm))
+        .route("/services/import/mapping", get_post(saved_mapping, remap))
         .route("/services/import/report", get(download))
         .layer(Extension(Arc::new(Uploads { kept: Mutex::default(), parser: Arc::new(Semaphore::new(1)) })))
 }
 
 /// The files and options of one import.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Upload {
+    mapping: Mapping,
     source: Option<File>,
     index: Option<File>,
     authorities: Option<File>,
@@ -64,6 +70,7 @@ struct Kept {
     upload: Arc<Upload>,
     /// The latest report as text.
     report: Arc<str>,
+    reading: Arc<Reading>,
 }
 
 struct Uploads {
@@ -102,7 +109,12 @@ impl Uploads {
     }
 
     /// Parses an upload on a blocking thread and imports or checks it.
-    async fn run(&self, signed: &SignedIn, upload: &Arc<Upload>, dry_run: bool) -> PageResult<Report> {
+    async fn run(
+        &self,
+        signed: &SignedIn,
+        upload: &Arc<Upload>,
+        dry_run: bool,
+    ) -> PageResult<Result<(Report, Reading), Halt>> {
         let l = signed.l;
         let failed = || PageError::new(l, l.t("Файл не удалось разобрать", "The file could not be parsed"));
         let (permit, files) =
@@ -111,16 +123,22 @@ impl Uploads {
             let _permit = permit;
             let mut input = Input::of_file(files.source.clone().unwrap_or_default())?;
             (input.index, input.authorities) = (files.index.clone(), files.authorities.clone());
+            input.mapping = files.mapping.clone();
             Plan::new(input)
         });
-        let plan =
-            parsing.await.map_err(|_| failed())?.map_err(|message| PageError::new(l, text(l, &message)))?;
+        let plan = match parsing.await.map_err(|_| failed())? {
+            Ok(plan) => plan,
+            Err(halt) if halt.reading.columns.is_empty() => {
+                return Err(PageError::new(l, text(l, &halt.message)));
+            }
+            Err(halt) => return Ok(Err(halt)),
+        };
         let remote = Remote { client: &signed.client, endpoint: None };
         let report = okno_import::run(&remote, &plan, &upload.options, dry_run).await;
         // The form is sent again after such an error, and the import continues where it stopped.
         match &report.stopped {
             Some(error) => Err(PageError::of(l, error)),
-            None => Ok(report),
+            None => Ok(Ok((report, plan.reading))),
         }
     }
 }
@@ -154,6 +172,7 @@ async fn show(signed: SignedIn) -> PageResult<Markup> {
                 (field(Field { name: "authority", label: l.t("Ведомство", "Authority"), hint: l.t("Название или код. Новое ведомство добавится в каталог", "Its name or code. A new authority is added to the catalogue"), ..Field::default() }))
                 (field(Field { name: "group", label: l.t("Буква талонов", "Ticket letter"), hint: l.t("Если не заполнить — как у других услуг ведомства, иначе И", "If empty: that of the authority's other services, or И"), ..Field::default() }))
             }
+            (mapping::upload_fields(l))
             button { (l.t("Проверить", "Check")) } " "
             a.button.second href="/services" { (l.t("К списку услуг", "To the list of services")) }
             p { small { (l.t("Сначала вы увидите отчёт. Пока вы его не подтвердите, каталог не изменится", "First you see a report. The catalogue does not change until you confirm it")) } }
@@ -184,6 +203,8 @@ async fn read_upload(l: Language, mut form: Multipart) -> PageResult<Upload> {
             "authorities" => upload.authorities = file,
             _ if typed().is_empty() => {}
             "term" => upload.options.term = Some(okno_import::parse_term(&typed()).map_err(invalid)?),
+            "mode" => upload.options.mode = mapping::mode_named(&typed()).unwrap_or_default(),
+            "mapping" => upload.mapping = Mapping::parse(&bytes).map_err(invalid)?,
             "group" => upload.options.group = Some(okno_import::parse_group(&typed()).map_err(invalid)?),
             "authority" => upload.options.authority = Some(typed()),
             _ => {}
@@ -221,6 +242,30 @@ async fn confirm(
     respond(&signed, &uploads, upload, token, false).await
 }
 
+async fn saved_mapping(
+    signed: SignedIn,
+    Extension(uploads): Extension<Arc<Uploads>>,
+    Query(token): Query<Token>,
+) -> PageResult {
+    signed.require_role(&ROLES)?;
+    let kept = uploads.find(&signed, &token.upload)?;
+    Ok(mapping::download(&kept.reading, &kept.upload.mapping))
+}
+
+async fn remap(
+    signed: SignedIn,
+    Extension(uploads): Extension<Arc<Uploads>>,
+    Query(token): Query<Token>,
+    Form(posted): Form<mapping::Posted>,
+) -> PageResult<Markup> {
+    signed.require_role(&ROLES)?;
+    let Kept { upload, token, reading, .. } = uploads.find(&signed, &token.upload)?;
+    let mut upload =
+        Upload { mapping: mapping::apply(&reading, &upload.mapping, &posted), ..Upload::clone(&upload) };
+    upload.options.mode = mapping::mode(&posted).unwrap_or(upload.options.mode);
+    respond(&signed, &uploads, Arc::new(upload), token, true).await
+}
+
 async fn download(
     signed: SignedIn,
     Extension(uploads): Extension<Arc<Uploads>>,
@@ -244,14 +289,42 @@ async fn respond(
     dry_run: bool,
 ) -> PageResult<Markup> {
     let l = signed.l;
-    let report = uploads.run(signed, &upload, dry_run).await?;
-    let whole = report.to_text(l == Language::English, usize::MAX).into();
-    uploads.keep(Kept { token: token.clone(), person: signed.me.id.clone(), upload, report: whole });
-    let title = if dry_run {
-        l.t("Что изменит импорт", "What the import would change")
-    } else {
-        l.t("Импорт выполнен", "The import is done")
+    let (report, reading) = match uploads.run(signed, &upload, dry_run).await? {
+        Ok((report, reading)) => (Ok(report), Arc::new(reading)),
+        Err(halt) => (Err(halt.message), Arc::from(halt.reading)),
     };
+    let (remap, undoes) = (format!("{PATH}/mapping?upload={token}"), upload.options.mode == Mode::Undo);
+    let mapping = mapping::form(l, &remap, &reading, &upload.mapping);
+    let whole = report
+        .as_ref()
+        .map(|report| report.to_text(l == Language::English, usize::MAX))
+        .unwrap_or_default()
+        .into();
+    uploads.keep(Kept {
+        token: token.clone(),
+        person: signed.me.id.clone(),
+        upload,
+        report: whole,
+        reading: reading.clone(),
+    });
+    let title = match (&report, dry_run, undoes) {
+        (Err(_), ..) => l.t("Нужны соответствия", "A mapping is needed"),
+        (_, true, false) => l.t("Что изменит импорт", "What the import would change"),
+        (_, true, true) => l.t("Что изменит отмена импорта", "What taking the import back would change"),
+        (_, false, false) => l.t("Импорт выполнен", "The import is done"),
+        (_, false, true) => l.t("Отмена выполнена", "The import was taken back"),
+    };
+    let report = match report {
+        Ok(report) => report,
+        Err(cause) => {
+            return Ok(page::full(
+                signed,
+                title,
+                html! { h1 { (title) } (note(l, false, text(l, &cause))) (mapping) },
+            ));
+        }
+    };
+    let asks = dry_run && mapping::has_questions(&reading);
     let has_changes = report.created.len() + report.changed.len() + report.authorities > 0;
     let content = html! {
         h1 { (title) }
@@ -259,14 +332,18 @@ async fn respond(
         @if !report.is_complete() {
             (note(l, false, l.t("Принято не всё. Исправленный файл можно загрузить ещё раз: услуги не повторятся", "Not everything is taken. A corrected file can be uploaded again: no service is duplicated")))
         }
+        @if asks { (mapping::question(l)) }
         form method="post" action="/services/import/confirm" {
             input type="hidden" name="upload" value=(token);
-            @if dry_run && has_changes { button #confirm { (l.t("Импортировать", "Import")) } " " }
+            @if dry_run && has_changes && !asks { button #confirm { (if undoes { l.t("Отменить импорт", "Take the import back") } else { l.t("Импортировать", "Import") }) } " " }
+            @if !dry_run && has_changes && !undoes { button.second #reverse formaction=(remap) name="mode" value="undo" { (l.t("Отменить этот импорт…", "Take this import back…")) } " " }
             a.button.second href=(PATH) { (l.t("Выбрать другой файл", "Choose another file")) } " "
             a.button.second href="/services" { (l.t("К списку услуг", "To the list of services")) } " "
             a.button.second href={ "/services/import/report?upload=" (token) } download { (l.t("Скачать весь отчёт", "Download the whole report")) }
         }
+        @if dry_run && !undoes { (mapping::preview(l, &reading)) }
         @for severity in Severity::ALL { (findings(l, &report, severity)) }
+        @if dry_run { (mapping) }
     };
     Ok(page::full(signed, title, content))
 }

@@ -9,7 +9,7 @@ use crate::{
 };
 use axum::body::Bytes;
 use okno_import::{
-    Message, Remote,
+    Halt, Mapping, Message, Mode, Reading, Remote,
     migration::{self, Known, Plan, Report, Table},
 };
 use std::{
@@ -29,12 +29,19 @@ pub struct Upload {
     pub table: Table,
     pub name: String,
     pub bytes: Bytes,
+    pub mapping: Mapping,
+    pub mode: Mode,
 }
 
 #[derive(Clone)]
 pub enum Progress {
-    Running { done: usize, all: usize },
+    Running {
+        done: usize,
+        all: usize,
+    },
     Finished(Arc<Report>),
+    /// Nothing was read, but a mapping can help.
+    Halted(Arc<Halt>),
 }
 
 #[derive(Clone)]
@@ -49,6 +56,14 @@ pub struct Job {
 impl Job {
     pub fn progress(&self) -> Progress {
         self.progress.borrow().clone()
+    }
+
+    pub fn reading(&self) -> Reading {
+        match self.progress() {
+            Progress::Running { .. } => Reading::default(),
+            Progress::Finished(report) => report.reading.clone(),
+            Progress::Halted(halt) => *halt.reading.clone(),
+        }
     }
 }
 
@@ -93,8 +108,13 @@ impl Jobs {
         let turn = self.turn.clone().try_acquire_owned().map_err(|_| PageError::new(l, busy))?;
         let known = Known::fetch(&Remote { client: &client, endpoint: None }).await;
         let (known, file) = (known.map_err(|error| PageError::of(l, &error))?, upload.clone());
-        let (plan, turn) =
-            blocking(l, move || Ok((Plan::of_upload(file.table, &file.bytes, &known)?, turn))).await?;
+        let (plan, turn) = blocking(l, move || {
+            match Plan::of_upload(file.table, &file.bytes, &known, &file.mapping, file.mode) {
+                Err(halt) if halt.reading.columns.is_empty() => Err(halt.message),
+                plan => Ok((plan, turn)),
+            }
+        })
+        .await?;
 
         let (sender, mut progress) = watch::channel(Progress::Running { done: 0, all: 0 });
         {
@@ -110,17 +130,23 @@ impl Jobs {
             let show = |done, all| {
                 sender.send_replace(Progress::Running { done, all });
             };
-            let report =
-                migration::run(&Remote { client: &client, endpoint: None }, plan, dry_run, show).await;
+            let end = match plan {
+                Ok(plan) => Progress::Finished(Arc::new(
+                    migration::run(&Remote { client: &client, endpoint: None }, plan, dry_run, show).await,
+                )),
+                Err(halt) => Progress::Halted(Arc::new(halt)),
+            };
             drop(turn);
-            sender.send_replace(Progress::Finished(Arc::new(report)));
+            sender.send_replace(end);
             // The channel closes earlier if another job displaces this one.
             let _ = tokio::time::timeout(JOB_LIFETIME, sender.closed()).await;
             self.kept().retain(|job| !job.progress.same_channel(&sender.subscribe()));
         });
-        let _ =
-            tokio::time::timeout(SHORT_JOB, progress.wait_for(|now| matches!(now, Progress::Finished(_))))
-                .await;
+        let _ = tokio::time::timeout(
+            SHORT_JOB,
+            progress.wait_for(|now| !matches!(now, Progress::Running { .. })),
+        )
+        .await;
         Ok(())
     }
 }

@@ -1,6 +1,7 @@
 //! Moving in from another system: upload a table, read the report of its check, and confirm.
 
 mod jobs;
+pub(super) mod mapping;
 mod view;
 
 use crate::{
@@ -12,7 +13,7 @@ use crate::{
     visit::SignedIn,
 };
 use axum::{
-    Extension, Router,
+    Extension, Form, Router,
     extract::{DefaultBodyLimit, Multipart, Path},
     response::{IntoResponse, Redirect},
 };
@@ -20,7 +21,7 @@ use http::header;
 use jobs::{Jobs, Progress, Upload, blocking};
 use maud::Markup;
 use okno_import::{
-    Message, Remote, UPLOAD_BYTES_MAX,
+    MAPPING_BYTES_MAX, Mapping, Message, Mode, Remote, UPLOAD_BYTES_MAX,
     migration::{self, Export, FileFormat, Known, Table},
 };
 use std::sync::Arc;
@@ -28,13 +29,14 @@ use std::sync::Arc;
 const ROLES: &[&str] = &["administrator"];
 
 pub fn routes() -> Router<Arc<App>> {
-    // The other field and the multipart framing need a little room.
-    let large = DefaultBodyLimit::max(UPLOAD_BYTES_MAX + (64 << 10));
+    // The other fields and the multipart framing need a little room.
+    let large = DefaultBodyLimit::max(UPLOAD_BYTES_MAX + MAPPING_BYTES_MAX);
     Router::new()
         .route("/migration", get_post(start, check).layer(large))
         .route("/migration/templates/{table}", get(template))
         .route("/migration/exports/{table}", get(export))
         .route("/migration/jobs/{id}", get_post(show, confirm))
+        .route("/migration/jobs/{id}/mapping", get_post(saved_mapping, remap))
         .route("/migration/jobs/{id}/progress", get(progress))
         .route("/migration/jobs/{id}/report", get(report))
         .layer(Extension(Arc::new(Jobs::new())))
@@ -63,10 +65,17 @@ async fn check(
             l.t(ru, "The file did not arrive whole. If it has over 10 MB, split it or use oknoctl import"),
         )
     };
-    let (mut table, mut file) = (None, None);
+    let (mut table, mut file, mut mapping, mut mode) = (None, None, Mapping::default(), Mode::Import);
     while let Some(part) = form.next_field().await.map_err(incomplete)? {
         if part.name() == Some("table") {
             table = Table::parse(&part.text().await.map_err(incomplete)?);
+        } else if part.name() == Some("mode") {
+            mode = mapping::mode_named(&part.text().await.map_err(incomplete)?).unwrap_or_default();
+        } else if part.name() == Some("mapping") {
+            let bytes = part.bytes().await.map_err(incomplete)?;
+            if !bytes.is_empty() {
+                mapping = blocking(l, move || Mapping::parse(&bytes)).await?;
+            }
         } else if let Some(name) = part.file_name().filter(|name| !name.is_empty()).map(str::to_owned) {
             file = Some((name, part.bytes().await.map_err(incomplete)?));
         }
@@ -74,7 +83,30 @@ async fn check(
     let missing = l.t("Выберите таблицу и файл", "Choose a table and a file");
     let (table, (name, bytes)) = table.zip(file).ok_or_else(|| PageError::new(l, missing))?;
     let id = forms::new_id();
-    jobs.start(&signed, id.clone(), Upload { table, name, bytes }, true).await?;
+    jobs.start(&signed, id.clone(), Upload { table, name, bytes, mapping, mode }, true).await?;
+    Ok(Redirect::to(&job_path(&id)))
+}
+
+async fn saved_mapping(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+) -> PageResult {
+    let job = jobs.find(&signed, &id)?;
+    Ok(mapping::download(&job.reading(), &job.upload.mapping))
+}
+
+/// Checks the file again, with another mapping or for another purpose.
+async fn remap(
+    signed: SignedIn,
+    Extension(jobs): Extension<Arc<Jobs>>,
+    Path(id): Path<String>,
+    Form(posted): Form<mapping::Posted>,
+) -> PageResult<Redirect> {
+    let job = jobs.find(&signed, &id)?;
+    let mapping = mapping::apply(&job.reading(), &job.upload.mapping, &posted);
+    let upload = Upload { mapping, mode: mapping::mode(&posted).unwrap_or(job.upload.mode), ..job.upload };
+    jobs.start(&signed, id.clone(), upload, true).await?;
     Ok(Redirect::to(&job_path(&id)))
 }
 

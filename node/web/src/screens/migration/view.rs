@@ -1,6 +1,9 @@
 //! Renders the upload form, the progress of a job, and its report.
 
-use super::jobs::{Job, Progress};
+use super::{
+    jobs::{Job, Progress},
+    mapping,
+};
 use crate::{
     ui::{
         Language, page,
@@ -9,7 +12,10 @@ use crate::{
     visit::SignedIn,
 };
 use maud::{Markup, html};
-use okno_import::migration::{Fate, Report, Table};
+use okno_import::{
+    Mode,
+    migration::{Fate, Report, Table},
+};
 
 /// The number of messages of each kind, and of rows for each, that the page shows. The download has them all.
 const FINDINGS_SHOWN: usize = 50;
@@ -32,6 +38,7 @@ pub fn start(signed: &SignedIn) -> Markup {
                 input #file name="file" type="file" required aria-describedby="file-hint";
                 small #file-hint { (l.t("XLSX, XLS, ODS или CSV до 10 МБ. Сначала вы увидите отчёт о проверке", "XLSX, XLS, ODS or CSV of up to 10 MB. You first see the report of a check")) }
             }
+            (mapping::upload_fields(l))
             button { (l.t("Проверить", "Check")) }
         }
         h2 { (l.t("Шаблоны и выгрузка", "Templates and export")) }
@@ -58,7 +65,7 @@ pub fn progress(l: Language, now: &Progress) -> Markup {
         Progress::Running { done, all } => html! {
             p data-awaited { label { (l.t("Обработано строк: ", "Rows done: ")) (done) (l.t(" из ", " of ")) (all) " " progress value=(done) max=(all) {} } }
         },
-        Progress::Finished(_) => html! { p { (l.t("Готово", "Done")) } },
+        Progress::Finished(_) | Progress::Halted(_) => html! { p { (l.t("Готово", "Done")) } },
     }
 }
 
@@ -69,6 +76,10 @@ pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Markup {
         (Progress::Running { .. }, false) => l.t("Идёт перенос", "Importing"),
         (Progress::Finished(report), _) if report.stopped.is_some() => l.t("Работа прервана", "Interrupted"),
         (Progress::Finished(_), true) => l.t("Файл проверен", "The file is checked"),
+        (Progress::Halted(_), _) => l.t("Нужны соответствия", "A mapping is needed"),
+        (Progress::Finished(_), false) if job.upload.mode == Mode::Undo => {
+            l.t("Отмена выполнена", "The import was taken back")
+        }
         (Progress::Finished(_), false) => l.t("Перенос выполнен", "The import is done"),
     };
     let content = html! {
@@ -76,6 +87,10 @@ pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Markup {
         p { (job.upload.table.title().of(l == Language::English)) ": " (job.upload.name) }
         @if let Progress::Finished(finished) = &now {
             (report(l, path, finished))
+            @if job.dry_run { (mapping::form(l, &format!("{path}/mapping"), &finished.reading, &job.upload.mapping)) }
+        } @else if let Progress::Halted(halt) = &now {
+            (note(l, false, halt.message.of(l == Language::English)))
+            (mapping::form(l, &format!("{path}/mapping"), &halt.reading, &job.upload.mapping))
         } @else {
             div #progress data-follow={ (path) "/progress" } data-then-page { (progress(l, &now)) }
             a.button.second href=(path) { (l.t("Обновить", "Refresh")) }
@@ -86,23 +101,27 @@ pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Markup {
 
 fn report(l: Language, path: &str, report: &Report) -> Markup {
     let english = l == Language::English;
-    let changes = report.count(Fate::Created) + report.count(Fate::Changed);
+    let changes = report.count(Fate::Created) + report.count(Fate::Changed) + report.count(Fate::TakenBack);
+    let (asks, undoes) =
+        (mapping::has_questions(&report.reading) && report.dry_run, report.mode == Mode::Undo);
     html! {
         p #summary { strong { (report.summary(english)) } @if let Some(advice) = report.advice() { " " (advice.of(english)) } }
         @if let Some(error) = &report.stopped { (note(l, false, &error.problem().message)) }
-        @if report.dry_run && report.table == Table::Cases && changes > 0 {
-            p { (l.t("Перенесённое дело нельзя заменить повторной загрузкой. Сначала сверьте итоги с прежней системой.", "An imported case cannot be replaced by another upload. Compare the totals with the previous system first.")) }
-        }
+        @if asks { (mapping::question(l)) }
         form method="post" action=(path) {
             @if report.stopped.is_some() {
                 button #confirm { (l.t("Продолжить", "Continue")) } " "
-            } @else if report.dry_run && changes > 0 {
-                button #confirm { (l.t("Перенести строки без ошибок: ", "Import the valid rows: ")) (changes) } " "
+            } @else if report.dry_run && changes > 0 && !asks {
+                button #confirm { (if undoes { l.t("Отменить перенос строк: ", "Take back the rows: ") } else { l.t("Перенести строки без ошибок: ", "Import the valid rows: ") }) (changes) } " "
+            } @else if !report.dry_run && (undoes || changes > 0) {
+                button.second #reverse formaction={ (path) "/mapping" } name="mode" value=(if undoes { "import" } else { "undo" }) {
+                    (if undoes { l.t("Проверить и перенести заново", "Check and import again") } else { l.t("Отменить этот перенос…", "Take this import back…") })
+                } " "
             }
             a.button.second href={ (path) "/report" } download { (l.t("Скачать отчёт по строкам", "Download the report by row")) } " "
             a.button.second href="/migration" { (l.t("Выбрать другой файл", "Choose another file")) }
         }
-        @for (id, rejected, title) in [("errors", true, l.t("Ошибки: исправьте эти строки и загрузите файл снова", "Errors: correct these rows and upload the file again")), ("remarks", false, l.t("Замечания", "Remarks"))] {
+        @for (id, rejected, title) in [("errors", true, if undoes { l.t("Оставлены", "Kept") } else { l.t("Ошибки: исправьте эти строки и загрузите файл снова или задайте соответствия", "Errors: correct these rows and upload the file again, or map their values") }), ("remarks", false, l.t("Замечания", "Remarks"))] {
             @let findings = report.findings(rejected, english, PLACES_SHOWN);
             @if !findings.is_empty() {
                 h2 { (title) }
@@ -112,6 +131,7 @@ fn report(l: Language, path: &str, report: &Report) -> Markup {
                 }
             }
         }
+        @if report.dry_run { (mapping::preview(l, &report.reading)) }
         @if !report.notes.is_empty() {
             h2 { (l.t("Как прочитан файл", "How the file was read")) }
             ul #notes { @for one in report.notes.iter().take(FINDINGS_SHOWN) { li { (one.of(english)) } } }

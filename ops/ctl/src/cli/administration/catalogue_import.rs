@@ -1,9 +1,12 @@
 //! `oknoctl catalogue import`: imports a list of services or a set of forms, and prints the report.
 
+use super::mapping::{self, MappingArgs};
 use crate::cli::{Failure, Format, Session, output};
 use clap::Args;
 use okno_client::v1::Term;
-use okno_import::{DEFAULT_GROUP, DEFAULT_TERM, File, Input, Lacks, Message, Options, Plan, Remote, Report};
+use okno_import::{
+    DEFAULT_GROUP, DEFAULT_TERM, File, Halt, Input, Lacks, Mapping, Mode, Options, Plan, Remote, Report,
+};
 use serde_json::json;
 use std::{
     io::{self, BufRead, IsTerminal as _},
@@ -38,6 +41,8 @@ pub struct ImportArgs {
     /// List every place under a remark, not only the first three
     #[arg(long)]
     all_remarks: bool,
+    #[command(flatten)]
+    mapping: MappingArgs,
 }
 
 fn term(text: &str) -> Result<Term, String> {
@@ -53,24 +58,31 @@ fn authority(text: &str) -> Result<String, String> {
     if name.is_empty() { Err("expected the authority's code or name".to_owned()) } else { Ok(name) }
 }
 
-fn plan(args: &ImportArgs) -> Result<Plan, Message> {
+fn plan(args: &ImportArgs, mapping: &Mapping) -> Result<Plan, Halt> {
     let mut input = Input::of_path(&args.path)?;
     input.index = args.index.as_deref().map(File::read).transpose()?;
     input.authorities = args.authorities.as_deref().map(File::read).transpose()?;
+    input.mapping = mapping.clone();
     Plan::new(input)
 }
 
 pub async fn import(session: &Session, args: ImportArgs) -> Result<(), Failure> {
-    let plan = plan(&args).map_err(|message| Failure::Usage(message.en))?;
-    let mut options = Options { term: args.term, authority: args.authority, group: args.group };
-    if !session.yes && io::stdin().is_terminal() && io::stderr().is_terminal() {
+    let plan = args.mapping.plan(session.yes, true, |mapping| plan(&args, mapping), |plan| &plan.reading)?;
+    let mut options =
+        Options { term: args.term, authority: args.authority, group: args.group, mode: args.mapping.mode() };
+    if options.mode != Mode::Undo && !session.yes && io::stdin().is_terminal() && io::stderr().is_terminal() {
         ask_missing(&mut options, plan.lacks(), &mut io::stdin().lock());
     }
     let remote = Remote { client: &session.client, endpoint: session.endpoint() };
     let report = okno_import::run(&remote, &plan, &options, args.dry_run).await;
+    let (mut json, is_shown) = (to_json(&report), args.dry_run && options.mode != Mode::Undo);
+    mapping::add_json(&mut json, &plan.reading);
+    let preview = if is_shown { mapping::preview(&plan.reading, true) } else { String::new() };
     output::line(&match session.format {
-        Format::Json => format!("{:#}", to_json(&report)),
-        Format::Table => report.to_text(true, if args.all_remarks { usize::MAX } else { PLACES_SHOWN }),
+        Format::Json => format!("{json:#}"),
+        Format::Table => {
+            preview + &report.to_text(true, if args.all_remarks { usize::MAX } else { PLACES_SHOWN })
+        }
     });
     match report.stopped {
         Some(error) => Err(error.into()),

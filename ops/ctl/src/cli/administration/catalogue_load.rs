@@ -10,8 +10,8 @@ use okno_client::{
     CallError,
     catalogue::{Line, Record, compare, of_authority, of_calendar, of_definition, of_file, records},
     v1::{
-        CatalogueFile, GetCalendarRequest, GetServiceRequest, GetStatusRequest, ListServicesRequest,
-        LoadCatalogueRequest, Service,
+        CatalogueFile, CheckCatalogueRequest, CheckCatalogueResponse, GetCalendarRequest, GetServiceRequest,
+        GetStatusRequest, ListServicesRequest, LoadCatalogueRequest, Service,
     },
 };
 use okno_ops::embedded;
@@ -57,12 +57,27 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
     let request = ListServicesRequest { read: session.read(), page_size: 0, page_token: String::new() };
     let services = every_page!(session, request, services).services;
     let mismatches = letters::mismatches(session, &services, &letters::after(&services, &files)).await?;
+    let checked = match session
+        .call(CheckCatalogueRequest { read: session.read(), files: files.clone() })
+        .await
+    {
+        // A node of an earlier release checks only the load itself.
+        Err(Failure::Call(error)) if error.problem().code == tonic::Code::Unimplemented && !args.dry_run => {
+            CheckCatalogueResponse::default()
+        }
+        checked => checked?,
+    };
+    checked.warnings.iter().for_each(|warning| eprintln!("oknoctl: warning: {}", output::printable(warning)));
+    let at_least = if checked.partly_counted { "at least " } else { "" };
+    let moved = format!("open cases whose deadline moves: {at_least}{}", checked.deadlines_moved);
+    let (risks, moves) =
+        (output::printable(&checked.risks.join("\n")), checked.deadlines_moved > 0 || checked.partly_counted);
     if args.dry_run {
         let changes = changes(session, &files, &services).await?;
         match session.format {
             Format::Json => {
                 let (changes, letters) = (as_json(&changes), letters::as_json(&mismatches));
-                let output_text = json!({"dry_run": true, "changes": changes, "letters": letters});
+                let output_text = json!({"dry_run": true, "changes": changes, "letters": letters, "deadlines_moved": checked.deadlines_moved, "risks": checked.risks});
                 output::line(&format!("{output_text:#}"));
             }
             Format::Table if changes.is_empty() => output::line("nothing would change"),
@@ -71,7 +86,20 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
         if session.format == Format::Table && !mismatches.is_empty() {
             output::line(&letters::to_text(&mismatches));
         }
-        return Ok(());
+        if session.format == Format::Table && changes.iter().any(|change| change.name.starts_with("calendar"))
+        {
+            output::line(&moved);
+        }
+        return if risks.is_empty() || session.yes {
+            Ok(())
+        } else {
+            Err(Failure::Broken(format!("{risks}\nThe load would ask for a confirmation, or need --yes")))
+        };
+    }
+    if !risks.is_empty() {
+        session.confirm_strictly(&format!("{risks}\n{moved}"))?;
+    } else if moves {
+        session.confirm(&moved)?;
     }
     if mismatches.iter().any(|mismatch| mismatch.is_new) {
         session.confirm(&format!(
@@ -90,15 +118,18 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
             ))?;
         }
     }
-    let response = session.call(LoadCatalogueRequest { meta: session.meta(), files }).await?;
+    let response = session
+        .call(LoadCatalogueRequest { meta: session.meta(), files, confirm: !risks.is_empty() })
+        .await?;
     output::print(session.format, &response, |r| {
         let mismatches = if mismatches.is_empty() {
             String::new()
         } else {
             format!("\n{}", letters::to_text(&mismatches))
         };
+        let moved = if moves { format!("\n{moved}") } else { String::new() };
         format!(
-            "catalogue version {}: {} records put, {} were there already{}{mismatches}",
+            "catalogue version {}: {} records put, {} were there already{}{moved}{mismatches}",
             r.version,
             r.changed,
             r.unchanged,

@@ -1,5 +1,6 @@
 //! `oknoctl import` and `oknoctl export`: move offices, staff, open cases and bookings through spreadsheets.
 
+use super::mapping::{self, MappingArgs};
 use crate::cli::{
     Failure, Format, Session,
     documents::forms::write_new,
@@ -36,6 +37,8 @@ pub struct ImportTableArgs {
     /// Write every row's outcome and new number to a new file (.xlsx or .csv)
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
+    #[command(flatten)]
+    mapping: MappingArgs,
 }
 
 #[derive(Debug, Args)]
@@ -96,7 +99,10 @@ pub async fn export(session: &Session, args: ExportTableArgs) -> Result<(), Fail
     let export = migration::export(&remote, &known, args.table, office).await?;
     let left_out = [
         (export.blocked, "cases that are left out because their personal data is blocked"),
-        (export.more_parties, "cases whose representative or further applicants are left out"),
+        (
+            export.more_parties,
+            "cases whose representative or further applicants keep little more than their names",
+        ),
     ];
     for (count, what) in left_out.into_iter().filter(|(count, _)| *count > 0) {
         eprintln!("oknoctl: warning: {what}: {count}");
@@ -113,10 +119,16 @@ pub async fn import(session: &Session, args: ImportTableArgs) -> Result<(), Fail
     let remote = Remote { client: &session.client, endpoint: session.endpoint() };
     let (known, table) = (Known::fetch(&remote).await?, args.table);
     // A large file takes a while, during which the connections must be served.
-    let plan = tokio::task::spawn_blocking(move || Plan::new(table, &sheets, &known)).await;
-    let plan = plan
-        .map_err(|error| file_error(&path, error))?
-        .map_err(|cause| file_error(&path, cause.of(english)))?;
+    let (options, yes) = (args.mapping, session.yes);
+    let plan = tokio::task::spawn_blocking(move || {
+        options.plan(
+            yes,
+            english,
+            |mapping| Plan::new(table, &sheets, &known, mapping, options.mode()),
+            Plan::reading,
+        )
+    });
+    let plan = plan.await.map_err(|error| file_error(&path, error))??;
     let bar = Bar::new(session.format);
     let report =
         migration::run(&remote, plan, args.dry_run, |done, all| bar.show(ROWS, done as u64, all as u64))
@@ -124,6 +136,9 @@ pub async fn import(session: &Session, args: ImportTableArgs) -> Result<(), Fail
     bar.end();
     output::line(&match session.format {
         Format::Json => format!("{:#}", to_json(&report, english)),
+        Format::Table if args.dry_run => {
+            mapping::preview(&report.reading, english) + &to_text(&report, english)
+        }
         Format::Table => to_text(&report, english),
     });
     if let Some(path) = &args.report {
@@ -135,6 +150,9 @@ pub async fn import(session: &Session, args: ImportTableArgs) -> Result<(), Fail
     match (report.count(Fate::Rejected), report.stopped) {
         (_, Some(error)) => Err(error.into()),
         (0, None) => Ok(()),
+        (_, None) if report.mode == okno_import::Mode::Undo => {
+            Err(Failure::Broken("oknoctl: some rows were not taken back".to_owned()))
+        }
         (_, None) => Err(Failure::Broken(
             "oknoctl: some rows were rejected; correct them and import the file again".to_owned(),
         )),
@@ -176,6 +194,7 @@ fn to_json(report: &Report, english: bool) -> serde_json::Value {
         "notes": report.notes.iter().map(|note| note.of(english)).collect::<Vec<_>>(),
         "findings": findings.collect::<Vec<_>>(),
     });
+    mapping::add_json(&mut value, &report.reading);
     for fate in Fate::ALL {
         value[fate.title().en] = report.count(fate).into();
     }

@@ -7,6 +7,7 @@ pub(super) mod catalogue_load;
 pub(super) mod catalogue_prefixes;
 pub(super) mod directory;
 pub(super) mod early_warnings;
+mod mapping;
 pub(super) mod migration;
 pub(super) mod offices;
 pub(super) mod register_import;

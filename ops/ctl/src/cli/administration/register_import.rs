@@ -12,9 +12,10 @@ use okno_application::{
     typed::{decimal, line, short_date},
 };
 use okno_client::v1::{self, ColumnKind};
+use okno_import::{IGNORED, Mapping};
 use okno_tables::{
-    Sheet, Skipped,
-    values::{clean, without_time},
+    Certainty, Sheet, Skipped,
+    values::{clean, fold, without_time},
 };
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -37,6 +38,9 @@ pub struct ImportArgs {
     /// Check the file and count the new entries without adding them
     #[arg(long)]
     dry_run: bool,
+    /// A TOML file that maps the headers to the names of the columns, or ignores them
+    #[arg(long, value_name = "FILE")]
+    mapping: Option<PathBuf>,
 }
 
 /// The content of a checked sheet.
@@ -48,10 +52,30 @@ struct Rows {
     ignored: Vec<String>,
 }
 
-/// Returns each column's position in the register with its name, and with its code.
-fn headers(register: &v1::Register) -> Vec<(usize, &str)> {
+/// Returns the names and codes of the register's columns and the mapping's headers, each with its column's position.
+fn headers<'a>(
+    register: &'a v1::Register,
+    mapping: &'a Mapping,
+) -> Result<Vec<(&'a str, Option<usize>)>, String> {
     let columns = register.columns.iter().enumerate();
-    columns.flat_map(|(at, column)| [(at, column.name.as_str()), (at, column.code.as_str())]).collect()
+    let mut all: Vec<_> = columns
+        .flat_map(|(at, column)| [(column.name.as_str(), Some(at)), (column.code.as_str(), Some(at))])
+        .collect();
+    for (header, target) in &mapping.columns {
+        let known = all.iter().find(|(name, _)| fold(name) == fold(target)).map(|(_, at)| *at);
+        let ignored = (target == IGNORED).then_some(None);
+        all.push((
+            header,
+            ignored
+                .or(known)
+                .ok_or_else(|| format!("the mapping names «{target}», which the register lacks"))?,
+        ));
+    }
+    if mapping.values.is_empty() {
+        Ok(all)
+    } else {
+        Err("a register's mapping can have only [columns]".to_owned())
+    }
 }
 
 /// Returns the form in which a value is sent and compared, or what the column expects.
@@ -75,13 +99,25 @@ fn identity(register: &v1::Register, values: &Values) -> Vec<String> {
     register.columns.iter().map(value).collect()
 }
 
-fn read(register: &v1::Register, sheet: &Sheet) -> Result<Rows, String> {
-    let table = sheet.named_table(&headers(register)).ok_or_else(|| {
+fn read(register: &v1::Register, sheet: &Sheet, headers: &[(&str, Option<usize>)]) -> Result<Rows, String> {
+    let tables = sheet.named_tables(headers);
+    let Some(first) = tables.first() else {
         let names: Vec<&str> = register.columns.iter().map(|column| column.name.as_str()).collect();
-        format!("no row has the names of the register's columns: {}", names.join("; "))
-    })?;
-    let (mut entries, mut errors) = (Vec::new(), Vec::new());
-    for record in &table.records {
+        return Err(format!("no row has the names of the register's columns: {}", names.join("; ")));
+    };
+    let rivals =
+        tables.iter().flat_map(|table| &table.headings).filter(|one| one.certainty == Certainty::Contested);
+    let headless = first.skipped.iter().filter(|(_, kind)| *kind == Skipped::Headless);
+    let mut errors: Vec<_> = rivals
+        .map(|one| {
+            format!("«{}» shares its column with another header: ignore one with --mapping", one.title)
+        })
+        .collect();
+    errors.extend(headless.map(|(row, _)| format!("row {row} is above the header")));
+    let mut entries = Vec::new();
+    for (table, record) in
+        tables.iter().flat_map(|table| table.records.iter().map(move |record| (table, record)))
+    {
         let (mut values, row) = (Values::new(), record.number);
         for (at, column) in register.columns.iter().enumerate() {
             let (text, name) = (record.text(at), &column.name);
@@ -112,7 +148,7 @@ fn read(register: &v1::Register, sheet: &Sheet) -> Result<Rows, String> {
                 }
             }
         }
-        if let Some(text) = record.stray.first() {
+        if let Some((_, text)) = record.stray.first() {
             errors.push(format!("row {row}: «{text:.40}» is in a column without a header"));
         }
         if !values.is_empty() {
@@ -124,15 +160,22 @@ fn read(register: &v1::Register, sheet: &Sheet) -> Result<Rows, String> {
         errors.truncate(ERRORS_MAX);
         return Err(format!("nothing was added; errors: {count}\n{}", errors.join("\n")));
     }
-    let columns = table.unknown.iter().map(|name| format!("column «{name}» is not in the register"));
-    let skipped = table.skipped.iter().filter(|(row, _)| *row > table.header.number).map(|(number, kind)| {
-        let row = sheet.rows.binary_search_by_key(number, |row| row.number).ok().map(|at| &sheet.rows[at]);
-        let text = row.map(|row| clean(&row.cells.join(" "))).unwrap_or_default();
-        format!(
-            "row {number} is {}: «{text:.40}»",
-            if *kind == Skipped::Total { "a total" } else { "a heading" }
-        )
-    });
+    let columns = tables
+        .iter()
+        .flat_map(|table| table.unknown())
+        .map(|name| format!("column «{name}» is not in the register"));
+    let skipped =
+        tables.iter().flat_map(|table| &table.skipped).filter(|(row, _)| *row > first.header.number).map(
+            |(number, kind)| {
+                let row =
+                    sheet.rows.binary_search_by_key(number, |row| row.number).ok().map(|at| &sheet.rows[at]);
+                let text = row.map(|row| clean(&row.cells.join(" "))).unwrap_or_default();
+                format!(
+                    "row {number} is {}: «{text:.40}»",
+                    if *kind == Skipped::Total { "a total" } else { "a heading" }
+                )
+            },
+        );
     Ok(Rows { entries, ignored: columns.chain(skipped).collect() })
 }
 
@@ -147,11 +190,16 @@ pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
     };
     let mut page = session.call(request.clone()).await?;
     let register = page.register.take().unwrap_or_default();
-    let has_header = |sheet: &Sheet| sheet.named_table(&headers(&register)).is_some();
+    let mapping = super::mapping::read(args.mapping.as_deref())?;
+    let headers = headers(&register, &mapping).map_err(Failure::Usage)?;
+    let has_header = |sheet: &Sheet| !sheet.named_tables(&headers).is_empty();
     let sheet = spreadsheet::read(&args.file, args.sheet.as_deref(), has_header)?;
     let Rows { mut entries, ignored } =
-        read(&register, &sheet).map_err(|cause| file_error(&args.file, cause))?;
+        read(&register, &sheet, &headers).map_err(|cause| file_error(&args.file, cause))?;
 
+    if sheet.is_hidden || !sheet.hidden_columns.is_empty() || sheet.rows.iter().any(|row| row.is_hidden) {
+        eprintln!("oknoctl: warning: the sheet has hidden rows or columns, or is hidden; all of it is read");
+    }
     let mut existing = BTreeMap::<Vec<String>, usize>::new();
     loop {
         for entry in &page.entries {
@@ -172,6 +220,9 @@ pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
         _ => true,
     });
     let new = entries.len();
+    if new > 0 && register.closed {
+        return Err(Failure::Broken("oknoctl: the register is closed, and takes no entries".to_owned()));
+    }
     for (done, (row, values)) in entries.into_iter().enumerate().filter(|_| !args.dry_run) {
         let (meta, register, office) = (session.meta(), register.code.clone(), args.office.clone());
         session.call(v1::AddRegisterEntryRequest { meta, register, office, values }).await.inspect_err(|_| {
@@ -194,6 +245,10 @@ pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn read(register: &v1::Register, sheet: &Sheet) -> Result<Rows, String> {
+        super::read(register, sheet, &headers(register, &Mapping::default())?)
+    }
 
     fn register() -> v1::Register {
         let column = |code: &str, name: &str, kind: ColumnKind| v1::RegisterColumn {

@@ -6,6 +6,7 @@ use crate::cli::{
     output::{self, table},
 };
 use clap::{Args, Subcommand};
+use okno_application::limits::BLANK_BYTES_MAX;
 use okno_client::v1;
 use std::path::PathBuf;
 
@@ -96,6 +97,13 @@ pub async fn run(session: &Session, command: BlankCommand) -> Result<(), Failure
     let get = |service, version| session.call(v1::GetBlankRequest { read: session.read(), service, version });
     match command {
         BlankCommand::Upload { pdf } => {
+            if pdf.metadata().is_ok_and(|about| about.len() > BLANK_BYTES_MAX) {
+                return Err(Failure::Broken(format!(
+                    "{}: a blank has at most {} MiB",
+                    pdf.display(),
+                    BLANK_BYTES_MAX >> 20
+                )));
+            }
             let file = files::upload(session, ALL_OFFICES, &pdf).await?;
             inspect(session, file.id, file.name).await?;
         }

@@ -15,10 +15,10 @@ use crate::{
     },
     catalogue::{CatalogueError, Deadline, ServiceDeadlines},
     entity::{Context, Decision, EntityRef, Kind, PartName, Principal, Refusal, Row, Send},
-    limits,
+    level, limits,
     message::Message,
     people::Applicant,
-    refusal::{IMPORT_CONFLICT, IMPORT_INVALID, OFFICE_UNKNOWN, SERVICE_UNKNOWN, refuse},
+    refusal::{IMPORT_CONFLICT, IMPORT_IN_USE, IMPORT_INVALID, OFFICE_UNKNOWN, SERVICE_UNKNOWN, refuse},
     rows,
     time::{local_hour_ms, plus_days},
     typed::place_key,
@@ -58,6 +58,9 @@ pub struct OldCase {
     pub officer: String,
     pub note: String,
     pub on_portal: bool,
+    /// The applicants after the first.
+    #[serde(with = "crate::since::Since::<10>")]
+    pub others: Vec<Applicant>,
 }
 
 /// The state in which a case was imported.
@@ -81,6 +84,10 @@ fn invalid(field: &str, russian: &str, english: &str) -> Refusal {
 }
 
 impl OldCase {
+    fn applicants(&self) -> impl Iterator<Item = &Applicant> {
+        std::iter::once(&self.applicant).chain(&self.others)
+    }
+
     fn check(&self, today: Date, context: &Context<'_>) -> Result<(), Refusal> {
         expect_len("old_number", &self.old_number, limits::CODE_MAX)?;
         expect_len("note", &self.note, check::LINE_MAX)?;
@@ -88,9 +95,18 @@ impl OldCase {
         if number_words(&self.old_number).is_empty() {
             return Err(invalid("old_number", "У дела нет номера", "The case has no number"));
         }
-        let is_representative = matches!(self.applicant, Applicant::AuthorisedRepresentative(_));
-        if is_representative || self.applicant.display_name().trim().is_empty() {
+        if self.applicants().any(|one| one.display_name().trim().is_empty()) {
             return Err(invalid("applicant", "Не указан сам заявитель", "The applicant is not named"));
+        }
+        if self.others.len() >= limits::APPLICANTS_MAX {
+            return Err(invalid("others", "Заявителей слишком много", "There are too many applicants"));
+        }
+        if !self.others.is_empty() && !level::allows(context.level, level::PARTIES) {
+            return Err(invalid(
+                "others",
+                "Для нескольких заявителей завершите обновление кластера",
+                "Several applicants need feature level 10",
+            ));
         }
         let officer = context.directory.person(&self.officer);
         if !self.officer.is_empty() && !officer.is_some_and(|person| person.works_on_cases_in(&self.office)) {
@@ -301,7 +317,7 @@ impl Case {
         let service = service.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", old.service.as_str()))?;
         let place = TermContext { catalogue, office, service };
         old.check(today, context)?;
-        let mut opening = Opening::new(&old.office, &old.service, [old.applicant.clone()]);
+        let mut opening = Opening::new(&old.office, &old.service, old.applicants().cloned());
         opening.details.note.clone_from(&old.note);
         // The other system has accepted these details, so their errors are only warnings.
         let warnings = check::corrected(&opening.applicants, &opening.applicants, today, context.level)?;
@@ -341,6 +357,20 @@ impl Case {
             sends: vec![Send { target: queue, message: Message::NumberWanted }],
             timers: Vec::new(),
         })
+    }
+
+    /// Refuses unless the case was imported, and has since changed only by the clock and the calendar.
+    pub(crate) fn expect_untouched(&self, context: &Context<'_>) -> Result<(), Refusal> {
+        context.require_level(level::PARTIES)?;
+        let is_untouched = self.imported.is_some()
+            && self.all_steps().all(|record| record.step.kind() == crate::case::StepKind::Recount)
+            && (self.root.documents_last, self.requests().len()) == (0, self.imported_requests())
+            && (self.root.fee.is_none() && self.root.answers.is_none() && self.choice().is_none())
+            && (self.prints.is_empty()
+                && self.work.part_names().next().is_none()
+                && self.exchanges().next().is_none())
+            && (self.restrictions.is_none() && self.handover.is_none() && self.links.is_none());
+        if is_untouched { Ok(()) } else { Err(refuse(IMPORT_IN_USE)) }
     }
 
     /// Folds [`Event::Imported`].

@@ -42,6 +42,9 @@ impl Case {
         if self.erased.is_some() {
             return Ok(done(Vec::new(), Reply::None));
         }
+        if order.takes_back() {
+            self.expect_untouched(context)?;
+        }
         order.expect_free(self.restrictions(), self.age(), context)?;
         let tombstone = order.tombstone(known(self).map(|()| self.summary()), self.is_open(), context)?;
         let mut decision = done(vec![Event::Erased { tombstone, parts: self.plain_parts() }], Reply::None);

@@ -172,6 +172,7 @@ impl Case {
             Command::Submit(submission) if !self.exists() => submission.opening.office.as_str(),
             // An applicant may come to any office and ask to collect the result there.
             Command::ChooseIssuer { office } if access::officer_of(context, office).is_ok() => return Ok(()),
+            Command::Erase(order) if order.takes_back() => return access::administrator(context),
             Command::Erase(order) => return order.authorise(context),
             Command::Import(_) => return access::administrator(context),
             Command::Work(command) => return self.authorise_work(command, context),

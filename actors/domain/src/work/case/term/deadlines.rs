@@ -358,6 +358,13 @@ impl Case {
                 .any(|(mark, due_ms)| timer(mark.timer()) != Some(*due_ms))
     }
 
+    /// Returns true if the calendars of `catalogue` give the case another last day than it has.
+    pub fn is_moved_by(&self, catalogue: &Catalogue, directory: &Directory) -> bool {
+        let now =
+            self.term_context(catalogue, directory).ok().and_then(|place| self.recalculated(&place).ok());
+        now.is_some_and(|now| now.awaited() != self.root.awaited())
+    }
+
     fn has_same_dates(&self, now: &Root) -> bool {
         (&self.root.life, &self.root.due) == (&now.life, &now.due)
     }

@@ -1,0 +1,291 @@
+//! Takes back what an import stored, unless somebody has worked on it.
+
+use super::{admit, check_entry, convert, directory_ref, outcome, row_missing};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    features::{
+        cases::convert::number,
+        directory::{
+            convert::{office_from, person_from},
+            expect_no_cases,
+        },
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    preview::preview,
+};
+use okno_domain::{
+    account::{Account, Holder, account_id},
+    case::{self, Case},
+    catalogue::region_day,
+    directory::{self, Directory, Event},
+    entity::{Entity, EntityRef, EventMeta, Kind, Origin},
+    erasure::Order,
+    level,
+    number::number_words,
+    queue::{self, BookingRef, BookingState, Queue, Subset},
+    refusal::{IMPORT_CONFLICT, IMPORT_IN_USE, refuse},
+    registry::{AnyCommand, AnyEvent},
+    time::local_date,
+};
+use okno_proto::{
+    fields::Fields as _,
+    v1::{self, ImportEffect, take_back_import_request::Row},
+};
+use okno_runtime::{CaseFilter, query::old_numbers::ImportTarget};
+use std::sync::Arc;
+
+/// The number of a case's commits in which a person's work is looked for. A case that nobody works on has far fewer.
+const HISTORY_MAX: usize = 256;
+/// The workstation that the journal names for an office or a person that was taken back.
+const UNDO_WORKSTATION: &str = "import-undone";
+
+/// The command that takes a row back, and the number or code of what it removes.
+type Planned = Option<(EntityRef, AnyCommand, String)>;
+
+fn in_use() -> Failure {
+    Failure::Refused(refuse(IMPORT_IN_USE))
+}
+
+fn conflict() -> Failure {
+    Failure::Refused(refuse(IMPORT_CONFLICT))
+}
+
+pub(super) async fn take_back(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::TakeBackImportRequest,
+) -> Result<v1::TakeBackImportResponse, Failure> {
+    admit(&backend, &context, None).await?;
+    backend.require_level(&context, level::PARTIES).await?;
+    let (mut meta, seen_version) =
+        (backend.write_meta(backend.platform.applied_index()), backend.query.world().directory.version());
+    let planned = match message.row.ok_or_else(row_missing)? {
+        Row::Office(row) => {
+            let removal = directory::Command::RemoveOffice { code: row.code.clone() };
+            of_entry(&backend, &context, removal, office_from(Some(row)).map(directory::Command::PutOffice))
+                .await?
+        }
+        Row::Person(row) => {
+            let removal = directory::Command::RemovePerson { id: row.person_id.clone() };
+            of_entry(&backend, &context, removal, person_from(Some(row)).map(directory::Command::PutPerson))
+                .await?
+        }
+        Row::OpenCase(row) => of_case(&backend, &context, row, message.replace)?,
+        Row::Booking(row) => of_booking(&backend, &context, &row, message.replace).await?,
+    };
+    let Some((target, command, number)) = planned else {
+        return Ok(v1::TakeBackImportResponse { meta, outcome: Some(outcome(ImportEffect::Unchanged)) });
+    };
+    match command {
+        _ if message.dry_run => {}
+        AnyCommand::Directory(command) => {
+            meta = backend
+                .directory_command(
+                    &context,
+                    WriteRequest { seen_version, workstation: UNDO_WORKSTATION.to_owned(), ..request },
+                    command,
+                )
+                .await?
+                .0;
+        }
+        command => meta = backend.command(&context, request, target, command).await?.1,
+    }
+    Ok(v1::TakeBackImportResponse {
+        meta,
+        outcome: Some(v1::ImportOutcome { number, ..outcome(ImportEffect::TakenBack) }),
+    })
+}
+
+/// Plans the return of an office or a person to the state before an import. `removal` names the entry, and `row` is its import.
+async fn of_entry(
+    backend: &NodeBackend,
+    context: &CallContext,
+    removal: directory::Command,
+    row: Result<directory::Command, Failure>,
+) -> Result<Planned, Failure> {
+    let changes = backend.blocking_read(|| backend.query.snapshot()?.last_changes(&removal.parts()))?;
+    let is_import = |origin: &Origin| origin.workstation == okno_client::IMPORT_WORKSTATION;
+    let command = match &changes[..] {
+        [(_, last), (_, before)] if !is_import(last) && is_import(before) && is_edit(&changes[0]) => {
+            return Err(in_use());
+        }
+        [] => return Ok(None),
+        [(_, last), ..] if !is_import(last) => return Ok(None),
+        [_, (Event::OfficePut(office), _)] => directory::Command::PutOffice(office.as_ref().clone()),
+        [_, (Event::PersonPut(person), _)] => directory::Command::PutPerson(person.as_ref().clone()),
+        _ => removal,
+    };
+    if !row
+        .and_then(|row| check_entry(backend, context, row))
+        .is_ok_and(|one| one.effect() == ImportEffect::Unchanged)
+    {
+        return Err(conflict());
+    }
+    match &command {
+        directory::Command::RemoveOffice { code } => {
+            expect_no_cases(backend, code).map_err(|_| in_use())?;
+            let queue = backend.queue_of(context, code, Subset::Bookings(None)).await?;
+            if queue.is_some_and(|read| read.value.bookings().any(|one| one.state == BookingState::Booked)) {
+                return Err(in_use());
+            }
+        }
+        directory::Command::RemovePerson { id } => {
+            let cases = backend
+                .blocking_read(|| backend.query.list_cases(&CaseFilter::Officer(id.clone()), None, 1))?
+                .cases;
+            let id = account_id(Holder::Operator, id);
+            let account = backend.blocking_read(|| backend.query.snapshot()?.entity::<Account>(&id))?;
+            if !cases.is_empty() || account.is_some_and(|read| read.value.head().record.is_some()) {
+                return Err(in_use());
+            }
+        }
+        _ => {}
+    }
+    preview::<Directory>(backend, context, (&directory_ref(), &backend.query.world().directory), &command)?;
+    Ok(Some((directory_ref(), AnyCommand::Directory(command), String::new())))
+}
+
+/// Returns true for a change of an entry that neither removes it nor takes an import back.
+fn is_edit((event, origin): &(Event, Origin)) -> bool {
+    matches!(event, Event::OfficePut(_) | Event::PersonPut(_)) && origin.workstation != UNDO_WORKSTATION
+}
+
+/// Returns true if two rows are about one application. A release may have read one of the three values in another way.
+fn are_alike(one: &v1::CaseRow, other: &v1::CaseRow) -> bool {
+    let name = |row: &v1::CaseRow| {
+        ["name", "name.last_name", "name.first_name"]
+            .map(|path| Some(row.applicant.as_ref()?.field(path)?.to_lowercase()))
+    };
+    let agreed =
+        [one.service == other.service, one.accepted_on == other.accepted_on, name(one) == name(other)];
+    agreed.into_iter().filter(|agrees| *agrees).count() >= 2
+}
+
+fn of_case(
+    backend: &Backend,
+    context: &CallContext,
+    row: v1::CaseRow,
+    replace: bool,
+) -> Result<Planned, Failure> {
+    let (world, snapshot) = (backend.query.world(), backend.blocking_read(|| backend.query.snapshot())?);
+    let mut found = backend.blocking_read(|| snapshot.cases_by_old_number(&row.old_number))?;
+    let words = number_words(&row.old_number);
+    found.retain(|case| {
+        case.head().office == row.office && number_words(case.old_number()) == words && !case.is_annulled()
+    });
+    let mut found = found.pop();
+    let exported = |case: &Case| {
+        let offset =
+            world.directory.office(&case.head().office).map_or(0, |office| office.utc_offset_minutes);
+        convert::exported(case, &world.catalogue, offset).row.unwrap_or_default()
+    };
+    if !replace && found.as_ref().is_some_and(|case| !are_alike(&exported(case), &row)) {
+        return Err(conflict());
+    }
+    if replace {
+        let old = convert::old_case_from(row)?;
+        if let Some(ImportTarget::Twin(twin)) =
+            backend.blocking_read(|| snapshot.import_target(&world.directory, &old))?
+        {
+            found = Some(*twin).filter(|twin| twin.imported().is_some());
+        }
+        let Some(case) = &found else { return Ok(None) };
+        let (this, mut new) =
+            (EntityRef { kind: Kind::Case, id: case.id().to_owned() }, Case::empty(case.id()));
+        // A day that the row leaves out depends on when it is imported.
+        let stated = |case: &Case| {
+            let mut row = exported(case);
+            if old.since.is_none() {
+                row.state_since.clear();
+                row.until.retain(|_| old.until.is_some());
+            }
+            row
+        };
+        let decision =
+            preview(backend, context, (&this, &new), &case::Command::Import(Box::new(old.clone())))?;
+        let meta = EventMeta {
+            time_ms: backend.wall_ms(),
+            origin: Origin {
+                principal: okno_domain::entity::Principal { kind: "admin".to_owned(), id: String::new() },
+                workstation: String::new(),
+            },
+        };
+        decision.events.iter().for_each(|event| new.evolve(event, &meta));
+        if stated(&new) == stated(case) {
+            return Ok(None);
+        }
+    }
+    let Some(case) = found else { return Ok(None) };
+    let this = EntityRef { kind: Kind::Case, id: case.id().to_owned() };
+    // A correction or an assignment shows only in the history.
+    let history = backend.blocking_read(|| snapshot.history(&this, 0, HISTORY_MAX))?;
+    let is_work = |event: &AnyEvent| !matches!(event, AnyEvent::Case(case::Event::NumberGiven { .. }));
+    if history
+        .iter()
+        .skip(1)
+        .any(|commit| commit.origin.principal.kind == "operator" && commit.events.iter().any(is_work))
+    {
+        return Err(in_use());
+    }
+    let command =
+        case::Command::Erase(Order::take_back(region_day(&world.directory, backend.wall_ms())).into());
+    preview(backend, context, (&this, &case), &command)?;
+    Ok(Some((this, AnyCommand::Case(command), number(&case))))
+}
+
+async fn of_booking(
+    backend: &Backend,
+    context: &CallContext,
+    row: &v1::BookingRow,
+    replace: bool,
+) -> Result<Planned, Failure> {
+    let (old, this) =
+        (convert::old_booking_from(row)?, EntityRef { kind: Kind::Queue, id: row.office.clone() });
+    let offset = backend.query.world().directory.office(&row.office).map_or(0, |one| one.utc_offset_minutes);
+    let name = BookingRef { day: local_date(old.slot_ms, offset), code: old.code.clone() };
+    let Some(read) = backend.queue_of(context, &row.office, Subset::Bookings(Some(name.day))).await? else {
+        return Ok(None);
+    };
+    let is_same = |one: &queue::Booking| {
+        (one.slot_ms, one.purpose, &one.service, &one.reference)
+            == (old.slot_ms, old.purpose, &old.service, &old.reference)
+    };
+    let found = read
+        .value
+        .bookings()
+        .find(|one| if old.code.is_empty() { is_same(one) } else { one.booking == name });
+    // An old code that a kiosk cannot take is the first word of the visitor's name.
+    let has_old_code = old
+        .reference
+        .split(' ')
+        .next()
+        .is_some_and(|word| word.contains(|letter: char| letter.is_ascii_digit()));
+    let namesakes = Vec::from_iter(read.value.bookings().filter(|one| one.reference == old.reference));
+    let found = match namesakes[..] {
+        [only] if found.is_none() && replace && has_old_code && old.code.is_empty() => Some(only),
+        _ => found,
+    };
+    let is_alike = |one: &queue::Booking| {
+        one.slot_ms == old.slot_ms || (one.reference == old.reference && !old.reference.is_empty())
+    };
+    if !replace && found.is_some_and(|one| !is_alike(one)) {
+        return Err(conflict());
+    }
+    let Some(found) = found.filter(|one| !(replace && is_same(one) && one.category == old.category)) else {
+        return Ok(None);
+    };
+    if replace {
+        preview(
+            backend,
+            context,
+            (&this, &Queue::empty(&row.office)),
+            &queue::Command::ImportBooking(Box::new(old.clone())),
+        )?;
+    }
+    let command = queue::Command::TakeBackBooking(found.booking.clone());
+    preview(backend, context, (&this, &read.value), &command)?;
+    Ok(Some((this, AnyCommand::Queue(command), found.booking.code.clone())))
+}
