@@ -38,6 +38,8 @@ for_run() {
     have pkg-config || missing="$missing pkg-config"
     [ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
     openssl engine gost >/dev/null 2>&1 || optional="$optional libengine-gost-openssl"
+    # libxml2 validates messages against the state's schemas.
+    have xmllint || missing="$missing libxml2-utils"
     # Nodes decode, repair and render scans with these programs.
     have pdftoppm || missing="$missing poppler-utils"
     have qpdf || missing="$missing qpdf"
@@ -88,8 +90,6 @@ for_test() {
     # Another eSCL client drives the stand-in scanner.
     have scanimage || missing="$missing sane-utils"
     have airscan-discover || missing="$missing sane-airscan"
-    # libxml2 validates messages against the state's schemas.
-    have xmllint || missing="$missing libxml2-utils"
     # Alert rules are tested with promtool, which Debian 12 packages with Prometheus.
     have promtool || unpacked="$unpacked promtool|prometheus"
     # Power tests monitor a simulated UPS through Network UPS Tools.

@@ -30,6 +30,7 @@ NAMES = {
 # The root has Okno's dependencies and the test's tools. The playbooks must install the others from the local mirror.
 INSTALLED = ["systemd", "systemd-sysv", "dbus", "openssh-server", "openssh-client", "sudo", "python3", "ansible-core", "iproute2"]
 INSTALLED += ["curl", "rpm", "dnf", "ca-certificates", "libssl3", "poppler-utils", "qpdf", "libvips-tools", "libtiff-tools"]
+INSTALLED += ["libxml2-utils"]
 INSTALLED += ["netpbm", "fonts-dejavu-core", "iptables"]
 MIRRORED = ["haproxy", "libengine-gost-openssl"]
 ENVIRONMENT = ["/usr/bin/env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "HOME=/root"]

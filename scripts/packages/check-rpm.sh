@@ -9,7 +9,7 @@ set -eu
 clean_root
 nodeps=""
 if [ -e "$root/etc/debian_version" ]; then
-    apt_install rpm ca-certificates poppler-utils qpdf libvips-tools libtiff-tools netpbm fonts-dejavu-core
+    apt_install rpm ca-certificates poppler-utils qpdf libvips-tools libtiff-tools netpbm fonts-dejavu-core libxml2-utils
     install_gost_engine
     rm -f "$root/usr/sbin/adduser" "$root/usr/bin/deb-systemd-helper"
     nodeps=--nodeps

@@ -2,17 +2,18 @@
 //! messages against them.
 //!
 //! Installed schemas are files in one folder, named after their namespaces. A namespace includes its version,
-//! so versions coexist. The validation library silently skips imports that it cannot find, so this module
+//! so versions coexist. libxml2's `xmllint` validates. It skips imports that it cannot find, so this module
 //! follows imports itself.
 
 use crate::{Error, Setup, error::one_line, tree};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    io::Write as _,
     ops::Range,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    process::{Command, Stdio},
+    sync::{Mutex, PoisonError},
 };
-use uppsala::XsdValidator;
 
 pub(crate) const XS: &str = "http://www.w3.org/2001/XMLSchema";
 const SCHEMA_BYTES_MAX: u64 = 8 * 1024 * 1024;
@@ -20,15 +21,17 @@ const SCHEMA_BYTES_MAX: u64 = 8 * 1024 * 1024;
 const FILES_MAX: usize = 20_000;
 /// Number of validation errors reported for one message.
 const ERRORS_REPORTED: usize = 3;
-/// The words by which the library reports a violation of `length`, `minLength` or `maxLength`.
-const LENGTH_FAULT: &str = "Value length ";
+/// The exit codes of `xmllint` for an invalid document, and for a schema that does not compile.
+const INVALID: [i32; 3] = [1, 3, 4];
+const UNUSABLE: i32 = 5;
 
 /// The schemas that one module's messages are checked against.
 pub(crate) struct SchemaSet {
     own: BTreeMap<String, PathBuf>,
     installed: Option<PathBuf>,
     optional: bool,
-    compiled: Mutex<BTreeMap<String, Arc<XsdValidator>>>,
+    /// The file of each namespace whose schema is known to compile.
+    compiled: Mutex<BTreeMap<String, PathBuf>>,
 }
 
 impl std::fmt::Debug for SchemaSet {
@@ -63,55 +66,75 @@ impl SchemaSet {
             || self.installed.as_ref().is_some_and(|folder| folder.join(file_name(namespace, "")).is_file())
     }
 
-    pub fn find(&self, namespace: &str) -> Result<Option<Arc<XsdValidator>>, Error> {
+    pub fn find(&self, namespace: &str) -> Result<Option<PathBuf>, Error> {
         let mut compiled = self.compiled.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = compiled.get(namespace) {
-            return Ok(Some(Arc::clone(known)));
+            return Ok(Some(known.clone()));
         }
         let installed = || self.installed.as_ref().map(|folder| folder.join(file_name(namespace, "")));
         let Some(path) = self.own.get(namespace).cloned().or_else(installed).filter(|path| path.is_file())
         else {
             return Ok(None);
         };
-        let validator = Arc::new(compile(&path)?);
-        compiled.insert(namespace.to_owned(), Arc::clone(&validator));
-        Ok(Some(validator))
+        compile(&path)?;
+        compiled.insert(namespace.to_owned(), path.clone());
+        Ok(Some(path))
     }
 
     pub fn check(&self, namespace: &str, xml: &str) -> Result<(), Error> {
-        let Some(validator) = self.find(namespace)? else {
+        let Some(schema) = self.find(namespace)? else {
             return if self.optional {
                 Ok(())
             } else {
                 Err(Error::SchemaMissing { namespace: namespace.to_owned() })
             };
         };
-        let validate = |xml: &str| match uppsala::parse(xml) {
-            Ok(document) => Ok(validator.validate(&document)),
-            Err(error) => Err(Error::Invalid(error.to_string())),
-        };
-        let mut faults = validate(xml)?;
-        // The library measures values in bytes, so it would refuse Russian text of half the allowed length.
-        if faults.iter().any(|fault| fault.message.contains(LENGTH_FAULT)) {
-            faults.retain(|fault| !fault.message.contains(LENGTH_FAULT));
-            let narrow = validate(&with_ascii_values(xml).map_err(Error::Invalid)?)?;
-            faults.extend(narrow.into_iter().filter(|fault| fault.message.contains(LENGTH_FAULT)));
-        }
-        let message: Vec<_> =
-            faults.iter().take(ERRORS_REPORTED).map(|fault| one_line(&fault.message, 300)).collect();
-        if message.is_empty() { Ok(()) } else { Err(Error::Invalid(message.join("; "))) }
+        // This parser refuses a DTD, so `xmllint` never meets an entity.
+        tree::parse(xml).map_err(Error::Invalid)?;
+        validate(&schema, xml)
     }
 }
 
-/// Replaces each character of a document's values that is not ASCII, so that their lengths in bytes and in
-/// characters are equal.
-fn with_ascii_values(xml: &str) -> Result<String, String> {
-    let document = tree::parse(xml)?;
-    let texts = document.descendants().filter(|node| node.is_text()).map(|node| node.range());
-    let attributes = document.descendants().flat_map(|node| node.attributes()).map(|one| one.range_value());
-    let mut is_value = vec![false; xml.len()];
-    texts.chain(attributes).for_each(|place| is_value[place].fill(true));
-    Ok(xml.char_indices().map(|(at, c)| if is_value[at] && !c.is_ascii() { 'x' } else { c }).collect())
+fn validate(schema: &Path, xml: &str) -> Result<(), Error> {
+    let failed = |error: std::io::Error| {
+        Error::Setup(format!(
+            "xmllint validates messages, but cannot be run ({error}): install libxml2-utils"
+        ))
+    };
+    let mut command = Command::new("xmllint");
+    command.args(["--nonet", "--nocatalogs", "--huge", "--noout", "--schema"]).arg(schema).arg("-");
+    let mut child =
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().map_err(failed)?;
+    let input = child.stdin.take();
+    let output = std::thread::scope(|scope| {
+        // If `xmllint` stops reading, its exit code says why.
+        scope.spawn(|| input.map(|mut input| input.write_all(xml.as_bytes())));
+        child.wait_with_output()
+    });
+    let output = output.map_err(failed)?;
+    let said = String::from_utf8_lossy(&output.stderr);
+    let faults = said.lines().filter_map(|line| line.split_once("error : ")).take(ERRORS_REPORTED);
+    let faults =
+        faults.map(|(_, fault)| one_line(&without_namespaces(fault), 300)).collect::<Vec<_>>().join("; ");
+    match output.status.code() {
+        Some(0) => Ok(()),
+        Some(code) if INVALID.contains(&code) => Err(Error::Invalid(faults)),
+        Some(UNUSABLE) => Err(Error::at(schema, faults)),
+        _ => Err(Error::Setup(format!("xmllint ended with {}", output.status))),
+    }
+}
+
+/// Turns `{urn:example}Name` into `Name`. A pattern's count such as `{3}` has no colon, and stays.
+fn without_namespaces(text: &str) -> String {
+    let pieces = text.split_inclusive('}');
+    pieces
+        .map(|piece| {
+            piece
+                .rsplit_once('{')
+                .filter(|(_, name)| name.contains(':') && name.ends_with('}'))
+                .map_or(piece, |(before, _)| before)
+        })
+        .collect()
 }
 
 /// Validates any XML document against the schemas installed in `folder`.
@@ -122,7 +145,7 @@ pub fn check(folder: &Path, xml: &str) -> Result<(), Error> {
     schemas.check(document.root_element().tag_name().namespace().unwrap_or_default(), xml)
 }
 
-fn compile(path: &Path) -> Result<XsdValidator, Error> {
+fn compile(path: &Path) -> Result<(), Error> {
     let head = Schema::read(path)?;
     head.check_local()?;
     let mut seen = BTreeSet::from([head.path.clone()]);
@@ -134,39 +157,10 @@ fn compile(path: &Path) -> Result<XsdValidator, Error> {
             open.extend(schema.links.iter().filter_map(|link| link.resolve(&next)));
         }
     }
-    let text = with_dependents_first(&head)?;
-    let document = uppsala::parse(&text).map_err(|error| Error::at(path, error))?;
-    XsdValidator::from_schema_with_base_path(&document, Some(path)).map_err(|error| Error::at(path, error))
-}
-
-/// Counts the files that a schema's links lead to, directly or not, and the schema itself.
-fn files_reached(path: PathBuf) -> Result<usize, Error> {
-    let (mut seen, mut open) = (BTreeSet::new(), vec![path]);
-    while let Some(next) = open.pop() {
-        if seen.insert(next.clone()) {
-            open.extend(Schema::read(&next)?.links.iter().filter_map(|link| link.resolve(&next)));
-        }
+    match validate(&head.path, "<none/>") {
+        Err(Error::Invalid(_)) => Ok(()),
+        other => other,
     }
-    Ok(seen.len())
-}
-
-/// Returns a schema's text with each import before the imports that it depends on. The library loads a file only once,
-/// so a schema would otherwise lack the groups of a file that an earlier import has loaded.
-fn with_dependents_first(head: &Schema) -> Result<String, Error> {
-    let document = tree::parse(&head.text).map_err(|message| Error::at(&head.path, message))?;
-    let mut imports = Vec::new();
-    for node in document.root_element().children().filter(|node| node.has_tag_name((XS, "import"))) {
-        let link = head.links.iter().find(|link| node.range().contains(&link.place.start));
-        let reached = link.and_then(|link| link.resolve(&head.path)).map(files_reached).transpose()?;
-        imports.push((node.range(), reached));
-    }
-    let mut sorted = imports.clone();
-    sorted.sort_by_key(|(_, reached)| std::cmp::Reverse(*reached));
-    let mut text = head.text.clone();
-    for ((place, _), (source, _)) in imports.into_iter().zip(sorted).rev() {
-        text.replace_range(place, &head.text[source]);
-    }
-    Ok(text)
 }
 
 /// One `.xsd` file.
@@ -241,7 +235,7 @@ fn needs_network(schema: &Path, address: &str) -> String {
 }
 
 impl Schema {
-    /// Fails if the schema refers to a network address, which the validation library would silently skip.
+    /// Fails if the schema refers to a network address, which `xmllint` would skip.
     fn check_local(&self) -> Result<(), Error> {
         match self.links.iter().find_map(Link::remote) {
             Some(address) => Err(Error::Setup(format!(
@@ -253,8 +247,7 @@ impl Schema {
     }
 
     fn read(path: &Path) -> Result<Self, Error> {
-        let text = with_patterns_joined(&read_xml(path)?).and_then(|text| with_lone_choices_unwrapped(&text));
-        let text = text.map_err(|message| Error::at(path, message))?;
+        let text = read_xml(path)?;
         let document = tree::parse(&text).map_err(|message| Error::at(path, message))?;
         let root = document.root_element();
         if !root.has_tag_name((XS, "schema")) {
@@ -279,60 +272,6 @@ impl Schema {
             text: text.clone(),
         })
     }
-}
-
-/// Rewrites each pattern of a restriction as the alternation of all its patterns. The standard treats them as
-/// alternatives (XML Schema 2, 4.3.4.3), but the library requires a value to match all of them.
-fn with_patterns_joined(text: &str) -> Result<String, String> {
-    let document = tree::parse(text)?;
-    let mut changes = Vec::new();
-    for restriction in document.descendants().filter(|node| node.has_tag_name((XS, "restriction"))) {
-        let patterns = restriction.children().filter(|node| node.has_tag_name((XS, "pattern")));
-        let values: Vec<_> = patterns.filter_map(|pattern| pattern.attribute_node("value")).collect();
-        if values.iter().any(|value| value.value() != values[0].value()) {
-            let all = values.iter().map(|value| format!("({})", value.value())).collect::<Vec<_>>().join("|");
-            let all = format!("value=\"{}\"", quick_xml::escape::escape(all));
-            changes.extend(values.iter().map(|value| (value.range(), all.clone())));
-        }
-    }
-    changes.sort_by_key(|(place, _)| std::cmp::Reverse(place.start));
-    let mut text = text.to_owned();
-    for (place, all) in changes {
-        text.replace_range(place, &all);
-    }
-    Ok(text)
-}
-
-/// Replaces a sequence that may be absent and holds only a choice by that choice, which means the same. The library
-/// demands a choice even if the sequence around it is optional.
-fn with_lone_choices_unwrapped(text: &str) -> Result<String, String> {
-    let document = tree::parse(text)?;
-    let mut changes: Vec<(Range<usize>, String)> = Vec::new();
-    for sequence in document.descendants().filter(|node| node.has_tag_name((XS, "sequence"))) {
-        let within = |name: &str| sequence.parent().is_some_and(|parent| parent.has_tag_name((XS, name)));
-        let may_be_absent =
-            within("group") || (within("sequence") && sequence.attribute("minOccurs") == Some("0"));
-        let mut parts =
-            sequence.children().filter(|node| node.is_element() && !node.has_tag_name((XS, "annotation")));
-        let (Some(choice), None, true) = (parts.next(), parts.next(), may_be_absent) else { continue };
-        if !choice.has_tag_name((XS, "choice")) || choice.attributes().next().is_some() {
-            continue;
-        }
-        let (outer, inner) = (sequence.range(), choice.range());
-        let name_length = text[inner.clone()].find(|c: char| c.is_whitespace() || matches!(c, '>' | '/'));
-        let name = inner.start..inner.start + name_length.unwrap_or_default();
-        let start: Vec<&str> = std::iter::once(name.clone())
-            .chain(sequence.attributes().map(|one| one.range()))
-            .map(|place| &text[place])
-            .collect();
-        changes.extend([(outer.start..name.end, start.join(" ")), (inner.end..outer.end, String::new())]);
-    }
-    changes.sort_by_key(|(place, _)| std::cmp::Reverse(place.start));
-    let mut text = text.to_owned();
-    for (place, replacement) in changes {
-        text.replace_range(place, &replacement);
-    }
-    Ok(text)
 }
 
 fn is_schema(path: &Path) -> bool {

@@ -152,7 +152,7 @@ fn a_draft_has_the_fields_templates_and_test_of_its_schema_and_samples() {
     for (more, reason) in [
         (json!({ "series": "1111" }), "не заполнено поле"),
         (json!({ "series": "1111", "number": "2222", "certificate_series": "1111" }), "ровно один вариант"),
-        (json!({ "last_name": "Одиннадцать" }), "length 11 exceeds"),
+        (json!({ "last_name": "Одиннадцать" }), "length of '11'; this exceeds"),
     ] {
         let refusal = ask(more).unwrap_err().in_russian();
         assert!(refusal.contains(reason), "{refusal}");

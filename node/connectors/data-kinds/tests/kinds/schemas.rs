@@ -69,3 +69,31 @@ fn schemas_resolve_by_namespace_with_imports_and_missing_ones_are_reported() {
     std::fs::remove_file(home.path().join("schemas/urn_types_b.xsd")).unwrap();
     assert!(matches!(ask_with(&setup), Err(Error::Setup(why)) if why.contains("urn_types_b.xsd")));
 }
+
+#[test]
+fn groups_and_extensions_compose_as_the_standard_says() {
+    let samples = "../../../tests/e2e/data/imports";
+    for (schema, valid, invalid) in [
+        ("c1/later-group.xsd", "<Plot>1</Plot><Period>1</Period>", "<Period>1</Period>"),
+        ("c2/extension-choice.xsd", "<Area>1</Area><Flat>1</Flat>", "<Flat>1</Flat>"),
+    ] {
+        let home = tempfile::tempdir().unwrap();
+        let setup = Setup { modules: home.path().to_owned(), ..Setup::default() };
+        let (printed, ended) = run_cli(
+            &setup,
+            &["module", "new", "m", "--title", "M", "--schema", &format!("{samples}/{schema}")],
+        );
+        assert_eq!(ended, Ok(()), "{printed}");
+        let check = |body: &str| {
+            okno_data_kinds::schemas::check(
+                &home.path().join("m"),
+                &format!("<ProbaRequest xmlns='urn:proba/1.0'>{body}</ProbaRequest>"),
+            )
+        };
+        assert_eq!(check(valid), Ok(()));
+        assert!(
+            matches!(check(invalid), Err(Error::Invalid(why)) if why.contains("not expected")),
+            "{schema}"
+        );
+    }
+}
