@@ -12,10 +12,10 @@ use openssl::pkey::PKey;
 use openssl::x509::X509;
 use serde::Serialize;
 
-use crate::cms;
 use crate::gost::{self, Key, failure};
 use crate::settings::{KeyFiles, Settings, files};
 use crate::trust::{Crl, Trust, certificates_in, moment};
+use crate::{cms, stamps};
 
 /// How long before a certificate expires warnings begin, in seconds.
 const EXPIRY_WARNING: i64 = 30 * 86_400;
@@ -28,6 +28,9 @@ pub struct Backend {
     keys: BTreeMap<String, Key>,
     unwatched: BTreeSet<String>,
     trust: Trust,
+    settings: Settings,
+    /// The reason why the latest time stamp failed.
+    unstamped: Mutex<Option<String>>,
     /// The time of loading, which tells clients that the files have changed.
     revision: String,
     /// The reason why the files could not be loaded after their latest change.
@@ -62,6 +65,8 @@ impl Backend {
                 .collect(),
             revision: jiff::Timestamp::now().to_string(),
             rejected_files: Mutex::default(),
+            settings: settings.clone(),
+            unstamped: Mutex::default(),
             trust: Trust::new(trusted, lists.into_iter().flatten().collect(), settings.without_list)?,
         })
     }
@@ -100,7 +105,10 @@ impl Backend {
         }
         let lists =
             newest.into_iter().filter_map(|(issuer, (until, from))| list_problem(issuer, from, until, now));
-        keys.chain(rejected.into_iter().chain(lists).map(warning)).take(PROBLEMS_MAX).collect()
+        let unstamped = self.unstamped.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        keys.chain(rejected.into_iter().chain(unstamped).chain(lists).map(warning))
+            .take(PROBLEMS_MAX)
+            .collect()
     }
 
     /// Answers a call. A refusal may leave content unread.
@@ -120,7 +128,13 @@ impl Backend {
             Call::Certificate { key } => value(self.key(key)?.certificate.to_der().map_err(failure)?),
             Call::Digest { algorithm } => value(gost::digest(*algorithm, content)?),
             Call::SignRaw { key } => value(gost::sign(&self.key(key)?.private, content)?),
-            Call::SignCms { key } => value(cms::sign(self.key(key)?, content)?),
+            Call::SignCms { key } => {
+                let is_stamped =
+                    self.settings.time_stamps.as_ref().is_some_and(|stamps| stamps.keys.contains(key));
+                value(cms::sign(self.key(key)?, content, |raw| {
+                    if is_stamped { self.stamp(raw) } else { Ok(None) }
+                })?)
+            }
             Call::VerifyRaw { certificate, signature, at } => {
                 let certificate = self
                     .trust
@@ -144,11 +158,44 @@ impl Backend {
                 let all = signed
                     .signers
                     .iter()
-                    .map(|signer| self.trust.validate(signer, &signed.certificates, when(at)))
+                    .map(|signer| {
+                        // A trusted stamp proves that the signature was made while its certificate was still valid.
+                        let stamp = signer.stamp.and_then(|token| {
+                            stamps::verify(&self.trust, token, &mut &*signer.signature).ok()
+                        });
+                        let made = stamp.map_or(i64::MAX, |stamp| stamp.time);
+                        self.trust.validate(&signer.certificate, &signed.certificates, when(at).min(made))
+                    })
                     .collect::<Result<Vec<_>, _>>()?;
                 Success::Verified(Box::new(all.into_iter().next().ok_or_else(|| failure("no signer"))?))
             }
         })
+    }
+
+    /// Returns a token for the content, or `None` if no authority is configured.
+    pub fn stamp(&self, content: &[u8]) -> Result<Option<Vec<u8>>, Refusal> {
+        let Some(stamps) = &self.settings.time_stamps else { return Ok(None) };
+        let token = stamps::request(&self.trust, (&stamps.address, self.settings.refresh.as_ref()), content);
+        *self.unstamped.lock().unwrap_or_else(PoisonError::into_inner) =
+            token.as_ref().err().map(|refusal| refusal.text.clone());
+        token.map(Some)
+    }
+
+    /// Verifies a token of the content, or the token inside a CMS signature of it, and says who has dated it and when.
+    pub fn describe_stamp(&self, file: &[u8], content: &[u8]) -> Result<String, Refusal> {
+        let stamp = match cms::verify(file, &mut &*content) {
+            Err(refusal) if refusal.reason == Reason::Malformed => {
+                stamps::verify(&self.trust, file, &mut &*content)?
+            }
+            signed => {
+                let stamped =
+                    signed?.signers.iter().find_map(|signer| Some((signer.stamp?, signer.signature)));
+                let (token, mut raw) = stamped
+                    .ok_or_else(|| Refusal::new(Reason::Malformed, "the signature has no time stamp"))?;
+                stamps::verify(&self.trust, token, &mut raw)?
+            }
+        };
+        Ok(format!("Dated {} by {}.", moment(stamp.time), stamp.authority.subject))
     }
 
     fn key(&self, name: &str) -> Result<&Key, Refusal> {

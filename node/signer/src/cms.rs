@@ -20,11 +20,20 @@ const MESSAGE_DIGEST: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x04";
 const SIGNING_TIME: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x05";
 const SIGNING_CERTIFICATE: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x02\x2f";
 
+const TIME_STAMP: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x02\x0e";
+const CERTIFICATE_VALUES: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x02\x17";
+/// The tag `[1]` of the unsigned attributes.
+const UNSIGNED: u8 = 0xa1;
+
 const MAX_SIGNERS: usize = 8;
 const MAX_CERTIFICATES: usize = 32;
 
-/// Signs with the attributes of CAdES-BES.
-pub fn sign(key: &Key, content: &mut dyn Read) -> Result<Vec<u8>, Refusal> {
+/// Signs with the attributes of CAdES-BES. If `stamp` returns a token for the raw signature, the result is CAdES-T.
+pub fn sign(
+    key: &Key,
+    content: &mut dyn Read,
+    stamp: impl FnOnce(&[u8]) -> Result<Option<Vec<u8>>, Refusal>,
+) -> Result<Vec<u8>, Refusal> {
     let algorithm = gost::algorithm_of(&key.private)?;
     let digest_name = der::algorithm(&gost::digest_oid(algorithm));
     let certificate = key.certificate.to_der().map_err(failure)?;
@@ -55,6 +64,9 @@ pub fn sign(key: &Key, content: &mut dyn Read) -> Result<Vec<u8>, Refusal> {
             &encode(FIRST, &[&attributes]),
             &der::algorithm(&gost::key_oid(algorithm)),
             &encode(OCTETS, &[&signature]),
+            &stamp(&signature)?
+                .map(|token| encode(UNSIGNED, &[&attribute(TIME_STAMP, token)]))
+                .unwrap_or_default(),
         ],
     );
     let mut certificates =
@@ -75,14 +87,23 @@ pub fn sign(key: &Key, content: &mut dyn Read) -> Result<Vec<u8>, Refusal> {
 }
 
 /// The signers of a signature and all certificates included in it. None has been validated yet.
-pub struct Signed {
-    pub signers: Vec<X509>,
+pub struct Signed<'a> {
+    pub signers: Vec<SignerInfo<'a>>,
     pub certificates: Vec<X509>,
 }
 
 /// Verifies that every signature in a CMS structure covers `content`. Any embedded content is ignored.
-pub fn verify(signature: &[u8], content: &mut dyn Read) -> Result<Signed, Refusal> {
-    let Parsed { signers, certificates } = parse(signature).ok_or_else(|| {
+pub fn verify<'a>(signature: &'a [u8], content: &mut dyn Read) -> Result<Signed<'a>, Refusal> {
+    verify_as(DATA, signature, content)
+}
+
+/// Like [`verify`], for content of the type `kind`.
+pub fn verify_as<'a>(
+    kind: &[u8],
+    signature: &'a [u8],
+    content: &mut dyn Read,
+) -> Result<Signed<'a>, Refusal> {
+    let Signed { signers, certificates } = parse(kind, signature).ok_or_else(|| {
         Refusal::new(Reason::Malformed, "not a CMS signature with its signer's certificate inside")
     })?;
     let mut algorithms: Vec<Algorithm> = Vec::new();
@@ -114,37 +135,41 @@ pub fn verify(signature: &[u8], content: &mut dyn Read) -> Result<Signed, Refusa
             }
         }
     }
-    Ok(Signed { signers: signers.into_iter().map(|signer| signer.certificate).collect(), certificates })
+    Ok(Signed { signers, certificates })
 }
 
-struct Parsed<'a> {
-    signers: Vec<SignerInfo<'a>>,
-    certificates: Vec<X509>,
-}
-
-struct SignerInfo<'a> {
-    certificate: X509,
+pub struct SignerInfo<'a> {
+    pub certificate: X509,
+    /// The token that dates `signature`. It has not been verified.
+    pub stamp: Option<&'a [u8]>,
     digest_name: Item<'a>,
     /// The signed attributes in their original encoding, and the content digest that they declare. `None` if
     /// the signature has no signed attributes.
     attributes: Option<(&'a [u8], &'a [u8])>,
-    signature: &'a [u8],
+    pub signature: &'a [u8],
 }
 
-fn parse(signature: &[u8]) -> Option<Parsed<'_>> {
+fn parse<'a>(kind: &[u8], signature: &'a [u8]) -> Option<Signed<'a>> {
     let signed = SignedData::read(signature).filter(|signed| signed.conforms)?;
-    let carried = signed.certificates?.parts(FIRST).filter(|all| all.len() <= MAX_CERTIFICATES)?;
     let signers = signed.signers.parts(SET).filter(|all| all.len() <= MAX_SIGNERS)?;
-    if !signed.content.first()?.is_oid(DATA) {
+    // Time-stamping authorities that use CryptoPro put their certificates into an unsigned attribute.
+    let carried = signed.certificates.or_else(|| unsigned(*signers.first()?, CERTIFICATE_VALUES))?;
+    let carried = carried.parts(carried.tag).filter(|all| all.len() <= MAX_CERTIFICATES)?;
+    if !signed.content.first()?.is_oid(kind) {
         return None;
     }
     let carried: Vec<(&[u8], X509)> =
         carried.iter().filter_map(|item| Some((item.whole, X509::from_der(item.whole).ok()?))).collect();
-    let signers = signers.into_iter().map(|signer| signer_info(signer, &carried)).collect::<Option<_>>()?;
-    Some(Parsed { signers, certificates: carried.into_iter().map(|(_, certificate)| certificate).collect() })
+    let signers =
+        signers.into_iter().map(|signer| signer_info(kind, signer, &carried)).collect::<Option<_>>()?;
+    Some(Signed { signers, certificates: carried.into_iter().map(|(_, certificate)| certificate).collect() })
 }
 
-fn signer_info<'a>(signer: Item<'a>, carried: &[(&[u8], X509)]) -> Option<SignerInfo<'a>> {
+fn unsigned<'a>(signer: Item<'a>, name: &[u8]) -> Option<Item<'a>> {
+    only(signer.parts(SEQUENCE)?.pop().filter(|last| last.tag == UNSIGNED)?, name)
+}
+
+fn signer_info<'a>(kind: &[u8], signer: Item<'a>, carried: &[(&[u8], X509)]) -> Option<SignerInfo<'a>> {
     let (id, digest, attributes, signature) = match signer.parts(SEQUENCE)?[..] {
         [_, id, digest, attributes, _, signature, ..] if attributes.tag == FIRST => {
             (id, digest, Some(attributes), signature)
@@ -160,13 +185,14 @@ fn signer_info<'a>(signer: Item<'a>, carried: &[(&[u8], X509)]) -> Option<Signer
     let attributes = match attributes {
         None => None,
         Some(all) => {
-            only(all, CONTENT_TYPE).filter(|kind| kind.is_oid(DATA))?;
+            only(all, CONTENT_TYPE).filter(|stated| stated.is_oid(kind))?;
             Some((all.body, only(all, MESSAGE_DIGEST).filter(|digest| digest.tag == OCTETS)?.body))
         }
     };
     let signature = (signature.tag == OCTETS).then_some(signature.body)?;
     Some(SignerInfo {
         certificate: certificate.clone(),
+        stamp: unsigned(signer, TIME_STAMP).map(|token| token.whole),
         digest_name: *digest.parts(SEQUENCE)?.first()?,
         attributes,
         signature,
@@ -176,7 +202,7 @@ fn signer_info<'a>(signer: Item<'a>, carried: &[(&[u8], X509)]) -> Option<Signer
 /// Returns the value of the attribute with the OID `name`, or `None` unless there is exactly one such value.
 fn only<'a>(attributes: Item<'a>, name: &[u8]) -> Option<Item<'a>> {
     let mut found = Vec::new();
-    for attribute in attributes.parts(FIRST)? {
+    for attribute in attributes.parts(attributes.tag)? {
         let [kind, values] = attribute.parts(SEQUENCE)?[..] else { return None };
         if kind.is_oid(name) {
             found.extend(values.parts(SET)?);

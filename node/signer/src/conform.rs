@@ -199,7 +199,8 @@ fn side_by_side(socket: &Path) -> Result<()> {
 /// Makes a raw and a CMS signature with a trial key and returns the signer's verification of each.
 async fn verify_both(signer: &Signer, folder: &Path, holder: &str) -> Result<[Result<Verified, Error>; 2]> {
     let key = trial::key(folder, holder)?;
-    let (raw, detached) = (gost::sign(&key.private, &mut &*CONTENT)?, cms::sign(&key, &mut &*CONTENT)?);
+    let (raw, detached) =
+        (gost::sign(&key.private, &mut &*CONTENT)?, cms::sign(&key, &mut &*CONTENT, |_| Ok(None))?);
     Ok([
         signer.verify_raw(&key.certificate.to_der()?, CONTENT, &raw).await,
         signer.verify_cms(CONTENT, &detached).await,
@@ -223,7 +224,7 @@ async fn bad(signer: &Signer, folder: &Path, holder: &str, expected: Reason) -> 
 
 async fn earlier(signer: &Signer, folder: &Path) -> Result<()> {
     let at = async |holder: &str, moment: i64| -> Result<_> {
-        let signature = cms::sign(&trial::key(folder, holder)?, &mut &*CONTENT)?;
+        let signature = cms::sign(&trial::key(folder, holder)?, &mut &*CONTENT, |_| Ok(None))?;
         Ok(signer.verify_cms_from(CONTENT, CONTENT.len() as u64, &signature, Some(moment)).await)
     };
     // Count from the certificate's start, so that the trial folder's age does not matter.

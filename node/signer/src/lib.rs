@@ -12,5 +12,6 @@ mod gost;
 pub mod refresh;
 pub mod serve;
 pub mod settings;
+mod stamps;
 pub mod trial;
 mod trust;

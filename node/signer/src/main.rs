@@ -4,7 +4,7 @@ use std::io::IsTerminal as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use clap::{Parser, Subcommand};
 use okno_signer::backend::Backend;
 use okno_signer::settings::Settings;
@@ -42,6 +42,17 @@ enum Command {
         /// Keep running, and download them at the configured interval.
         #[arg(long)]
         repeat: bool,
+    },
+    /// Verify the time stamp of a file, or test the configured authority. Exits with 1 unless a trusted authority dates it.
+    Stamp {
+        /// The signer's settings.
+        #[arg(long, value_name = "FILE", default_value = SETTINGS)]
+        config: PathBuf,
+        /// The file that was stamped or signed.
+        #[arg(requires = "token")]
+        file: Option<PathBuf>,
+        /// Its time-stamp token, or its CMS signature with a token inside.
+        token: Option<PathBuf>,
     },
     /// Create a trial certificate authority with keys, valid and invalid certificates and a signer.toml.
     Trial {
@@ -103,6 +114,20 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
             if outcomes.iter().any(|(_, outcome)| outcome.is_err()) {
                 return Ok(ExitCode::FAILURE);
             }
+        }
+        Some(Command::Stamp { config, file, token }) => {
+            let backend = Backend::load(&Settings::load(&config)?)?;
+            let read = |path: PathBuf| {
+                std::fs::read(&path).with_context(|| format!("cannot read {}", path.display()))
+            };
+            let content = file.map(read).transpose()?.unwrap_or_default();
+            let token = match token {
+                Some(path) => {
+                    okno_signing::signature_der(&read(path)?).context("the token is not DER or PEM")?
+                }
+                None => backend.stamp(&content)?.context("the settings have no [time_stamps]")?,
+            };
+            println!("{}", backend.describe_stamp(&token, &content)?);
         }
         Some(Command::Trial { dir, revoke, list_days }) => {
             let made = trial::make(&dir)?;

@@ -7,7 +7,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use http::{Request, Uri};
+use bytes::Bytes;
+use http::Request;
 use okno_http::{Client, Options, Proxy};
 use openssl::x509::X509;
 
@@ -51,7 +52,15 @@ pub fn once(settings: &Settings) -> Vec<(&str, Result<bool>)> {
     let trusted = authorities(settings);
     let update = |address: &str| -> Result<bool> {
         let trusted = trusted.as_ref().map_err(|error| anyhow!("{error:#}"))?;
-        let (bytes, file) = (download(refresh, address)?, refresh.file_of(address));
+        let (bytes, file) = (
+            fetch(
+                Some(refresh),
+                Request::get(address).body(Default::default())?,
+                DOWNLOAD_WITHIN,
+                LIST_BYTES_MAX,
+            )?,
+            refresh.file_of(address),
+        );
         let stored = std::fs::read(&file).unwrap_or_default();
         if !stored.is_empty() && bytes == stored {
             return Ok(false);
@@ -65,10 +74,18 @@ pub fn once(settings: &Settings) -> Vec<(&str, Result<bool>)> {
     refresh.addresses.iter().map(|address| (address.as_str(), update(address))).collect()
 }
 
-fn download(refresh: &Refresh, address: &str) -> Result<Vec<u8>> {
-    let url: Uri = address.parse()?;
+/// Makes one request, with the authorities and the proxy of `[refresh]`.
+pub(crate) fn fetch(
+    refresh: Option<&Refresh>,
+    request: Request<Bytes>,
+    within: Duration,
+    bytes_max: usize,
+) -> Result<Vec<u8>> {
+    let url = request.uri().clone();
     let tls = if url.scheme_str() == Some("https") {
-        let path = refresh.ca.clone().unwrap_or_else(okno_pki::files::system_authorities);
+        let path = refresh
+            .and_then(|refresh| refresh.ca.clone())
+            .unwrap_or_else(okno_pki::files::system_authorities);
         let bytes =
             okno_pki::files::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
         let roots =
@@ -77,13 +94,16 @@ fn download(refresh: &Refresh, address: &str) -> Result<Vec<u8>> {
     } else {
         None
     };
-    let proxy = Proxy::from_settings(refresh.proxy.as_deref(), refresh.proxy_credentials_file.as_deref())
+    let proxy = refresh
+        .map_or(Ok(None), |refresh| {
+            Proxy::from_settings(refresh.proxy.as_deref(), refresh.proxy_credentials_file.as_deref())
+        })
         .map_err(|error| anyhow!("refresh.{error}"))?;
     let client =
         Client::new(&url, Options { tls, proxy, ..Options::default() }).map_err(|error| anyhow!(error))?;
-    let request = Request::get(url).body(Default::default())?;
+
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let response = runtime.block_on(client.fetch(request, DOWNLOAD_WITHIN, LIST_BYTES_MAX))?;
+    let response = runtime.block_on(client.fetch(request.map(Into::into), within, bytes_max))?;
     // A redirect is not followed, because only the configured addresses may be contacted.
     ensure!(response.status().is_success(), "the server answers {}", response.status());
     Ok(response.body().to_vec())

@@ -27,6 +27,17 @@ pub struct Settings {
     #[serde(default)]
     pub keys: BTreeMap<String, KeyFiles>,
     pub refresh: Option<Refresh>,
+    pub time_stamps: Option<TimeStamps>,
+}
+
+/// The `[time_stamps]` section. Without it, nothing is stamped.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TimeStamps {
+    /// The `http://` or `https://` address of an RFC 3161 authority.
+    pub address: String,
+    /// The keys whose CMS signatures are stamped.
+    pub keys: Vec<String>,
 }
 
 /// The `[refresh]` section. Without it, nothing is downloaded.
@@ -63,14 +74,16 @@ impl Refresh {
             "every_seconds: expected 1 to {EVERY_SECONDS_MAX}"
         );
         ensure!(self.addresses.len() <= ADDRESSES_MAX, "addresses: expected at most {ADDRESSES_MAX}");
-        for address in &self.addresses {
-            let is_url = address
-                .parse::<http::Uri>()
-                .is_ok_and(|url| matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some());
-            ensure!(is_url, "addresses: expected http://… or https://…, not {address}");
-        }
-        Ok(())
+        self.addresses.iter().try_for_each(|address| check_address("addresses", address))
     }
+}
+
+fn check_address(key: &str, address: &str) -> Result<()> {
+    let url = address.parse::<http::Uri>();
+    let is_url =
+        url.is_ok_and(|url| matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some());
+    ensure!(is_url, "{key}: expected http://… or https://…, not {address}");
+    Ok(())
 }
 
 /// The verification policy when an authority's revocation list is missing or outdated.
@@ -120,6 +133,12 @@ impl Settings {
                 refresh.ca.iter_mut().chain(&mut refresh.proxy_credentials_file).chain([&mut refresh.folder])
             {
                 *path = folder.join(&*path);
+            }
+        }
+        if let Some(stamps) = &settings.time_stamps {
+            check_address("time_stamps.address", &stamps.address)?;
+            for key in &stamps.keys {
+                ensure!(settings.keys.contains_key(key), "time_stamps.keys: there is no key `{key}`");
             }
         }
         Ok(settings)

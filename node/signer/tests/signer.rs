@@ -5,6 +5,8 @@
     reason = "helpers of tests: a panic is the failure of the test that calls them"
 )]
 
+mod stamps;
+
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixListener;
