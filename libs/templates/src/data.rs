@@ -242,8 +242,9 @@ pub struct Original {
     pub pages: Vec<String>,
     /// The document's contents, if it is a text.
     pub text: String,
-    /// The holder of the signing certificate, as entered by the officer. The next two fields are its serial
-    /// number and validity period.
+    /// True if `signer` comes from a verified signature, and not from the officer.
+    pub verified: bool,
+    /// The holders of the signing certificates. The next two fields are their serial numbers and validity periods.
     pub signer: String,
     pub certificate: String,
     pub valid: String,

@@ -250,6 +250,7 @@ pub fn case(form: Form) -> Case {
 
 fn original() -> Original {
     Original {
+        verified: true,
         name: "Выписка из реестра недвижимости".into(),
         extract: true,
         sha256: "0123456789abcdef".repeat(4),

@@ -77,6 +77,8 @@ pub enum Size {
     Small,
     /// 1,754 pixels along the longer side: A4 at 150 dpi.
     Full,
+    /// 3,508 pixels along the longer side: A4 at 300 dpi.
+    Print,
 }
 
 /// A page of one of the files of a job.

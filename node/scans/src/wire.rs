@@ -38,6 +38,8 @@ pub enum Job {
     },
     /// The result is a PDF's [`Extras`](crate::Extras) in JSON.
     Extras,
+    /// The result is the `ByteRange` of each signature of a PDF, in JSON.
+    SignedRanges,
     CheckDecoders,
     /// The result is an [`Inspected`](crate::blank::Inspected) in JSON.
     InspectBlank,

@@ -145,6 +145,13 @@ impl Worker {
         Ok(serde_json::from_slice(&json).map_err(io::Error::from)?)
     }
 
+    /// Returns the `ByteRange` of each signature inside a PDF: the offset and length of each signed part. Nothing is verified.
+    pub fn signed_ranges(&self, input: impl Read) -> Result<Vec<Vec<i64>>, Error> {
+        let mut json = Vec::new();
+        self.run(Job::SignedRanges, [Ok(input)], &mut json)?;
+        Ok(serde_json::from_slice(&json).map_err(io::Error::from)?)
+    }
+
     /// Decodes a built-in sample of each picture format, and returns the formats that this host fails on.
     pub fn undecodable_formats(&self) -> Result<Vec<String>, Error> {
         let mut json = Vec::new();

@@ -2,6 +2,7 @@
 
 use crate::entities::{
     laws::person,
+    services::publish,
     world::{World, origin},
 };
 use okno_domain::{
@@ -9,6 +10,7 @@ use okno_domain::{
         Command, Opening, Step,
         signatures::{Check, Fault, Recheck, SIGNED_MAX, Signing, Subject},
     },
+    catalogue::Route,
     directory::{self, Person, Role},
     file::{self, File, FileId, FileInfo, FileRef, Media, Reader},
     level,
@@ -102,4 +104,33 @@ fn the_decider_or_a_head_signs_and_only_nodes_record_checks() {
     }
     world.level = level::DOCUMENTS;
     assert_eq!(give(&mut world, &case, anna, plain()).unwrap_err(), "FEATURE_LEVEL_LOW");
+}
+
+#[test]
+fn a_service_can_require_a_valid_signature_of_its_decision() {
+    let (anna, none) = (("operator", "anna"), String::new);
+    let granted = Step::ReceiveResult { reference: none(), note: none() };
+    for decision in [granted, Step::ReceiveRefusal { reason: "Нет права".into(), reference: none() }]
+    {
+        let mut world = World::with_office();
+        world.level = level::RULES;
+        publish(&mut world, "", |service| {
+            (service.details.route, service.details.signed_decision) = (Route::Centre, true)
+        });
+        let (case, opened) = world.open(&Opening::new("tikhaya", "paper", [person()]).into());
+        opened.unwrap();
+        for step in [Step::Accept, decision] {
+            give(&mut world, &case, anna, Command::Advance { step }).unwrap();
+        }
+        let valid = || Check::Valid(Box::default());
+        for (at, step, check) in [(1, 1, valid()), (2, 2, Check::Unchecked), (3, 2, valid())] {
+            let (content, signature) =
+                (stored(&mut world, 0, Media::Other), stored(&mut world, at, Media::Signature));
+            let signing = Signing { subject: Subject::Decision(step), content, signature, check };
+            give(&mut world, &case, anna, Command::SignStatement(Box::new(signing))).unwrap();
+            let ready =
+                give(&mut world, &case, anna, Command::Advance { step: Step::MakeReady { note: none() } });
+            assert_eq!(ready.err().as_deref(), (at < 3).then_some("SIGNATURE_MISSING"));
+        }
+    }
 }

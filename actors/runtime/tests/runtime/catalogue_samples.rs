@@ -41,6 +41,7 @@ fn details() -> ServiceDetails {
     ServiceDetails {
         rules: Vec::new(),
         questions: Vec::new(),
+        signed_decision: false,
         edition: 2,
         in_force_from: Some(date(2027, 4, 1)),
         short_name: text("Продажа"),
@@ -88,7 +89,13 @@ pub fn ruled() -> catalogue::Part {
         collect: "in_person".into(),
     };
     let questions = okno_application::rules::questions(&Default::default(), &[], &["person"])[..1].to_vec();
-    let details = ServiceDetails { edition: 1, rules: vec![rule], questions, ..Default::default() };
+    let details = ServiceDetails {
+        edition: 1,
+        rules: vec![rule],
+        questions,
+        signed_decision: true,
+        ..Default::default()
+    };
     let service = Arc::new(Service { details, ..Service::clone(&load.services[0]) });
     catalogue::Part::Edition(Edition { service, published_on: date(2027, 3, 1), stores_form: false })
 }

@@ -10,6 +10,7 @@ pub fn draw(pdf: &[u8], size: Size) -> Result<Vec<u8>, Fault> {
     let side = match size {
         Size::Small => "240",
         Size::Full => "1754",
+        Size::Print => "3508",
     };
     let quality = "quality=75,optimize=y";
     let arguments = ["-q", "-singlefile", "-cropbox", "-jpeg", "-jpegopt", quality, "-scale-to", side, "-"];

@@ -107,6 +107,10 @@ fn work(input: &mut impl BufRead) -> Result<(Answer, Vec<u8>), Fault> {
             let extras = Source::open(&wire::read_file(input)?, limits.pages)?.extras();
             serde_json::to_vec(&extras).map_err(io::Error::from)?
         }
+        Job::SignedRanges => {
+            let ranges = Source::open(&wire::read_file(input)?, limits.pages)?.signed_ranges();
+            serde_json::to_vec(&ranges).map_err(io::Error::from)?
+        }
         Job::InspectBlank => {
             serde_json::to_vec(&blank::inspect(&wire::read_file(input)?)?).map_err(io::Error::from)?
         }

@@ -117,6 +117,7 @@ pub const SERVICE: &[Property] = &[
     of("group", "буква талонов", Line).at("ticket_group"),
     of("active", "приём открыт", Flag),
     of("route", "маршрут", Enum(names!(Route, "ROUTE_"))).omitting("\"authority\""),
+    of("signed_decision", "решение подписывается", Flag).omitting("false"),
     of("receivers", "кому", Enums(names!(ReceiverKind, "RECEIVER_KIND_"))),
     of("representative", "через представителя", Flag),
     of("roles", "роли", List(ROLE)),

@@ -232,7 +232,8 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
     let (sheet, _) = print_stored(&officer, copy(Of::Answer(1))).await;
     let digest = hex::encode(Sha256::digest(answer));
     for words in [
-        "&lt;выписка&gt;Обременений нет",
+        "выписка: Обременений нет",
+        "не проверена",
         "настоящей выписки идентичны",
         "Регистраторов И. П.",
         "Липова",

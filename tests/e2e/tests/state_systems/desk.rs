@@ -248,6 +248,22 @@ async fn a_case_queries_registers_accounts_addresses_and_other_centres() {
     assert_eq!(work.answer(1).await.outcome, "no-data");
     let extract = work.ended(2).await;
     assert!(values(extract.answer.as_ref().unwrap()).contains("УЧЕБНЫЙ ПРИМЕР"));
+    let original =
+        Some(v1::CopyOriginal { of: Some(v1::copy_original::Of::Answer(2)), ..Default::default() });
+    let copy = v1::PrintCaseFormRequest {
+        case_id: case.clone(),
+        form: "paper-copy".into(),
+        original,
+        ..Default::default()
+    };
+    let (sheet, answer) = (work.officer.call(copy).await.unwrap().sheet, extract.answer.clone().unwrap());
+    let row = answer.sections.iter().flat_map(|one| &one.rows).find(|row| row.value == "9900000017").unwrap();
+    assert!(
+        sheet.contains(&format!("{}: 9900000017", row.label))
+            && sheet.contains("МФЦ, верна")
+            && !sheet.contains("sections"),
+        "{sheet}"
+    );
     for (role, words) in [("sent", "FNSVipULRequest"), ("received", "FNSVipULResponse"), ("attachment", "")] {
         let place = extract.files.iter().position(|file| file.role == role).expect(role) + 1;
         let saved = cluster.scratch().join(role);

@@ -43,6 +43,10 @@ pub(super) fn check(checker: &mut Checker, service: &Service, load: &Load, prese
     if !details.department.is_empty() {
         checker.text_of("department", &details.department, NAME_MAX);
     }
+    if details.signed_decision && details.route != super::Route::Centre {
+        let ru = "Подпись решения можно требовать только на маршруте, где решает МФЦ";
+        checker.fault("signed_decision", ru, "false unless the route is centre", true);
+    }
     roles(checker, &details.roles);
     if let Some(fee) = &details.fee {
         checker.under("fee".to_owned(), |checker| check_fee(checker, fee));

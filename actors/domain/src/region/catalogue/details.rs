@@ -55,6 +55,13 @@ pub struct ServiceDetails {
         skip_serializing_if = "crate::since::Since::<10>::is_absent"
     )]
     pub questions: Vec<Question>,
+    /// True if an officer's decision must have a valid signature before its result is made ready.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub signed_decision: bool,
 }
 
 /// The sequence of steps that a case follows.

@@ -62,6 +62,7 @@ impl Load {
     pub fn level(&self) -> u32 {
         let needs = |service: &Service| match service.details.rules[..] {
             [_, ..] => level::RULES,
+            [] if service.details.signed_decision => level::RULES,
             [] if is_plain(service) => level::BASE,
             [] => level::SERVICES,
         };

@@ -191,6 +191,8 @@ pub(super) struct ServiceV1 {
     fee: Option<FeeV1>,
     #[serde(default)]
     rules: Vec<RuleV1>,
+    #[serde(default)]
+    signed_decision: bool,
     transfer: Option<TermV1>,
 }
 
@@ -223,6 +225,7 @@ impl ServiceV1 {
             form: None,
             rules: service.rules.into_iter().map(Into::into).collect(),
             questions: Vec::new(),
+            signed_decision: service.signed_decision,
         };
         let record = Service {
             code: service.code,

@@ -212,6 +212,7 @@ pub fn service(service: &Service, catalogue: &Catalogue) -> v1::Service {
         has_form: details.form.is_some(),
         rules: details.rules.iter().cloned().map(rule).collect(),
         questions: details.questions.iter().cloned().map(question).collect(),
+        signed_decision: Some(details.signed_decision),
     }
 }
 

@@ -47,6 +47,10 @@ pub fn definition_from(definition: &v1::ServiceDefinition, catalogue: &Catalogue
     {
         service.inherit_rules(&latest.details.rules, &form);
     }
+    if let Some(latest) = catalogue.service(&service.code).filter(|_| wire.signed_decision.is_none()) {
+        service.details.signed_decision =
+            latest.details.signed_decision && latest.details.route == service.details.route;
+    }
     let is_new = catalogue.authority(&service.authority).is_none();
     let authority = wire.authority.as_ref().filter(|_| is_new).and_then(|authority| {
         let (name, short) = (text(authority.name.as_ref()), text(authority.short_name.as_ref()));
@@ -272,6 +276,7 @@ impl Reader {
             form: None,
             rules: service.rules.iter().map(rule).collect(),
             questions: Vec::new(),
+            signed_decision: service.signed_decision(),
         }
     }
 

@@ -3,9 +3,11 @@
 
 pub(crate) mod application;
 pub(crate) mod convert;
+mod copies;
 mod fee;
 pub(crate) mod parties;
 pub(crate) mod prints;
+mod readable;
 pub mod renderer;
 pub(crate) mod sheets;
 

@@ -26,13 +26,12 @@ use okno_domain::{
         Case, Command, Lifecycle, Reply,
         printable::{Confirms, not_due},
         prints::{Print, Sheet},
-        scans::PAGES_MAX,
     },
     entity::EntityRef,
-    exchange::{BodyRef, LINE_MAX, TEXT_MAX, hex, sha256},
+    exchange::{TEXT_MAX, sha256},
     file::{FileId, FileRef, Media},
     level,
-    refusal::{CASE_LIMIT, LINE_NEEDED, PRINT_UNKNOWN, SCAN_MISSING, refuse},
+    refusal::{LINE_NEEDED, PRINT_UNKNOWN, refuse},
     validators::expect_len,
 };
 use okno_proto::v1::{self, copy_original::Of};
@@ -40,7 +39,6 @@ use okno_runtime::CaseFilter;
 use okno_templates::{Form, data, pages};
 use serde_json::json;
 use std::{
-    collections::BTreeMap,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -63,7 +61,7 @@ const fn confirmed_by(form: Form, note: &str) -> Option<Confirms<'_>> {
 
 /// Returns the web path of a file's page as an image for printing, rotated by `quarters` quarter turns.
 pub(crate) fn page_address((file, page): (FileId, u32), quarters: u8) -> String {
-    format!("/files/{file}/pages/{page}?turn={}&full=true", u32::from(quarters) * 90)
+    format!("/files/{file}/pages/{page}?turn={}&full=true&print=true", u32::from(quarters) * 90)
 }
 
 /// Returns the digest that decides whether an earlier print of `form` can be reused. `blank` is the version of
@@ -86,83 +84,6 @@ fn fingerprint(form: Form, case: &data::Case, blank: Option<u32>) -> [u8; 32] {
 }
 
 impl Backend {
-    /// Returns a message received through a channel as the original for a paper copy. Fails unless the
-    /// message is text.
-    fn text_original(&self, name: &str, body: Option<&BodyRef>) -> Result<data::Original, Failure> {
-        let none =
-            || Failure::field("original", "такого сообщения у дела нет", "expected a message of this case");
-        let body = body.ok_or_else(none)?;
-        let bytes = self.body_bytes(body)?.ok_or_else(|| self.platform.not_found(none()))?;
-        let is_control = |ch: char| ch.is_control() && !ch.is_whitespace();
-        let text = okno_settings::decode_text(&bytes).ok();
-        let text = text.filter(|text| {
-            !text.trim().is_empty() && !text.contains(is_control) && !text.starts_with("%PDF")
-        });
-        let text = text.ok_or_else(|| {
-            Failure::field(
-                "original",
-                "это сообщение — не текст: приложите его к делу как документ",
-                "expected a text: add other files to the case as documents",
-            )
-        })?;
-        Ok(data::Original { name: name.to_owned(), sha256: hex(&body.sha256), text, ..Default::default() })
-    }
-
-    /// Returns a scanned document as the original for a paper copy. The copy has all pages of the files as
-    /// uploaded, even if the scan omits or reorders some. Only the officer's page rotations apply.
-    fn scan_original(&self, case: &Case, number: u32) -> Result<data::Original, Failure> {
-        let document = case.documents().find(|document| document.number == number);
-        let found = document.zip(case.scan(number).filter(|scan| !scan.pages.is_empty()));
-        let (document, scan) = found
-            .ok_or_else(|| Failure::Refused(refuse(SCAN_MISSING).with("document", number.to_string())))?;
-        scan.expect_attestable().map_err(Failure::Refused)?;
-        let name = case.document_name(document, &self.query.world().catalogue);
-        let files = || scan.files.iter().filter(|file| file.pages > 0);
-        if files().map(|file| file.pages as usize).sum::<usize>() > PAGES_MAX {
-            return Err(Failure::Refused(refuse(CASE_LIMIT).with("pages", format!("at most {PAGES_MAX}"))));
-        }
-        let rotations: BTreeMap<_, _> = scan.displayed().map(|(id, page, turn)| ((id, page), turn)).collect();
-        let pages = files().flat_map(|file| (1..=file.pages).map(|page| (file.id, page)));
-        Ok(data::Original {
-            name: format!("{name} {}", document.reference).trim_end().to_owned(),
-            sha256: files().map(|file| file.id.to_string()).collect::<Vec<_>>().join(" "),
-            pages: pages
-                .map(|page| page_address(page, rotations.get(&page).copied().unwrap_or_default()))
-                .collect(),
-            ..Default::default()
-        })
-    }
-
-    fn original(&self, case: &Case, requested: v1::CopyOriginal) -> Result<data::Original, Failure> {
-        let v1::CopyOriginal { of, extract, signer, certificate, valid } = requested;
-        for (field, text) in [("signer", &signer), ("certificate", &certificate), ("valid", &valid)] {
-            expect_len(&format!("original.{field}"), text, LINE_MAX).map_err(Failure::Refused)?;
-        }
-        let original = match of {
-            Some(Of::Document(number)) => self.scan_original(case, number)?,
-            Some(Of::Answer(number)) => {
-                let subject = case.requests().find(|one| one.number == number).map_or("", |one| &one.subject);
-                let exchange = case.exchanges().find(|one| one.number == number);
-                self.text_original(subject, exchange.and_then(|exchange| exchange.answer.as_ref()))?
-            }
-            Some(Of::Letter(number)) => {
-                let letter = case.inbound_messages().find(|one| one.number == number).map(|one| &one.letter);
-                self.text_original(
-                    letter.map_or("", |letter| &letter.subject),
-                    letter.map(|letter| &letter.body),
-                )?
-            }
-            None => {
-                return Err(Failure::field(
-                    "original",
-                    "укажите, с какого документа делается экземпляр",
-                    "expected the document, answer or letter to make a copy of",
-                ));
-            }
-        };
-        Ok(data::Original { extract, signer, certificate, valid, ..original })
-    }
-
     /// Returns the cases of a case's batch that share its receipt: those accepted, or those issued to the same person on its day.
     fn batch_of(&self, case: &Case, form: Form) -> Result<Vec<data::BatchCase>, Failure> {
         let (head, mut all, mut after) = (case.head(), Vec::new(), None);
@@ -366,7 +287,7 @@ pub(crate) async fn print(
                 }
             }
         }
-        data.original = backend.original(&case, requested)?;
+        data.original = backend.original(&context, &case, requested).await?;
     }
     let rendered = match blank {
         Some(blank) => {

@@ -156,6 +156,17 @@ impl Backend {
             .await
     }
 
+    /// Returns the byte ranges of the signatures inside a PDF that the caller may read.
+    pub(crate) async fn signed_ranges(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: FileId,
+    ) -> Result<Vec<Vec<i64>>, Failure> {
+        let _place = self.page_renderer.slot().await?;
+        let (worker, (_, reader)) = (self.files.worker.clone(), self.read_file(context, id).await?);
+        self.files.blocking(move || worker.signed_ranges(reader)).await?.map_err(scan_failure)
+    }
+
     /// Returns what a PDF holds besides its pages. Access must have been checked already.
     pub async fn extras_of(
         self: &Arc<Self>,
@@ -209,7 +220,12 @@ async fn get_picture(
         return Ok(v1::GetPictureResponse { meta: backend.read_meta(), blank, ..Default::default() });
     }
     let (page, turn) = (message.page, (message.turn / 90) as u8);
-    let (size, own) = (if message.full { Size::Full } else { Size::Small }, backend.clone());
+    let size = match (message.print, message.full) {
+        (true, _) => Size::Print,
+        (_, true) => Size::Full,
+        _ => Size::Small,
+    };
+    let own = backend.clone();
     let work = async move {
         let _place = own.page_renderer.slot().await?;
         let (worker, (_, reader)) =

@@ -5,6 +5,7 @@
 //! statement on a quorum, and records both files in the case.
 
 pub(crate) mod convert;
+mod originals;
 pub mod signer;
 
 use self::{
@@ -210,7 +211,7 @@ async fn sign(
                 return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
             }
             let against = Expected {
-                content: SignedContent::Text(text.clone()),
+                content: SignedContent::Bytes(text.clone().into_bytes()),
                 officer: Some(&request.principal.id),
                 at_ms: None,
             };
@@ -302,7 +303,7 @@ async fn ask(
         return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
     }
     let against = Expected {
-        content: SignedContent::Text(text.clone()),
+        content: SignedContent::Bytes(text.clone().into_bytes()),
         officer: Some(&request.principal.id),
         at_ms: None,
     };

@@ -46,7 +46,7 @@ pub struct Expected<'a> {
 /// The content that a signature claims to sign.
 pub enum SignedContent {
     File(FileId),
-    Text(String),
+    Bytes(Vec<u8>),
 }
 
 fn signer_unavailable(russian: &str, english: &str) -> Failure {
@@ -144,8 +144,19 @@ impl Backend {
         let Some(der) = okno_signing::signature_der(&file) else {
             return Ok(Check::Invalid(Fault::Malformed));
         };
+        self.check_der(context, signer, &der, expected).await
+    }
+
+    /// Like [`Self::check_signature`], for a signature in binary form.
+    pub(super) async fn check_der(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signer: &Signer,
+        der: &[u8],
+        expected: Expected<'_>,
+    ) -> Result<Check, Failure> {
         let left = context.deadline.saturating_duration_since(Instant::now());
-        let verifying = self.verify(context, signer, &der, &expected);
+        let verifying = self.verify(context, signer, der, &expected);
         let answer = tokio::time::timeout(left - COMMAND_RESERVE.min(left / 2), verifying).await;
         let verified = match answer
             .unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))?
@@ -178,8 +189,8 @@ impl Backend {
     ) -> Result<Result<Verified, Error>, Failure> {
         let at = expected.at_ms.map(|ms| ms.div_euclid(1_000));
         let id = match &expected.content {
-            SignedContent::Text(text) => {
-                return Ok(signer.verify_cms_from(text.as_bytes(), text.len() as u64, der, at).await);
+            SignedContent::Bytes(bytes) => {
+                return Ok(signer.verify_cms_from(&bytes[..], bytes.len() as u64, der, at).await);
             }
             SignedContent::File(id) => *id,
         };

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{Content, Extras, Refusal, host::QPDF};
 use lopdf::{DecompressError, Dictionary, Document, LoadOptions, Object, ObjectId, Stream};
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 /// Bytes that a stream may unpack to. A picture may have what its pixels need, up to [`PICTURE_BYTES_MAX`].
 pub const STREAM_BYTES_MAX: usize = 64 << 20;
@@ -171,17 +171,25 @@ impl Source {
         self.dictionary(self.document.catalog().ok()?, key)
     }
 
+    fn annotations(&self) -> impl Iterator<Item = &Dictionary> {
+        let all = self.pages.iter().flat_map(|page| self.array(page, "Annots"));
+        all.filter_map(|annotation| self.resolve(annotation))
+    }
+
+    /// Returns the byte ranges of the signature fields that have a value.
+    pub fn signed_ranges(&self) -> BTreeSet<Vec<i64>> {
+        let objects = self.document.objects.values().filter_map(|object| object.as_dict().ok());
+        let values = objects.chain(self.annotations()).filter_map(|field| self.dictionary(field, "V"));
+        let numbers =
+            |value| self.array(value, "ByteRange").iter().filter_map(|one| one.as_i64().ok()).collect();
+        values.filter(|value| value.has(b"ByteRange")).map(numbers).collect()
+    }
+
     /// Returns what the file holds besides its pages.
     pub fn extras(&self) -> Extras {
-        let annotations = || {
-            let all = self.pages.iter().flat_map(|page| self.array(page, "Annots"));
-            all.filter_map(|annotation| self.resolve(annotation))
-        };
-        let objects = self.document.objects.values().filter_map(|object| object.as_dict().ok());
-        let is_signed = |field| self.dictionary(field, "V").is_some_and(|value| value.has(b"ByteRange"));
-        let pinned = annotations().filter_map(|annotation| self.dictionary(annotation, "FS"));
+        let pinned = self.annotations().filter_map(|annotation| self.dictionary(annotation, "FS"));
         Extras {
-            is_signed: objects.chain(annotations()).any(is_signed),
+            is_signed: !self.signed_ranges().is_empty(),
             attachments: (attachments::of(self).len() + pinned.filter(|file| file.has(b"EF")).count()) as u32,
         }
     }

@@ -183,6 +183,12 @@ const PROVIDER: Section = Section {
             "",
             &[
                 plain("route", Kind::Route, "Маршрут", "Route"),
+                plain(
+                    "signed_decision",
+                    Kind::Flag,
+                    "Решение МФЦ должно быть подписано",
+                    "The centre's decision must be signed",
+                ),
                 plain("authority", Kind::Authority, "Ведомство", "Authority"),
                 line("department", "Подразделение ведомства", "Department"),
                 line("ticket_group", "Буква талонов", "Ticket letter")

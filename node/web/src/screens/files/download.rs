@@ -30,6 +30,7 @@ pub struct FileQuery {
     case: String,
     turn: u32,
     full: bool,
+    print: bool,
 }
 
 pub async fn picture(
@@ -43,6 +44,7 @@ pub async fn picture(
         page,
         turn: query.turn,
         full: query.full,
+        print: query.print,
         check_blank: false,
     };
     let options = CallOptions { deadline: Some(RENDER_TIMEOUT), ..CallOptions::default() };

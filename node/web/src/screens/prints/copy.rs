@@ -1,5 +1,4 @@
-//! Prints a paper copy of an electronic result or extract (R-C8). The officer chooses the original and enters
-//! the details of its signature's certificate.
+//! Prints a paper copy of an electronic result or extract (R-C8). The officer chooses the original.
 
 use super::{CASE_ROLES, local_path, print_url};
 use crate::{
@@ -55,7 +54,7 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(Strin
     let (mut found, mut all_files) = (Vec::new(), Vec::new());
     for document in case.documents.iter().rev().filter(|one| order(one.added_at) > order(accepted)) {
         let Some(scan) =
-            scans.scans.iter().find(|scan| scan.document == document.number && !scan.pages.is_empty())
+            scans.scans.iter().find(|scan| scan.document == document.number && !scan.files.is_empty())
         else {
             continue;
         };
@@ -114,8 +113,8 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyF
                 (extras)
                 label.one { input type="checkbox" name="extract" value="1"; (l.t("Это выписка из информационной системы ведомства", "It is an extract from an authority's information system")) }
                 p { (l.t(
-                    "«Окно» подпись не проверяет. Проверьте её и перенесите сюда сведения сертификата; пустые строки заполняют от руки.",
-                    "Okno does not check the signature. Check it, and copy its certificate's details here; empty lines are filled in by hand.",
+                    "Сведения проверенной подписи «Окно» впишет само. Если на экземпляре их не окажется, проверьте подпись сами и введите их здесь или от руки.",
+                    "Okno enters the details of a verified signature. If the copy lacks them, check the signature yourself, and enter them here or by hand.",
                 )) }
                 div.row {
                     (field(Field { name: "signer", label: l.t("Кому выдан сертификат", "Whose certificate"), ..Field::default() }))

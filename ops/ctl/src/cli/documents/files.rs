@@ -116,7 +116,7 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
                 page,
                 turn,
                 full: !small,
-                check_blank: false,
+                ..Default::default()
             };
             let mut response = session.call(request).await?;
             let jpeg = std::mem::take(&mut response.jpeg);

@@ -83,7 +83,7 @@ impl Values {
             "GetFile.id": file, "GetFileContent.id": file, "GetSheet.file": objects.sheet,
             "GetRegisterEntry.number": objects.entry, "GetChannelBody.letter": 1,
             "ListBookings.day": booking.day, "ListAuditRecords.principal": null, "ListCallerCases.code": objects.code,
-            "SendAppointmentCode.phone": "+79990000000", "RenderTicket.number": ticket.number,
+            "GetPicture.print": null, "SendAppointmentCode.phone": "+79990000000", "RenderTicket.number": ticket.number,
             "FindCaseStatus.query": number, "first_day": ticket.day, "last_day": ticket.day,
         });
         let writes = json!({

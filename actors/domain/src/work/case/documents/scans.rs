@@ -147,19 +147,6 @@ impl Scan {
             .map_or(Ok(()), |file| Err(refuse(SCAN_INCOMPLETE).with("file", file.name.clone())))
     }
 
-    /// Refuses an attested paper copy of a document that is incomplete or has an invalid signature.
-    pub fn expect_attestable(&self) -> Result<(), Refusal> {
-        self.expect_complete()?;
-        self.signatures.iter().try_for_each(|signature| {
-            let name = &signature.file.name;
-            signature.check.expect_not_invalid().map_err(|refusal| Refusal {
-                text_ru: format!("Бумажный экземпляр нельзя заверить. {} («{name}»)", refusal.text_ru),
-                text_en: format!("A paper copy cannot be attested. {} ({name})", refusal.text_en),
-                ..refusal
-            })
-        })
-    }
-
     /// Returns every file that the scan refers to, including signatures. A file may appear more than once.
     pub fn referenced(&self) -> impl Iterator<Item = &FileRef> {
         let signatures = self.signatures.iter().chain(&self.certified).map(|signature| &signature.file);

@@ -14,13 +14,14 @@
 use crate::{
     access::{self, stamp},
     case::{
-        Case, Event, Reply, Stamp, Step, StepRecord,
+        Case, Event, Reply, Stamp, State, Step, StepRecord,
         decide::done,
         get,
         kinds::KindsRequest,
         put,
         scans::{self, Scan},
     },
+    catalogue::Catalogue,
     entity::{Context, Decision, Refusal},
     file::{self, FileId, FileRef, Media},
     refusal::{CASE_LIMIT, FIELD_INVALID, SIGNATURE_EXPECTED, SIGNATURE_INVALID, SIGNATURE_UNKNOWN, refuse},
@@ -123,6 +124,15 @@ impl Fault {
 }
 
 impl Check {
+    /// Refuses an attested paper copy of a file whose signature is invalid.
+    pub fn expect_attestable(&self, file: &str) -> Result<(), Refusal> {
+        self.expect_not_invalid().map_err(|refusal| Refusal {
+            text_ru: format!("Бумажный экземпляр нельзя заверить. {} («{file}»)", refusal.text_ru),
+            text_en: format!("A paper copy cannot be attested. {} ({file})", refusal.text_en),
+            ..refusal
+        })
+    }
+
     /// Refuses a signature that is known to be invalid. An unchecked one passes.
     pub fn expect_not_invalid(&self) -> Result<(), Refusal> {
         let Self::Invalid(fault) = self else { return Ok(()) };
@@ -247,6 +257,23 @@ impl Case {
         let mut all: Vec<_> = statements.chain(self.scans().flat_map(of_scan)).collect();
         all.sort_by_key(|(_, stamp)| stamp.at_ms);
         all
+    }
+
+    /// Returns true if the service requires a signed decision, and the officer's result or refusal has no valid signature.
+    pub(crate) fn awaits_signature(&self, catalogue: &Catalogue) -> bool {
+        let decided = self
+            .steps()
+            .filter(|record| {
+                record.from != record.to && matches!(record.to, State::ResultReceived | State::Refused)
+            })
+            .last();
+        let is_signed = |step: u32| {
+            self.signed.iter().any(|(_, one)| {
+                one.signing.subject == Subject::Decision(step) && matches!(one.signing.check, Check::Valid(_))
+            })
+        };
+        self.service(catalogue).is_some_and(|service| service.details.signed_decision)
+            && decided.is_some_and(|record| record.is_decision() && !is_signed(record.number))
     }
 
     pub(crate) fn sign_statement(

@@ -474,6 +474,7 @@ impl Case {
         if back.ready
             && !self.is_blocked()
             && is_collected_here
+            && !self.after(decision, context).awaits_signature(context.catalogue)
             && !leads_to(self.route(), State::ResultReceived, StepKind::MakeReady).is_empty()
         {
             self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;

@@ -289,7 +289,8 @@ impl Case {
         let delivered = Placement { stands: LineStatus::Delivered, ..placement.clone() };
         decision.events.push(handover::event(HandoverEvent::Placed(delivered)));
         decision.events.push(located(LocationChange::Arrived, office, context)?);
-        let is_due = !leads_to(self.route(), self.state(), StepKind::MakeReady).is_empty();
+        let is_due = !leads_to(self.route(), self.state(), StepKind::MakeReady).is_empty()
+            && !self.awaits_signature(context.catalogue);
         if ready && is_due && office == serving(self.issuing_office()) && !self.restrictions().is_blocked() {
             self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;
         }

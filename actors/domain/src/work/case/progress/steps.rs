@@ -17,7 +17,8 @@ use crate::{
     level,
     refusal::{
         CASE_LIMIT, CASE_STEP_IMPOSSIBLE, COPIES_ISSUED_TOGETHER, FIELD_INVALID, REQUEST_ANSWERED,
-        REQUEST_UNKNOWN, REQUEST_WITH_CHANNEL, ROUTE_BYPASSED, SERVICE_INACTIVE, STORAGE_NOT_OVER, refuse,
+        REQUEST_UNKNOWN, REQUEST_WITH_CHANNEL, ROUTE_BYPASSED, SERVICE_INACTIVE, SIGNATURE_MISSING,
+        STORAGE_NOT_OVER, refuse,
     },
     validators::expect_len,
 };
@@ -192,6 +193,9 @@ impl Case {
             }
             Step::MakeReady { note } => {
                 expect_len("note", note, check::TEXT_MAX)?;
+                if self.awaits_signature(context.catalogue) {
+                    return Err(refuse(SIGNATURE_MISSING));
+                }
                 self.ready(place, context)
             }
             Step::Issue { received_by, paper_copy: _ } => {
