@@ -16,7 +16,7 @@ const CITING: &[&str] = &["rs", "proto", "md", "toml", "sh", "py", "yml", "json"
 struct Requirement {
     text: String,
     source: String,
-    /// The implementing files, prefixed with "in part" if incomplete, or "not built yet".
+    /// The implementing files, prefixed with "in part" if incomplete, "not built yet" or "outside the product".
     does: String,
     /// Files, each with the tests in it that show the requirement; a dash where nothing is built.
     test: String,
@@ -27,9 +27,11 @@ fn requirements() -> BTreeMap<String, Requirement> {
     let mut found = BTreeMap::new();
     for line in page.lines().filter(|line| line.starts_with("| R-")) {
         let cells: Vec<&str> = line.trim_matches('|').split('|').map(str::trim).collect();
-        let &[id, text, source, does, test] = cells.as_slice() else {
-            panic!("a row has five cells: {line}");
+        let &[id, text, source, does, against, test] = cells.as_slice() else {
+            panic!("a row has six cells: {line}");
         };
+        let known = ["–", "emulator", "official schema", "real message", "live system"];
+        assert!(against.split(", ").all(|one| known.contains(&one)), "{id} was verified against {against:?}");
         let [text, source, does, test] = [text, source, does, test].map(str::to_owned);
         let before = found.insert(id.to_owned(), Requirement { text, source, does, test });
         assert!(before.is_none(), "{id} stands on the page twice");
@@ -84,12 +86,30 @@ fn every_file_and_test_named_by_a_requirement_exists() {
 #[test]
 fn implemented_requirements_have_tests_and_others_are_marked() {
     for (id, requirement) in requirements() {
-        if requirement.does.starts_with("not built yet") {
+        if ["not built yet", "outside the product"].iter().any(|status| requirement.does.starts_with(status))
+        {
             assert_eq!(requirement.test, "–", "{id} is not built, and has a test");
             continue;
         }
         assert!(quoted(&requirement.does).any(is_path), "{id} does not say what does it");
         assert!(quoted(&requirement.test).any(is_path), "{id} is claimed, and has no test");
+    }
+}
+
+#[test]
+fn the_stated_counts_are_those_of_the_rows() {
+    let all = requirements();
+    let [part, none, outside] = ["in part", "not built yet", "outside the product"]
+        .map(|status| all.values().filter(|one| one.does.starts_with(status)).count());
+    let built = all.len() - part - none - outside;
+    let counts = format!(
+        "{built} are built, {part} are built in part, {none} are not built and {outside} are outside the product"
+    );
+    for page in [PAGE, "README.md"] {
+        assert!(
+            fs::read_to_string(root().join(page)).expect(page).contains(&counts),
+            "{page} does not say: {counts}"
+        );
     }
 }
 

@@ -42,6 +42,7 @@ fn details() -> ServiceDetails {
         rules: Vec::new(),
         questions: Vec::new(),
         signed_decision: false,
+        electronic_result: false,
         edition: 2,
         in_force_from: Some(date(2027, 4, 1)),
         short_name: text("Продажа"),
@@ -94,6 +95,7 @@ pub fn ruled() -> catalogue::Part {
         rules: vec![rule],
         questions,
         signed_decision: true,
+        electronic_result: true,
         ..Default::default()
     };
     let service = Arc::new(Service { details, ..Service::clone(&load.services[0]) });

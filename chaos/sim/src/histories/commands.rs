@@ -27,7 +27,7 @@ kinds! {
     case: case::Command {
         Open AddDocument RemoveDocument Advance TakeOver Ask GiveUpAsk BringUpToDate CorrectApplicants Recount Scan Correspond
         SendSet Review RecordPrint AttachSigned ChooseNotices SignStatement PutAnswers RecordFee Erase Hold Amend Import Work
-        ChooseIssuer Authority Complex Backfill Submit
+        ChooseIssuer Authority Complex Backfill Submit Collect
     }
     except { AskKinds AskSigned } "They need a data module, and then create the same request group as Ask."
     except { NoteCheck } "It only replaces the signer's verdict on a signature.";
@@ -42,8 +42,8 @@ kinds! {
     authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };
-    scan: case::scans::Action { Add }
-    except { Arrange Composed Sign Certify } "They change the files within one scan, which other features only hold or release.";
+    scan: case::scans::Action { Add Sign }
+    except { Arrange Composed Certify } "They change the files within one scan, which other features only hold or release.";
     transfer: transfer::Command { Open Add Remove KeepPrint HandOver AttachScan CheckOff Cancel };
     request: request::Command { Register Extend Close };
     entry: entry::Command { Add Correct Strike Erase Hold };
@@ -53,7 +53,7 @@ kinds! {
         TakeTicket CallNext Begin Finish CallNumber CallAgain PutOff Redirect Bind ReturnToQueue Leave OpenWindow CloseWindow
         StartBreak Unattended Attended CloseDay Outside SetNote Consult
     } "They belong to the hall, which the cluster simulator runs.";
-    guest: queue::GuestCommand { Book Move Cancel } except { SendCode } "The region of the histories sends no text messages.";
+    guest: queue::GuestCommand { Book Move Cancel } except { SendCode UseCode } "The region of the histories sends no text messages.";
     directory: directory::Command {
         PutOffice PutWindow PutPerson RemoveOffice RemoveWindow RemovePerson PutQueueSettings PutTimetable PutRetention
         PutAbsence RemoveAbsence CloseOffice CasesUpToDate

@@ -216,6 +216,7 @@ fn services(level: u32) -> Load {
             payee: None,
         });
         service.details.route = route;
+        service.details.electronic_result = level >= level::RULES;
         load.add_service(service, &form());
     }
     load

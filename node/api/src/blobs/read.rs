@@ -68,7 +68,7 @@ impl RangeReader {
     }
 
     /// Reads the rest of the range into memory.
-    pub(super) async fn read_all(mut self) -> Result<Vec<u8>, Failure> {
+    pub(crate) async fn read_all(mut self) -> Result<Vec<u8>, Failure> {
         let mut bytes = Vec::new();
         while let Some(piece) = self.next().await? {
             bytes.extend_from_slice(&piece);

@@ -118,6 +118,7 @@ pub const SERVICE: &[Property] = &[
     of("active", "приём открыт", Flag),
     of("route", "маршрут", Enum(names!(Route, "ROUTE_"))).omitting("\"authority\""),
     of("signed_decision", "решение подписывается", Flag).omitting("false"),
+    of("electronic_result", "результат можно скачать", Flag).omitting("false"),
     of("receivers", "кому", Enums(names!(ReceiverKind, "RECEIVER_KIND_"))),
     of("representative", "через представителя", Flag),
     of("roles", "роли", List(ROLE)),

@@ -21,6 +21,8 @@ const OWN: &[&str] = &[
     "/okno.v1.EsiaService/SignInByEsia",
     "/okno.v1.ApplicantService/BookVisit",
     "/okno.v1.ApplicantService/CancelVisit",
+    "/okno.v1.ApplicantService/SendResultCode",
+    "/okno.v1.ApplicantService/DownloadResult",
     "/okno.v1.AppointmentService/ListAppointmentOffices",
     "/okno.v1.AppointmentService/ListAppointmentTimes",
     "/okno.v1.AppointmentService/SendAppointmentCode",

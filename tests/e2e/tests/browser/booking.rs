@@ -196,7 +196,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
 }
 
 /// Waits for a text message to a number that contains `words`, and returns what follows them.
-async fn message(region: &Region, number: &str, words: &str) -> String {
+pub(super) async fn message(region: &Region, number: &str, words: &str) -> String {
     eventually(words, 3 * SOON, async || {
         let bodies = region.gateway.requests().into_iter().map(|request| request.body);
         let own: Vec<String> = bodies.filter(|body| body.contains(number)).collect();
@@ -217,7 +217,7 @@ async fn choose(region: &Region, phone: &Browser, node: u64, number: &str) -> St
     phone.fill("phone", number).await;
     phone.click(".slots button").await;
     phone.see("[name=sms]", "").await;
-    message(region, number, "код для записи ").await.chars().take(6).collect()
+    message(region, number, "код подтверждения ").await.chars().take(6).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -11,6 +11,7 @@ mod corrections;
 mod day;
 mod desk_order;
 mod documents;
+mod download;
 mod editor;
 mod esia;
 mod failover;

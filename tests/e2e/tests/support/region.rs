@@ -29,8 +29,11 @@ pub fn rules() -> String {
 
 impl Region {
     pub async fn start() -> Self {
+        Self::start_on(Cluster::prepare(3)).await
+    }
+
+    pub async fn start_on(mut cluster: Cluster) -> Self {
         let (exim, gateway) = tokio::join!(Exim::start(), Gateway::start());
-        let mut cluster = Cluster::prepare(3);
         let smtp = format!("host = '127.0.0.1'\nport = {}\nca = {:?}", exim.starttls, exim.certificate());
         connector(&cluster, 1, "mail", ("host = \"smtp.example\"", &smtp));
         let url = format!("url = 'http://127.0.0.1:{}/v1/send'\nplain_http = true\n{REPORT}", gateway.port);

@@ -540,7 +540,10 @@ reasons! {
     SCAN_INCOMPLETE FailedPrecondition
         "В документе есть файл, который нельзя показать страницами, поэтому заверить документ нельзя. Замените этот файл на PDF или JPEG либо приложите его отдельным документом"
         "The document has a file that cannot be drawn, so it cannot be certified: replace that file with a PDF or JPEG, or make it a separate document";
-        SIGNATURE_MISSING FailedPrecondition
+            RESULT_NOT_ELECTRONIC FailedPrecondition
+        "Этот результат можно получить только в офисе"
+        "The result is not ready, lacks a valid signature, or its service hands it out only in an office";
+    SIGNATURE_MISSING FailedPrecondition
         "Решение не подписано, или его подпись не проверена: откройте страницу «Подписи» этого дела"
         "The service requires a valid signature of the decision before its result is made ready";
     SIGNATURE_EXPECTED InvalidArgument

@@ -396,7 +396,12 @@ impl<'a> CaseProgress<'a> {
                     vec![self.end(step, "issued-by-authority", today), handed]
                 } else {
                     // An officer hands out paper, even if it is a copy of an electronic result.
-                    vec![handed.with("form", if step.stamp.by.kind == "operator" { "paper" } else { "" })]
+                    let form = match step.stamp.by.kind.as_str() {
+                        "operator" => "paper",
+                        "portal" => "electronic",
+                        _ => "",
+                    };
+                    vec![handed.with("form", form)]
                 }
             }
             // A draft was never reported as started.

@@ -62,6 +62,13 @@ pub struct ServiceDetails {
         skip_serializing_if = "crate::since::Since::<10>::is_absent"
     )]
     pub signed_decision: bool,
+    /// True if the result is only a signed file, which an applicant may download instead of coming to the office.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub electronic_result: bool,
 }
 
 /// The sequence of steps that a case follows.

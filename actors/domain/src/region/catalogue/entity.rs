@@ -62,7 +62,7 @@ impl Load {
     pub fn level(&self) -> u32 {
         let needs = |service: &Service| match service.details.rules[..] {
             [_, ..] => level::RULES,
-            [] if service.details.signed_decision => level::RULES,
+            [] if service.details.signed_decision || service.details.electronic_result => level::RULES,
             [] if is_plain(service) => level::BASE,
             [] => level::SERVICES,
         };
@@ -323,6 +323,12 @@ impl Catalogue {
     /// recalculated. If it differs from [`Catalogue::deadline_basis`], they must be recalculated again.
     pub fn recounted_basis(&self) -> Option<DeadlineBasis> {
         self.counted
+    }
+
+    /// Returns true if the region confirms telephone numbers by text message.
+    pub fn sends_codes(&self) -> bool {
+        use crate::notice::{Method, Occasion};
+        self.notice_rules().is_some_and(|rules| rules.of(Occasion::BookingCode, Method::Sms).is_some())
     }
 
     /// Returns the rules for notifying applicants. Without them, no notices are sent.

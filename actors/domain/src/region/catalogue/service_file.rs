@@ -193,6 +193,8 @@ pub(super) struct ServiceV1 {
     rules: Vec<RuleV1>,
     #[serde(default)]
     signed_decision: bool,
+    #[serde(default)]
+    electronic_result: bool,
     transfer: Option<TermV1>,
 }
 
@@ -226,6 +228,7 @@ impl ServiceV1 {
             rules: service.rules.into_iter().map(Into::into).collect(),
             questions: Vec::new(),
             signed_decision: service.signed_decision,
+            electronic_result: service.electronic_result,
         };
         let record = Service {
             code: service.code,

@@ -81,6 +81,10 @@ methods! {
             callers[web] roles[] outside[] admin[];
         CancelVisit "Отмена записи" "Cancelling a booking" Changed Nothing Online []
             callers[web] roles[] outside[] admin[];
+        SendResultCode "Отправка кода для получения результата" "Sending a code for a result" Changed Nothing Online []
+            callers[web] roles[] outside[] admin[];
+        DownloadResult "Получение результата в электронной форме" "Downloading a result" Changed Person Online []
+            callers[web] roles[] outside[] admin[];
     }
     "okno.v1.AppointmentService" {
         // Anybody may make these calls through the public pages. A secret link stands for a booking or a ticket.

@@ -202,6 +202,7 @@ impl Case {
             Command::RemoveDocument { document } => self.decide_remove_document(*document),
             Command::Advance { step } => Ok(self.with_upgrade(self.decide_step(step, context)?, context)),
             Command::TakeOver => self.take_over(context),
+            Command::Collect { phone } => self.collect(phone, context),
             Command::Complex(command) => self.decide_complex(command, context),
             Command::Work(command) => self.decide_work(command, context),
             Command::ChooseIssuer { office } => self.choose_issuer(office, context),

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     entity::{Context, Decision, Refusal},
-    notice::{self, Method, Occasion},
+    notice,
     refusal::{BOOKING_QUOTA, BOOKING_UNKNOWN, FIELD_INVALID, OFFICE_ALONE, PHONE_CODE_VOID, refuse},
     secret::ClusterKey,
     time::{DAY_MS, MINUTE_MS},
@@ -99,18 +99,29 @@ pub struct GuestBooking {
 /// A visitor's command. The node that sends it has verified the link that names `id`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GuestCommand {
-    SendCode { phone: String, address: String },
+    SendCode {
+        phone: String,
+        address: String,
+    },
     Book(Box<GuestBooking>),
-    Move { id: u64, slot_ms: i64, to: Recipient },
-    Cancel { id: u64 },
+    Move {
+        id: u64,
+        slot_ms: i64,
+        to: Recipient,
+    },
+    Cancel {
+        id: u64,
+    },
+    /// Uses up the code that was sent to a number. The reply is [`Reply::CodeWrong`] unless it is right.
+    UseCode {
+        phone: String,
+        code: String,
+    },
 }
 
 /// Returns true if the region sends confirmation codes, so that a first visit needs one.
 pub fn confirms_phones(context: &Context<'_>) -> bool {
-    context
-        .catalogue
-        .notice_rules()
-        .is_some_and(|rules| rules.of(Occasion::BookingCode, Method::Sms).is_some())
+    context.catalogue.sends_codes()
 }
 
 /// Normalises a number. Only Russian mobile numbers get messages, so that nobody can run up the region's bill.
@@ -148,6 +159,11 @@ impl Queue {
         match command {
             GuestCommand::SendCode { phone, address } => self.send_code(&mobile(phone)?, address, key, at),
             GuestCommand::Book(request) => self.book_guest(request, key, at),
+            GuestCommand::UseCode { phone, code } => {
+                let mut draft = self.draft(at);
+                let wrong = self.use_code(key.visitor_hash(&mobile(phone)?), code, key, &mut draft)?;
+                Ok(draft.done(wrong.unwrap_or(Reply::None)))
+            }
             GuestCommand::Move { id, slot_ms, to } => self.move_guest(known(*id)?, *slot_ms, to, key, at),
             GuestCommand::Cancel { id } => self.cancel_booking(&known(*id)?.booking, at),
         }
@@ -194,6 +210,22 @@ impl Queue {
         Ok(draft.done(Reply::None))
     }
 
+    /// Counts a guess at a number's code. A wrong one gets a reply, because a refusal would commit nothing.
+    fn use_code(
+        &self,
+        phone: u64,
+        code: &str,
+        key: &ClusterKey,
+        draft: &mut Builder<'_>,
+    ) -> Result<Option<Reply>, Refusal> {
+        let sent = self.codes.get(&phone).filter(|sent| sent.is_valid(draft.at.now_ms));
+        let sent = *sent.ok_or_else(|| refuse(PHONE_CODE_VOID))?;
+        let is_right = crate::typed::digits(code) == key.phone_code(&self.id, phone, sent.sent_ms);
+        let guesses_left = if is_right { 0 } else { sent.guesses_left - 1 };
+        draft.events.push(Event::CodeChanged(PhoneCode { guesses_left, ..sent }));
+        Ok((!is_right).then_some(Reply::CodeWrong { guesses_left }))
+    }
+
     fn book_guest(
         &self,
         request: &GuestBooking,
@@ -214,14 +246,8 @@ impl Queue {
         if confirms_phones(at.context) && (case_number.is_empty() || !request.to.phone.trim().is_empty()) {
             to.phone = mobile(&request.to.phone)?;
             let phone = key.visitor_hash(&to.phone);
-            let sent = self.codes.get(&phone).filter(|sent| sent.is_valid(at.now_ms));
-            let sent = *sent.ok_or_else(|| refuse(PHONE_CODE_VOID))?;
-            let is_right = crate::typed::digits(code) == key.phone_code(&self.id, phone, sent.sent_ms);
-            let guesses_left = if is_right { 0 } else { sent.guesses_left - 1 };
-            draft.events.push(Event::CodeChanged(PhoneCode { guesses_left, ..sent }));
-            if !is_right {
-                // A refusal would commit nothing, and the guess must count.
-                return Ok(draft.done(Reply::CodeWrong { guesses_left }));
+            if let Some(wrong) = self.use_code(phone, code, key, &mut draft)? {
+                return Ok(draft.done(wrong));
             }
             guest.phone = Some(phone);
         }

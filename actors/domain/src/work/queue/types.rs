@@ -178,6 +178,7 @@ pub enum Command {
 rows! { Command {
     // A node sends these as the portal `RECEIPT_PORTAL`, for the callers of `AppointmentService`.
     Self::Guest(GuestCommand::Cancel { .. }) => completes(&[]).by(&["portal"]).since(level::VISITORS),
+    Self::Guest(GuestCommand::UseCode { .. }) => completes(&[]).by(&["portal"]).since(level::RULES),
     Self::Guest(_) => begins(&[]).by(&["portal"]).since(level::VISITORS),
     Self::EraseVisitor(_) => crate::erasure::SPEC.since(level::PARTIES),
     Self::ReviewBookings => completes(&[]).since(level::VISITORS),

@@ -20,7 +20,7 @@ use okno_domain::{
         notices::Addresses,
         prints::Sheet,
         scans,
-        signatures::{Signing, Subject},
+        signatures::{Check, Signing, Subject},
         submit::{Submission, SubmittedDocument},
         work,
     },
@@ -44,7 +44,7 @@ super::verbs! {
         choose_notices Notices 4, withdraw Cancellation 2, take_over Staff 1,
     }
     online {
-        apply Inbox 8, reply Progress 6, extend Term 10, annul Cancellation 1, revoke Revocation 10, correct_result Revocation 2,
+        apply Inbox 8, reply Progress 6, download Progress 3, extend Term 10, annul Cancellation 1, revoke Revocation 10, correct_result Revocation 2,
         join Complex 16, stop_waiting Complex 1, assign Staff 3, comment Staff 2,
     }
 }
@@ -261,6 +261,43 @@ fn change_document(w: &mut World) -> Option<()> {
         })),
     };
     w.give(command)
+}
+
+/// Attaches a signed result if the case has none, and has a party download it.
+fn download(w: &mut World) -> Option<()> {
+    let (case, kind) = (w.case()?, okno_application::documents::RESULT.to_owned());
+    matches!(case.state(), State::ResultReceived | State::ReadyForIssue | State::Unclaimed | State::Issued)
+        .then_some(())?;
+    if case.documents().all(|document| document.kind != kind) {
+        let (form, reference, note) = (DocumentForm::Original, w.text(), String::new());
+        w.give(Command::AddDocument {
+            kind,
+            form,
+            sheets: 1,
+            reference,
+            note,
+            handling: Default::default(),
+        })?;
+        let (document, file) = (w.case()?.documents().last()?.number, w.file(Media::Pdf));
+        let sign = scans::Action::Sign { signs: file.id, signature: w.file(Media::Signature) };
+        for (act, check) in
+            [(scans::Action::Add(vec![file]), Check::Unchecked), (sign, Check::Valid(Box::default()))]
+        {
+            w.give(Command::Scan(Box::new(scans::Change {
+                document,
+                revision: None,
+                case_bytes_max: u64::MAX,
+                act,
+                check,
+            })))?;
+        }
+    }
+    let phone = w.party()?.phone();
+    w.send::<Case>(
+        &principal("portal", okno_domain::grant::RECEIPT_PORTAL),
+        case.id(),
+        Command::Collect { phone },
+    )
 }
 
 fn print(w: &mut World) -> Option<()> {

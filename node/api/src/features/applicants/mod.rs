@@ -2,6 +2,7 @@
 //! applicant authenticates with the case number and the code printed beside it on the receipt.
 
 mod guessing;
+mod results;
 
 use self::guessing::ReceiptGuard;
 use crate::{
@@ -154,7 +155,9 @@ pub fn routes(routes: &mut Routes, limiters: ReceiptLimiters) {
         .unary(get_progress)
         .unary(list_visit_slots)
         .unary(book_visit)
-        .unary(cancel_visit);
+        .unary(cancel_visit)
+        .write(results::send_code)
+        .write(results::download);
 }
 
 /// Lists the states that a case has entered. A result that waits in another office is not yet ready for its applicant.
@@ -188,6 +191,7 @@ async fn get_progress(
     };
     Ok(v1::GetProgressResponse {
         term_unverified: displayed.term_unverified,
+        downloadable: results::files(&case, &world.catalogue).is_ok(),
         history: history(&case),
         office_days,
         meta,

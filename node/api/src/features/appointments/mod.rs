@@ -150,7 +150,7 @@ impl Backend {
         office.ok_or_else(|| office_unknown(&world.directory, typed))
     }
 
-    async fn guest_command(
+    pub(crate) async fn guest_command(
         &self,
         context: &CallContext,
         request: WriteRequest,

@@ -213,6 +213,7 @@ pub fn service(service: &Service, catalogue: &Catalogue) -> v1::Service {
         rules: details.rules.iter().cloned().map(rule).collect(),
         questions: details.questions.iter().cloned().map(question).collect(),
         signed_decision: Some(details.signed_decision),
+        electronic_result: Some(details.electronic_result),
     }
 }
 

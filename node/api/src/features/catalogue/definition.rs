@@ -47,9 +47,11 @@ pub fn definition_from(definition: &v1::ServiceDefinition, catalogue: &Catalogue
     {
         service.inherit_rules(&latest.details.rules, &form);
     }
-    if let Some(latest) = catalogue.service(&service.code).filter(|_| wire.signed_decision.is_none()) {
-        service.details.signed_decision =
-            latest.details.signed_decision && latest.details.route == service.details.route;
+    if let Some(latest) = catalogue.service(&service.code).map(|latest| &latest.details) {
+        let details = &mut service.details;
+        details.signed_decision =
+            wire.signed_decision.unwrap_or(latest.signed_decision && latest.route == details.route);
+        details.electronic_result = wire.electronic_result.unwrap_or(latest.electronic_result);
     }
     let is_new = catalogue.authority(&service.authority).is_none();
     let authority = wire.authority.as_ref().filter(|_| is_new).and_then(|authority| {
@@ -277,6 +279,7 @@ impl Reader {
             rules: service.rules.iter().map(rule).collect(),
             questions: Vec::new(),
             signed_decision: service.signed_decision(),
+            electronic_result: service.electronic_result(),
         }
     }
 

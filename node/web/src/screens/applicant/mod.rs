@@ -6,6 +6,7 @@
 //! redirect, and each one is idempotent.
 
 pub(super) mod progress;
+mod result;
 mod visits;
 mod wording;
 
@@ -39,6 +40,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/status/times", get_post(begin, super::booking::for_case))
         .route("/status/book", get_post(begin, visits::book))
         .route("/status/cancel", get_post(begin, visits::cancel))
+        .route("/status/code", get_post(begin, result::send_code))
+        .route("/status/result", get_post(begin, result::download))
 }
 
 /// The fields of all forms on these pages. Every form includes the receipt's number and code.
@@ -53,6 +56,9 @@ struct ReceiptForm {
     /// The day of a booked visit. Together with the booking code in `visit`, it identifies the booking.
     day: String,
     visit: String,
+    /// The number that gets a code for the result, and that code.
+    phone: String,
+    sms: String,
 }
 
 impl ReceiptForm {

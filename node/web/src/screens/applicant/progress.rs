@@ -27,6 +27,7 @@ fn page(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse, do
     let content = html! {
         @if !done.is_empty() { (note(l, true, done)) }
         (case_state(l, progress))
+        @if progress.downloadable { (super::result::offer(l, asked)) }
         (visits::booked(l, asked, progress))
         @if issued {
             form.visit method="post" action="/mark" { (asked.fields()) button { (l.t("Оценить услугу", "Rate the service")) } }

@@ -189,6 +189,12 @@ const PROVIDER: Section = Section {
                     "Решение МФЦ должно быть подписано",
                     "The centre's decision must be signed",
                 ),
+                plain(
+                    "electronic_result",
+                    Kind::Flag,
+                    "Заявитель может скачать подписанный результат",
+                    "The applicant may download the signed result",
+                ),
                 plain("authority", Kind::Authority, "Ведомство", "Authority"),
                 line("department", "Подразделение ведомства", "Department"),
                 line("ticket_group", "Буква талонов", "Ticket letter")

@@ -35,6 +35,8 @@ const LINES: &[(&str, &str)] = &[
     ("ApplicantService/ListVisitSlots", "call ApplicantService/ListVisitSlots"),
     ("ApplicantService/BookVisit", "call ApplicantService/BookVisit"),
     ("ApplicantService/CancelVisit", "call ApplicantService/CancelVisit"),
+    ("ApplicantService/SendResultCode", "call ApplicantService/SendResultCode"),
+    ("ApplicantService/DownloadResult", "call ApplicantService/DownloadResult"),
     ("AppointmentService/ListAppointmentOffices", "call AppointmentService/ListAppointmentOffices"),
     ("AppointmentService/ListAppointmentTimes", "call AppointmentService/ListAppointmentTimes"),
     ("AppointmentService/SendAppointmentCode", "call AppointmentService/SendAppointmentCode"),

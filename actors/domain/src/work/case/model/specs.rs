@@ -38,6 +38,7 @@ rows! { Command {
     Self::AttachSigned { .. } => completes(&[Method::AttachSignedSheet]).since(level::DOCUMENTS),
     Self::SignStatement(_) => completes(&[Method::SignStatement]).since(level::STATE),
     Self::AskSigned(_) => completes(&[Method::AskSigned]).since(level::STATE),
+    Self::Collect { .. } => completes(&[]).by(&["portal"]).since(level::RULES),
     Self::NoteCheck(_) => completes(&[]).since(level::STATE),
     Self::ChooseNotices(_) => completes(&[Method::ChooseNotices]).since(level::DOCUMENTS),
     Self::PutAnswers(_) => completes(&[Method::PutAnswers]).since(level::SERVICES),

@@ -157,6 +157,10 @@ pub enum Command {
     Backfill(Box<crate::case::copies::Backfill>),
     /// Opens a draft with these contents, or brings the draft to them. The reply is [`Reply::Submitted`].
     Submit(Box<crate::case::submit::Submission>),
+    /// An applicant downloads the result. The node has verified the receipt, and a code that it sent to this number.
+    Collect {
+        phone: String,
+    },
 }
 
 impl Command {

@@ -78,7 +78,7 @@ impl Case {
     ) -> Result<(), Refusal> {
         let Some(grant) = access::rights(context) else { return Ok(()) };
         command.row().check(context)?;
-        if matches!(command, Command::Erase(_) | Command::Hold(_)) {
+        if matches!(command, Command::Erase(_) | Command::Hold(_) | Command::Collect { .. }) {
             return Ok(());
         }
         let granted = |allowed: bool| if allowed { Ok(()) } else { Err(access::not_granted(context)) };
@@ -190,6 +190,11 @@ impl Case {
                 "node",
                 Command::BringUpToDate | Command::Backfill(_) | Command::Recount | Command::NoteCheck(_),
             ) => Ok(()),
+            ("portal", Command::Collect { .. })
+                if context.origin.principal.id == crate::grant::RECEIPT_PORTAL =>
+            {
+                Ok(())
+            }
             ("operator", _) => access::officer_of(context, office),
             ("connector" | "portal", Command::Open(_) | Command::AddDocument { .. }) => Ok(()),
             ("connector", Command::Advance { step }) if self.is_authoritys(step) => Ok(()),

@@ -1,0 +1,96 @@
+//! An applicant downloads a signed result instead of coming to the office.
+
+use super::{booking::message, home};
+use crate::support::region::Region;
+use okno_client::v1;
+use okno_e2e::{
+    browser::Browser,
+    cluster::Cluster,
+    desk,
+    people::{QUIET_OFFICE, SERVICE},
+    receipts,
+    rig::Rig,
+    signer::sign,
+};
+use std::io::Read as _;
+
+const PHONE: &str = "9000000007";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_signed_result_goes_only_to_the_applicants_own_number_and_counts_as_handed_out() {
+    let cluster = Cluster::prepare(3);
+    let rig = Rig::prepare(&cluster, &[]).await;
+    let region = Region::start_on(cluster).await;
+    let (cluster, admin) = (&region.cluster, region.cluster.admin());
+    let (officer, pages) = (cluster.officer(), cluster.desk("web", "pages"));
+    let export = v1::ExportServiceRequest { code: SERVICE.into(), ..Default::default() };
+    let mut file = admin.call(export).await.unwrap().file.unwrap();
+    file.text = file.text.replacen("active = true", "active = true\nelectronic_result = true", 1);
+    admin.call(v1::LoadCatalogueRequest { files: vec![file], ..Default::default() }).await.unwrap();
+
+    let xml = "<Решение>выдать</Решение>".as_bytes();
+    let ready = async |visitor, signature: &[u8]| {
+        let case = receipts::accepted(&officer, visitor, PHONE).await;
+        let (case_id, mut files) = (case.case_id.clone(), Vec::new());
+        let result = v1::AddDocumentRequest { kind: "result".into(), ..desk::document(&case_id, "1") };
+        let document = officer.call(result).await.unwrap().document_number;
+        for (name, bytes) in [("решение.xml", xml), ("решение.xml.sig", signature)] {
+            files.push(v1::NamedFile {
+                id: officer.client.upload_file(QUIET_OFFICE, name, bytes).await.unwrap().id,
+                name: name.into(),
+            });
+        }
+        let (signature, signs) = (files.pop(), files[0].id.clone());
+        officer
+            .call(v1::AddScanRequest { meta: None, case_id: case_id.clone(), document, files })
+            .await
+            .unwrap();
+        officer
+            .call(v1::AttachSignatureRequest { meta: None, case_id, document, signs, signature })
+            .await
+            .unwrap();
+        let early =
+            v1::SendResultCodeRequest { meta: None, receipt: receipts::receipt(&case), phone: PHONE.into() };
+        assert_eq!(pages.call(early.clone()).await.unwrap_err().reason(), "RESULT_NOT_ELECTRONIC");
+        receipts::make_ready(&officer, &case).await;
+        (case, early)
+    };
+    let (_, send) = ready(1, &sign(&rig, "expired", xml).await).await;
+    assert_eq!(pages.call(send).await.unwrap_err().reason(), "RESULT_NOT_ELECTRONIC");
+    let signature = sign(&rig, "provider", xml).await;
+    let (case, send) = ready(2, &signature).await;
+
+    let (phone, receipt) = (Browser::open().await, send.receipt.clone().unwrap());
+    phone.go(&format!("{}/status", home(cluster, 1))).await;
+    phone.fill("number", &receipt.number).await;
+    phone.fill("code", &receipt.code).await;
+    phone.click("form.panel button").await;
+    phone.fill("phone", "9000000008").await;
+    phone.click("#download button").await;
+    phone.see("main", "который записан в заявлении").await;
+    phone.fill("phone", &format!("8 {PHONE}")).await;
+    phone.click("#download button").await;
+    let code: String = message(&region, PHONE, "код подтверждения ").await.chars().take(6).collect();
+    phone.fill("sms", if code == "000000" { "000001" } else { "000000" }).await;
+    phone.is_accessible().await;
+    phone.click("#result button").await;
+    phone.see("main", "Код не под").await;
+    assert_eq!(officer.case(&case.case_id).await.unwrap().state(), v1::CaseState::ReadyForIssue);
+
+    let post = "const body = new URLSearchParams(new FormData(document.querySelector('#result')));
+        return fetch('/status/result', { method: 'POST', body }).then((one) => one.arrayBuffer()).then((bytes) => [...new Uint8Array(bytes)])";
+    phone.fill("sms", &code).await;
+    let archive: Vec<u8> =
+        serde_json::from_value(phone.client.execute(post, Vec::new()).await.unwrap()).unwrap();
+    let mut zip = zip::ZipArchive::new(std::io::Cursor::new(archive)).unwrap();
+    for (name, content) in [("решение.xml", xml), ("решение.xml.sig", &signature)] {
+        let mut bytes = Vec::new();
+        zip.by_name(name).unwrap().read_to_end(&mut bytes).unwrap();
+        assert_eq!(bytes, content, "{name}");
+    }
+    assert_eq!(officer.case(&case.case_id).await.unwrap().state(), v1::CaseState::Issued);
+    let again =
+        v1::DownloadResultRequest { meta: None, receipt: send.receipt.clone(), phone: PHONE.into(), code };
+    assert_eq!(pages.call(again).await.unwrap_err().reason(), "PHONE_CODE_VOID");
+    pages.call(send).await.unwrap();
+}
