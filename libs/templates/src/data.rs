@@ -242,7 +242,7 @@ pub struct Original {
     pub pages: Vec<String>,
     /// The document's contents, if it is a text.
     pub text: String,
-    /// True if `signer` comes from a verified signature, and not from the officer.
+    /// True if everything that is printed has a verified signature.
     pub verified: bool,
     /// The holders of the signing certificates. The next two fields are their serial numbers and validity periods.
     pub signer: String,

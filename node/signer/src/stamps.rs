@@ -38,8 +38,10 @@ fn info_of(token: &[u8]) -> Option<&[u8]> {
     (info.tag == OCTETS).then_some(info.body)
 }
 
-/// Returns the algorithm, the imprint, the time and the nonce of a `TSTInfo`.
-fn fields(info: &[u8]) -> Option<(Item<'_>, &[u8], i64, Option<Vec<u8>>)> {
+/// The algorithm, the imprint, the time and the nonce of a `TSTInfo`.
+type Fields<'a> = (Item<'a>, &'a [u8], i64, Option<Vec<u8>>);
+
+fn fields(info: &[u8]) -> Option<Fields<'_>> {
     let [_, _, imprint, _, time, ref rest @ ..] = Item::read(info)?.parts(SEQUENCE)?[..] else { return None };
     let [algorithm, digest] = imprint.parts(SEQUENCE)?[..] else { return None };
     // A fraction of a second may follow.

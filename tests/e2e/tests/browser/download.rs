@@ -2,7 +2,7 @@
 
 use super::{booking::message, home};
 use crate::support::region::Region;
-use okno_client::v1;
+use okno_client::v1::{self, advance_case_request::Step};
 use okno_e2e::{
     browser::Browser,
     cluster::Cluster,
@@ -58,6 +58,16 @@ async fn a_signed_result_goes_only_to_the_applicants_own_number_and_counts_as_ha
     let (_, send) = ready(1, &sign(&rig, "expired", xml).await).await;
     assert_eq!(pages.call(send).await.unwrap_err().reason(), "RESULT_NOT_ELECTRONIC");
     let signature = sign(&rig, "provider", xml).await;
+    let (revoked, send) = ready(3, &signature).await;
+    for step in officer.case(&revoked.case_id).await.unwrap().steps.iter().rev().take(2) {
+        let (case_id, step_number, reason) = (revoked.case_id.clone(), step.number, "Ошибка".into());
+        officer.call(v1::RevokeStepRequest { meta: None, case_id, step_number, reason }).await.unwrap();
+    }
+    let refusal = v1::ReceiveRefusalStep { reason: "Нет права".into(), ..Default::default() };
+    for step in [Step::ReceiveRefusal(refusal), Step::MakeReady(Default::default())] {
+        officer.step(&revoked.case_id, step).await.unwrap();
+    }
+    assert_eq!(pages.call(send).await.unwrap_err().reason(), "RESULT_NOT_ELECTRONIC");
     let (case, send) = ready(2, &signature).await;
 
     let (phone, receipt) = (Browser::open().await, send.receipt.clone().unwrap());
@@ -88,7 +98,11 @@ async fn a_signed_result_goes_only_to_the_applicants_own_number_and_counts_as_ha
         zip.by_name(name).unwrap().read_to_end(&mut bytes).unwrap();
         assert_eq!(bytes, content, "{name}");
     }
-    assert_eq!(officer.case(&case.case_id).await.unwrap().state(), v1::CaseState::Issued);
+    let issued = officer.case(&case.case_id).await.unwrap();
+    assert!(
+        issued.state() == v1::CaseState::Issued && format!("{issued:?}").contains("скачано по коду"),
+        "{issued:?}"
+    );
     let again =
         v1::DownloadResultRequest { meta: None, receipt: send.receipt.clone(), phone: PHONE.into(), code };
     assert_eq!(pages.call(again).await.unwrap_err().reason(), "PHONE_CODE_VOID");

@@ -88,6 +88,22 @@ async fn a_copy_attests_only_what_a_valid_signature_covers() {
         Some(&3508)
     );
 
+    for (name, bytes, signature, words) in [
+        ("beside.xml", xml, Some(&detached[..]), "Вписанов"),
+        ("beside.pdf", &good, None, "«page.jpg» (страниц: 1) не подписан"),
+    ] {
+        let (document, files) = (
+            add(name, bytes, signature).await,
+            vec![upload("page.jpg", include_bytes!("../../samples/page.jpg")).await],
+        );
+        officer
+            .call(v1::AddScanRequest { meta: None, case_id: case_id.clone(), document, files })
+            .await
+            .unwrap();
+        let sheet = copy(document).await.unwrap();
+        assert!(sheet.contains(words) && sheet.contains("не проверена"), "{sheet}");
+    }
+
     let mut edited = good.clone();
     edited[7] ^= 1;
     let extended = [&good[..], b"\n% more\n", &good[good.len() - 30..]].concat();

@@ -278,7 +278,7 @@ fn download(w: &mut World) -> Option<()> {
             note,
             handling: Default::default(),
         })?;
-        let (document, file) = (w.case()?.documents().last()?.number, w.file(Media::Pdf));
+        let (document, file) = (case.head().documents_last + 1, w.file(Media::Pdf));
         let sign = scans::Action::Sign { signs: file.id, signature: w.file(Media::Signature) };
         for (act, check) in
             [(scans::Action::Add(vec![file]), Check::Unchecked), (sign, Check::Valid(Box::default()))]
@@ -292,12 +292,13 @@ fn download(w: &mut World) -> Option<()> {
             })))?;
         }
     }
-    let phone = w.party()?.phone();
-    w.send::<Case>(
-        &principal("portal", okno_domain::grant::RECEIPT_PORTAL),
-        case.id(),
-        Command::Collect { phone },
-    )
+    if case.state() == State::ResultReceived {
+        w.give(Command::Advance { step: Step::MakeReady { note: String::new() } })?;
+    }
+    let (party, by) = (w.party()?, principal("portal", okno_domain::grant::RECEIPT_PORTAL));
+    w.send::<Case>(&by, case.id(), Command::Collect { phone: party.phone() })?;
+    w.tracked().collectors.insert(party);
+    Some(())
 }
 
 fn print(w: &mut World) -> Option<()> {
@@ -354,7 +355,7 @@ fn record_fee(w: &mut World) -> Option<()> {
     Some(())
 }
 
-fn suspend(w: &mut World) -> Option<()> {
+pub(super) fn suspend(w: &mut World) -> Option<()> {
     let term = w.one_of([3, 20]).map(working);
     w.step(Step::Suspend { reason: SUSPENSION.into(), term })
 }

@@ -22,7 +22,7 @@ super::verbs! {
     offline { send_set Authority 2, }
     online {
         carry Progress 24, list_for_authority Transfer 30, change_register Transfer 2, list_for_office Offices 6,
-        choose_issuer Offices 3, decide Authority 10,
+        choose_issuer Offices 3, decide Authority 10, pause Authority 3,
     }
 }
 
@@ -146,6 +146,17 @@ fn decide(w: &mut World) -> Option<()> {
         2 => AuthorityAction::Refusal { reason: w.text(), reference: w.text() },
         _ => AuthorityAction::Result { reference: w.text() },
     };
+    as_authority(w, action)
+}
+
+/// Suspends a case that is at the authority, whose staff then resume it.
+fn pause(w: &mut World) -> Option<()> {
+    w.case().filter(|case| case.state() == case::State::AtAuthority)?;
+    super::cases::suspend(w)?;
+    as_authority(w, AuthorityAction::Resume)
+}
+
+fn as_authority(w: &mut World, action: AuthorityAction) -> Option<()> {
     let official = principal("operator", &staff(Role::Authority, AUTHORITY).id);
     w.send::<Case>(&official, w.case()?.id(), case::Command::Authority(Box::new(action)))
 }

@@ -57,9 +57,12 @@ impl Backend {
                     "expected an answer that is small enough to print",
                 ));
             }
-            Some(answer) => {
-                Original { text: readable::answer(&answer), signer: answer.signed_by, ..original }
-            }
+            Some(answer) => Original {
+                text: readable::answer(&answer),
+                verified: !answer.signed_by.is_empty(),
+                signer: answer.signed_by,
+                ..original
+            },
         })
     }
 
@@ -90,12 +93,16 @@ impl Backend {
         } else {
             scan.expect_complete().map_err(Failure::Refused)?;
         }
-        let (signatories, world) = (self.signatories(context, scan).await?, self.query.world());
+        let (mut signatories, world) = (self.signatories(context, scan).await?, self.query.world());
+        // A signature says nothing about the pages of another file.
+        signatories.retain(|one| files().any(|file| file.id == one.file.id));
+        let unsigned =
+            Vec::from_iter(files().filter(|file| signatories.iter().all(|one| one.file.id != file.id)));
         let at = |ms| moment(&world.directory, case.holding_office(), ms);
         let details = signatories.iter().map(|one| {
             let holder = &one.holder;
             let remarks = [
-                (scan.files.len() > 1).then(|| format!("файл «{}»", one.file)),
+                (scan.files.len() > 1).then(|| format!("файл «{}»", one.file.name)),
                 one.is_of_earlier_version.then(|| "подписана более ранняя версия файла".to_owned()),
             ];
             let revoked = holder.revoked_ms.map(|ms| format!(", отозван {}", at(ms))).unwrap_or_default();
@@ -109,8 +116,11 @@ impl Backend {
             ]
         });
         let details = Vec::from_iter(details);
-        let [signer, certificate, valid] =
+        let [mut signer, certificate, valid] =
             [0, 1, 2].map(|at| Vec::from_iter(details.iter().map(|one| one[at].as_str())).join("; "));
+        for file in unsigned.iter().filter(|_| !details.is_empty()) {
+            signer += &format!("; файл «{}» (страниц: {}) не подписан", file.name, file.pages);
+        }
         let rotations: BTreeMap<_, _> = scan.displayed().map(|(id, page, turn)| ((id, page), turn)).collect();
         let pages = files().flat_map(|file| (1..=file.pages).map(|page| (file.id, page)));
         let name = case.document_name(document, &world.catalogue);
@@ -120,6 +130,7 @@ impl Backend {
             pages: pages
                 .map(|page| page_address(page, rotations.get(&page).copied().unwrap_or_default()))
                 .collect(),
+            verified: unsigned.is_empty(),
             text,
             signer,
             certificate,
@@ -169,7 +180,7 @@ impl Backend {
             }
         };
         expect_printable(&original.text)?;
-        (original.extract, original.verified) = (extract, !original.signer.is_empty());
+        original.extract = extract;
         for (known, typed) in [
             (&mut original.signer, signer),
             (&mut original.certificate, certificate),

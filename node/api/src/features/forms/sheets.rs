@@ -40,7 +40,10 @@ pub fn act(directory: &Directory, office: &str, stamp: &Stamp) -> data::Act {
     });
     data::Act {
         at: moment(directory, office, stamp.at_ms),
-        officer: person.map_or(&stamp.by.id, |person| &person.name).clone(),
+        officer: match person {
+            None if stamp.by.kind == "portal" => "портал, в электронной форме".to_owned(),
+            _ => person.map_or(&stamp.by.id, |person| &person.name).clone(),
+        },
         post: post.to_owned(),
         window: stamp.window.clone(),
     }

@@ -17,7 +17,7 @@ const EMBEDDED_MAX: usize = 32;
 /// A valid signature of a file.
 pub(crate) struct Signatory {
     pub holder: Holder,
-    pub file: String,
+    pub file: FileRef,
     /// True if more was added to the PDF after this signature, and somebody else has signed that.
     pub is_of_earlier_version: bool,
 }
@@ -57,7 +57,8 @@ impl Backend {
                 at_ms: Some(signature.stamp.at_ms),
             };
             let check = match &signature.check {
-                Check::Unchecked if self.signer().is_some() => {
+                // The certificate may have been revoked since.
+                Check::Unchecked | Check::Valid(_) if self.signer().is_some() => {
                     self.check_signature(context, &signature.file, expected).await?
                 }
                 known => known.clone(),
@@ -74,7 +75,7 @@ impl Backend {
             if let Check::Valid(holder) = check {
                 found.push(Signatory {
                     holder: *holder,
-                    file: file.name.clone(),
+                    file: file.clone(),
                     is_of_earlier_version: !is_whole,
                 });
             }

@@ -12,7 +12,6 @@ use crate::{
     grant::{Action, Grant, Grantee, OUTSIDE_DOCUMENTS_MAX},
     refusal::{CASE_UNKNOWN, QUOTA_EXCEEDED, refuse},
 };
-use okno_application::documents::RESULT;
 
 /// How far a portal or connector reaches into a case. Each variant includes the ones before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,7 +36,7 @@ impl Case {
     pub fn releases_result(&self, id: FileId) -> bool {
         let is_released =
             matches!(self.state(), State::ReadyForIssue | State::Issued | State::Unclaimed | State::Archived);
-        let scans = self.documents().filter(|one| one.kind == RESULT).filter_map(|one| self.scan(one.number));
+        let scans = self.result_scans().flatten();
         is_released
             && !self.is_annulled()
             && scans.flat_map(|scan| scan.referenced()).any(|file| file.id == id)
