@@ -207,8 +207,8 @@ $(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest:
 vectors: setup-test ## validate outgoing messages against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
 	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
 	cargo build $(WORKSPACE) --example vectors --bin okno-signer
-	$(BIN)/examples/vectors "$(DIR)"
 	scripts/check-stamps.sh $(BIN)/okno-signer "$(DIR)/registries/timestamps"
+	$(BIN)/examples/vectors "$(DIR)"
 
 fuzz: $(FUZZ) ## fuzz one parser for ten minutes: make fuzz ONLY=<name of a file in tests/fuzz/targets>
 	@test -f "tests/fuzz/targets/$(ONLY).rs" || { echo "make fuzz ONLY=<ber, mtom, sniff or typed>" >&2; exit 2; }
