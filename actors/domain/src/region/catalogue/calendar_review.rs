@@ -9,8 +9,8 @@ use crate::{
 use jiff::civil::Date;
 use std::collections::BTreeSet;
 
-/// The months and days of the holidays of Labour Code 112.
-const STATUTORY: [(i8, i8); 14] = [
+/// The month and day of each holiday in Labour Code 112, part 1.
+pub(crate) const STATUTORY: [(i8, i8); 14] = [
     (1, 1),
     (1, 2),
     (1, 3),

@@ -9,7 +9,7 @@
 //!   events and state.
 
 pub mod calendar;
-mod calendar_review;
+pub(crate) mod calendar_review;
 pub mod check;
 mod check_details;
 pub mod details;

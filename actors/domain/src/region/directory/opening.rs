@@ -22,23 +22,6 @@ const CALENDAR_SINCE: u32 = level::CALENDARS;
 /// How much earlier an office closes on a shortened day.
 const SHORTENED_MINUTES: u16 = 60;
 const DAY_MINUTES: u16 = 24 * 60;
-/// The month and day of each holiday in Labour Code 112, part 1.
-const HOLIDAYS: [(i8, i8); 14] = [
-    (1, 1),
-    (1, 2),
-    (1, 3),
-    (1, 4),
-    (1, 5),
-    (1, 6),
-    (1, 7),
-    (1, 8),
-    (2, 23),
-    (3, 8),
-    (5, 1),
-    (5, 9),
-    (6, 12),
-    (11, 4),
-];
 
 /// An office's opening hours on one date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -163,7 +146,9 @@ impl Timetable<'_> {
         let (catalogue, region) = self.catalogue?;
         let country = catalogue.calendar(day.year(), "");
         let regional = catalogue.calendar(day.year(), region).filter(|_| !region.is_empty());
-        if country.is_none() && HOLIDAYS.contains(&(day.month(), day.day())) {
+        if country.is_none()
+            && crate::catalogue::calendar_review::STATUTORY.contains(&(day.month(), day.day()))
+        {
             return Some((DayType::Off, None));
         }
         regional.into_iter().chain(country).find_map(|calendar| {
