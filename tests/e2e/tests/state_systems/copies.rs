@@ -66,10 +66,9 @@ async fn a_copy_attests_only_what_a_valid_signature_covers() {
     );
     let detached = sign(&rig, "officer", xml).await;
     let holder = okno_signing::Signer::new(rig.socket()).verify_cms(xml, &detached).await.unwrap();
-    let inside = add("good.pdf", &good, None).await;
-    for (document, shown) in
-        [(inside, "print=true"), (add("result.xml", xml, Some(&detached)).await, "Итог: выдать")]
-    {
+    let (inside, beside) =
+        (add("good.pdf", &good, None).await, add("result.xml", xml, Some(&detached)).await);
+    for (document, shown) in [(inside, "print=true"), (beside, "Итог: выдать")] {
         let sheet = copy(document).await.unwrap();
         for words in [shown, &holder.name, &holder.serial.to_uppercase(), "МФЦ, верна"] {
             assert!(sheet.contains(words) && !sheet.contains("Вписанов"), "{words}: {sheet}");
@@ -117,10 +116,10 @@ async fn a_copy_attests_only_what_a_valid_signature_covers() {
         assert_eq!(copy(add(name, &pdf, None).await).await.unwrap_err(), fault, "{name}");
     }
 
-    // A signature that could not be verified on arrival is verified for the copy.
+    // Every signature is verified for the copy, whatever was found on its arrival.
     rig.kill_signer();
     let unchecked = add("other.xml", &[xml, b" "].concat(), Some(&detached)).await;
-    for document in [inside, unchecked] {
+    for document in [inside, beside, unchecked] {
         assert_eq!(copy(document).await.unwrap_err(), "SIGNER_AWAY");
     }
     rig.start_signer().await;
