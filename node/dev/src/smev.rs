@@ -197,7 +197,10 @@ async fn start_and_wait<T>(program: &mut NodeProcess, probe: impl Fn() -> Option
 fn configure_signer(settings: &Path, socket: &Path) -> Result<()> {
     let text = std::fs::read_to_string(settings)?;
     let mut table: toml::Table = text.parse()?;
-    let section = toml::Table::from_iter([("socket".to_owned(), socket.display().to_string().into())]);
+    let section = toml::Table::from_iter([
+        ("socket".to_owned(), socket.display().to_string().into()),
+        ("result_key".to_owned(), "system".into()),
+    ]);
     table.insert("signer".into(), section.into());
     let heading: String =
         text.lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect();

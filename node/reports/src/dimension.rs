@@ -55,7 +55,9 @@ impl Base {
         match self {
             Self::Service | Self::Authority => !complaint,
             Self::Officer => !complaint && kind != K::Rating,
-            Self::Hour => !complaint && !matches!(kind, K::Overdue | K::StorageOver | K::Rating),
+            Self::Hour => {
+                !complaint && !matches!(kind, K::ProcedureMissed | K::Overdue | K::StorageOver | K::Rating)
+            }
             Self::Window => matches!(kind, K::Visit | K::Consultation | K::Accepted | K::Issued),
             Self::Detail => complaint || matches!(kind, K::Visit | K::Requested | K::Answered | K::Rating),
             _ => true,

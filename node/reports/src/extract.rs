@@ -324,6 +324,13 @@ impl CaseHistory {
                     self.retract_expiry(&at, facts);
                     self.retract_overdue(&at, facts);
                 }
+                E::Work(case::work::Event::Commented(comment))
+                    if let Some(case::work::Cause::Missed(procedure)) = comment.cause =>
+                {
+                    let fact =
+                        at.fact_on(FactKind::ProcedureMissed, plus_days(procedure.last_day, 1), &self.office);
+                    facts.push(Fact { hour: 0, ..self.about(fact) });
+                }
                 E::Marked { mark: Marker::StorageOver } => {
                     let fact = self.fact(FactKind::StorageOver, &at);
                     self.storage_over = Some((fact.day, fact.office.clone()));

@@ -65,10 +65,12 @@ pub enum FactKind {
     /// - `good`: the rating is 4 or 5.
     /// - `detail`: the criterion.
     Rating,
+    /// The term of a single procedure was missed. It is counted on the day after the term.
+    ProcedureMissed,
 }
 
 impl FactKind {
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Accepted,
         Self::Done,
         Self::Issued,
@@ -85,6 +87,7 @@ impl FactKind {
         Self::Complaint,
         Self::ComplaintEnded,
         Self::Rating,
+        Self::ProcedureMissed,
     ];
 
     pub const fn name(self) -> &'static str {
@@ -105,6 +108,7 @@ impl FactKind {
             Self::Complaint => "complaint",
             Self::ComplaintEnded => "complaint-ended",
             Self::Rating => "mark",
+            Self::ProcedureMissed => "procedure-missed",
         }
     }
 }

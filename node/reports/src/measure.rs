@@ -101,6 +101,7 @@ figures! {
     "withdrawn" Withdrawn All, Count, Count "Отозвано" "Withdrawn";
     "declined" Declined All, Count, Count "Отказано в приёме" "Not taken";
     "overdue" Overdue All, Count, Count "Просрочено" "Overdue";
+    "procedures_missed" ProcedureMissed All, Count, Count "Нарушено сроков процедур" "Missed terms of procedures";
     "consultations" Consultation All, Count, Count "Консультации" "Consultations";
     "done" Done All, Count, Count "Исполнено" "Done";
     "done_late" Done Bad, Count, Count "Исполнено позже срока" "Done late";

@@ -68,7 +68,7 @@ fn sample(n: u64, total: u64) -> (String, Root, Vec<(String, Part)>) {
             verified: true,
             transfer: Some(plus_days(day, 2)),
         }),
-        edition: Some(Edition { number: 1, route: Route::Authority }),
+        edition: Some(Edition { has_result_kinds: false, number: 1, route: Route::Authority }),
         ..Root::default()
     };
     let name = PersonName { last_name: "Образцов".into(), ..PersonName::default() };

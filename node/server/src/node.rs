@@ -418,6 +418,10 @@ impl Node {
         self.tasks.spawn(access_alarm::run(backend.shared(), self.cluster.clone(), self.alarms.clone()));
         self.tasks.spawn(office_alarms::run(backend.shared(), self.offices.clone(), self.alarms.clone()));
         self.tasks.spawn(case_migration::run(backend.clone()));
+        self.tasks.spawn(okno_api::features::automation::run(
+            backend.clone(),
+            self.settings.signer.result_key.clone(),
+        ));
         let residency = self.runtime.lock().as_ref().expect("taken only when the node stops").residency();
         self.tasks.spawn(memory::run(
             memory::limit(&self.settings),

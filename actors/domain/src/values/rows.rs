@@ -44,6 +44,8 @@ pub enum Table {
     CaseForWork = 16,
     /// Unread comments. Key: addressee ‖ time (newest first) ‖ comment number.
     CommentUnread = 17,
+    /// The cases on which the leader may have a step to take (R-C11). The key is empty.
+    CaseForAutomation = 18,
     /// The cases that have joined a complex request. Key: id of the request's first case.
     CaseByComplexRequest = 24,
     /// Stored bodies. Key: body number. This is the only table whose rows have a value: the body as sent or
@@ -119,6 +121,7 @@ impl Table {
         Self::InternalRequest,
         Self::CaseForWork,
         Self::CommentUnread,
+        Self::CaseForAutomation,
         Self::CaseByComplexRequest,
         Self::Body,
         Self::ChannelDead,
@@ -185,6 +188,10 @@ pub fn case_by_further_applicant(applicant: &ApplicantKey, opened_ms: i64, part:
     let mut row = case_by_applicant(applicant, opened_ms);
     row.key.push(part);
     row
+}
+
+pub fn case_for_automation() -> Row {
+    row(Table::CaseForAutomation, 0, |_| {})
 }
 
 pub fn case_by_complex_request(first: &str) -> Row {

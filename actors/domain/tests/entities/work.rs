@@ -138,3 +138,34 @@ fn the_day_for_passing_a_case_on_is_indexed_while_it_is_awaited() {
     world.by(AUTHORITY, |world| step(world, &id, returned()));
     assert_eq!(indexed(&world), KeyDay::of("2026-03-05".parse().ok()));
 }
+
+#[test]
+fn the_last_day_of_a_procedure_goes_to_its_officer_and_a_missed_one_to_the_head() {
+    let (mut world, id) = team();
+    let told = |world: &mut World, days: i64| {
+        let known = case(world, &id).comments().len();
+        world.advance_to(world.now_ms + days * DAY_MS);
+        Vec::from_iter(
+            case(world, &id).comments().skip(known).map(|one| format!("{}: {}", one.addressee, one.text)),
+        )
+    };
+    step(&mut world, &id, Step::Accept);
+    assert_eq!(told(&mut world, 1), ["anna: 03.03.2026 — последний день передачи в ведомство"]);
+    assert_eq!(told(&mut world, 1), ["gleb: Нарушен срок передачи в ведомство: он истёк 03.03.2026"]);
+    let addressee = okno_domain::case::Addressee::Officer("boris".into());
+    step(
+        &mut world,
+        &id,
+        Step::RequestInternal { addressee, subject: "Проверьте".into(), term: Term::working(1) },
+    );
+    step(&mut world, &id, Step::RequestInteragency { authority: "Архив".into(), subject: "Справка".into() });
+    assert_eq!(told(&mut world, 1), ["boris: 05.03.2026 — последний день ответа на запрос № 1"]);
+    step(&mut world, &id, Step::InteragencyAnswered { request: 1, answer: "Верно".into() });
+    assert_eq!(
+        told(&mut world, 30),
+        [
+            "anna: 12.03.2026 — последний день ответа на запрос № 2",
+            "gleb: Нарушен срок ответа на запрос № 2: он истёк 12.03.2026"
+        ]
+    );
+}

@@ -129,9 +129,19 @@ impl Snapshot {
         after: Option<&str>,
         limit: usize,
     ) -> Result<Vec<EntityRef>, StorageError> {
+        self.entities_in(Table::Restricted, after, limit)
+    }
+
+    /// Lists the entities that have a row in a table whose keys are empty. `after` is an entity's name.
+    pub fn entities_in(
+        &self,
+        table: Table,
+        after: Option<&str>,
+        limit: usize,
+    ) -> Result<Vec<EntityRef>, StorageError> {
         let after = after.and_then(|after| EntityKey::parse(after).ok());
         let after = after.as_ref().map(|entity| (&[][..], entity));
-        let rows = self.view.rows(Table::Restricted.number(), &[], &[], after, limit)?;
+        let rows = self.view.rows(table.number(), &[], &[], after, limit)?;
         Ok(rows.iter().filter_map(|(_, entity)| entity_ref(entity)).collect())
     }
 

@@ -42,7 +42,8 @@ fn mother() -> Applicant {
 pub fn records() -> Vec<Record> {
     let by = origin("operator", "anna").principal;
     let stamp = Stamp { at_ms: START_MS, by: by.clone(), workstation: "ws-1".into(), window: "1".into() };
-    let (day, edition) = (jiff::civil::date(2026, 3, 2), Edition { number: 2, route: Route::Centre });
+    let (day, edition) =
+        (jiff::civil::date(2026, 3, 2), Edition { has_result_kinds: false, number: 2, route: Route::Centre });
     let holder = EntityRef { kind: Kind::Case, id: "sample".into() };
     let answers = Box::new(StoredAnswers {
         notes: Default::default(),

@@ -43,6 +43,7 @@ fn details() -> ServiceDetails {
         questions: Vec::new(),
         signed_decision: false,
         electronic_result: false,
+        result_kinds: String::new(),
         edition: 2,
         in_force_from: Some(date(2027, 4, 1)),
         short_name: text("Продажа"),
@@ -96,6 +97,7 @@ pub fn ruled() -> catalogue::Part {
         questions,
         signed_decision: true,
         electronic_result: true,
+        result_kinds: "fns.egrul".into(),
         ..Default::default()
     };
     let service = Arc::new(Service { details, ..Service::clone(&load.services[0]) });

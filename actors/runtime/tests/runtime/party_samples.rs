@@ -67,7 +67,7 @@ fn cases() -> Vec<Record> {
         case::Event::Identified(vec![party]),
         case::Event::Copied(copies),
         case::Event::AnswersPut(Box::new(case::StoredAnswers {
-            edition: case::Edition { number: 2, route: Default::default() },
+            edition: case::Edition { has_result_kinds: true, number: 2, route: Default::default() },
             body: BodyRef::of(
                 &EntityRef { kind: Kind::Case, id: "sample".into() },
                 1 << 40,

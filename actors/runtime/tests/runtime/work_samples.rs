@@ -14,6 +14,7 @@ pub fn records() -> Vec<Record> {
         author: "anna".into(),
         addressee: "boris".into(),
         read_ms: Some(START_MS + 1),
+        cause: None,
     });
     let events = [
         work::Event::Indexed,

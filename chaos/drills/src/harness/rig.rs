@@ -95,8 +95,10 @@ impl Rig {
         })
         .await;
         for node in &cluster.file.nodes {
-            let section =
-                toml::Table::from_iter([("socket".to_owned(), path_value(&keys.join("signer.sock")))]);
+            let section = toml::Table::from_iter([
+                ("socket".to_owned(), path_value(&keys.join("signer.sock"))),
+                ("result_key".to_owned(), "system".into()),
+            ]);
             plan::edit(node, |table| drop(table.insert("signer".into(), section.into())));
         }
         let settings = settings(cluster, http, ftp);

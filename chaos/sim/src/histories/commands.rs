@@ -27,9 +27,9 @@ kinds! {
     case: case::Command {
         Open AddDocument RemoveDocument Advance TakeOver Ask GiveUpAsk BringUpToDate CorrectApplicants Recount Scan Correspond
         SendSet Review RecordPrint AttachSigned ChooseNotices SignStatement PutAnswers RecordFee Erase Hold Amend Import Work
-        ChooseIssuer Authority Complex Backfill Submit Collect
+        ChooseIssuer Authority Complex Backfill Submit Collect Automate AskKinds
     }
-    except { AskKinds AskSigned } "They need a data module, and then create the same request group as Ask."
+    except { AskSigned } "It creates the same request group as AskKinds."
     except { NoteCheck } "It only replaces the signer's verdict on a signature.";
     step: case::Step {
         Accept RequestInteragency InteragencyAnswered SendToAuthority Suspend Resume ReceiveResult ReceiveRefusal MakeReady
@@ -39,7 +39,8 @@ kinds! {
     except { AcceptFor Recount Revoke Extend Annul } "They are the records of other commands.";
     amend: case::amend::Action { Revoke Extend CorrectDocument StrikeDocument CorrectResult Annul };
     work: case::work::Command { Assign Comment MarkRead };
-    authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume };
+    authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile };
+    automation: case::automation::Command { Accept Finish Stop };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };
     scan: case::scans::Action { Add Sign }
@@ -74,6 +75,7 @@ pub(super) fn kinds_of(command: &AnyCommand) -> [Option<&'static str>; 2] {
                 Case::Amend(inner) => amend(&inner.action),
                 Case::Work(inner) => work(inner),
                 Case::Authority(inner) => authority(inner),
+                Case::Automate(inner) => automation(inner),
                 Case::Complex(inner) => complex(inner),
                 Case::Review(inner) => review(inner),
                 Case::Scan(inner) => scan(&inner.act),

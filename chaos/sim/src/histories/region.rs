@@ -12,6 +12,7 @@ use okno_domain::{
     channel,
     directory::{self, DayHours, Office, Position, QueueSettings, Role, Window},
     entity::Principal,
+    kinds::{DataKind, KindsModule},
     level,
     notice::Rules,
     people::{
@@ -41,6 +42,8 @@ pub const REGISTER: &str = "results";
 pub const MAIL: &str = "mail";
 pub const REGISTRY: &str = "registry";
 pub const EXEMPTION: &str = "low-income";
+/// The data kind whose answer is the result of the services `authority-answer` and `automatic-answer`.
+pub const RESULT_KIND: &str = "answer";
 /// The routes of new cases. The code of each service is the name of its route.
 pub const ROUTES: [Route; 10] = [
     Route::Authority,
@@ -217,6 +220,18 @@ fn services(level: u32) -> Load {
         });
         service.details.route = route;
         service.details.electronic_result = level >= level::RULES;
+        if level >= level::RULES && matches!(route, Route::Authority | Route::Automatic) {
+            let details = catalogue::ServiceDetails {
+                result_kinds: RESULT_KIND.into(),
+                fee: None,
+                ..service.details.clone()
+            };
+            let code = format!("{}-{RESULT_KIND}", route.name());
+            load.add_service(
+                Service { code, details, documents: Vec::new(), ..service.clone() },
+                &Form::default(),
+            );
+        }
         load.add_service(service, &form());
     }
     load
@@ -224,6 +239,27 @@ fn services(level: u32) -> Load {
 
 fn title() -> catalogue::Text {
     catalogue::Text { ru: "Образец".into(), en: "Sample".into() }
+}
+
+fn kinds() -> Arc<KindsModule> {
+    let kind = DataKind {
+        code: RESULT_KIND.into(),
+        title: title(),
+        scope: Default::default(),
+        desk: true,
+        blocking: false,
+        paged: false,
+        expires_ms: None,
+        fields: Vec::new(),
+        one_of: Vec::new(),
+        proposals: Vec::new(),
+    };
+    Arc::new(KindsModule {
+        code: "answers".into(),
+        title: title(),
+        channel: REGISTRY.into(),
+        kinds: vec![kind],
+    })
 }
 
 fn process(route: Route) -> Arc<Process> {
@@ -319,6 +355,7 @@ pub fn raise(cluster: &mut Cluster, to: u32) {
         |by: Principal, id: &str, command| drop(cluster.call(&by, id, command).expect("the region is valid"));
     let (mut loads, mut entries) = (Vec::new(), Vec::new());
     loads.extend((from < level::SERVICES).then(|| catalogue::Command::Load(services(to))));
+    loads.extend(adds(level::STATE).then(|| catalogue::Command::LoadKinds(kinds())));
     if adds(level::BASE) {
         loads.push(catalogue::Command::LoadProcesses(Route::ALL.map(process).into()));
         entries = offices();

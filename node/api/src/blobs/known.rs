@@ -2,7 +2,10 @@
 //! access to the file nor reveals whether it exists.
 
 use super::cold::cold_file;
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, platform::link_needed_for};
+use crate::{
+    backend::Backend, failure::Failure, features::authority, middleware::CallContext,
+    platform::link_needed_for,
+};
 use okno_bucket::cold::ColdFile;
 use okno_domain::{
     access,
@@ -131,7 +134,7 @@ impl Backend {
                 "an administrator uploads only official blanks",
             ));
         }
-        if caller.kind != Kind::Operator {
+        if caller.kind != Kind::Operator || authority::is_staff(self, context) {
             return Ok(Reader::System(caller.kind.name().to_owned(), caller.id.to_string()));
         }
         let office = self.resolve_office(office);
@@ -235,6 +238,18 @@ impl Backend {
                 context.audit.access_granted();
                 return Ok(blank);
             }
+        }
+        // An authority's staff read their own uploads here, and the files of a set through its case.
+        if authority::is_staff(self, context) {
+            self.read_barrier(context, None).await?;
+            let (own, known) = (self.uploader(context, "")?, self.blocking_read(|| self.file_info(&id.0))?);
+            let known = known
+                .filter(|known| known.readers.contains(&own))
+                .inspect(|_| context.audit.access_granted());
+            return known.ok_or_else(|| {
+                self.record_denial(context, "FILE_UNKNOWN");
+                unknown()
+            });
         }
         // A caller who may not read any file is denied whether or not the file exists.
         let scope = self.scope(context)?;

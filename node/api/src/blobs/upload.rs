@@ -399,7 +399,7 @@ impl Backend {
         };
         let until = context.deadline.checked_sub(COMMIT_LEAD).unwrap_or(context.deadline);
         let replicated = timeout_at(until.into(), replicating).await.map_err(|_| in_progress())??;
-        let index = self.commit_file(context, &replicated, reader).await?;
+        let index = self.commit_file(context.deadline, &replicated, reader).await?;
         self.files.metrics.uploaded.fetch_add(1, Relaxed);
         self.files.metrics.uploaded_bytes.fetch_add(replicated.file.size, Relaxed);
         Ok((replicated.file, index))
@@ -564,12 +564,12 @@ impl Backend {
 
     async fn commit_file(
         &self,
-        context: &CallContext,
+        deadline: Instant,
         replicated: &Replicated,
         reader: Reader,
     ) -> Result<u64, Failure> {
         let FileRef { id, size, media, pages, .. } = replicated.file;
-        let until = context.deadline.min(replicated.began + self.files.pin_duration() / 2);
+        let until = deadline.min(replicated.began + self.files.pin_duration() / 2);
         let within = until.checked_duration_since(Instant::now()).ok_or_else(in_progress)?;
         let facts = FileInfo { size, media, pages, holders: replicated.holders.clone() };
         let command = AnyCommand::File(file::Command::Stored { facts, reader });
@@ -614,6 +614,18 @@ impl Backend {
         self.require_level(context, level::DOCUMENTS).await?;
         let reader =
             if office.is_empty() { self.uploader(context, "")? } else { Reader::Office(office.to_owned()) };
+        self.store_for((reader, context.deadline), name, media, pages, write).await
+    }
+
+    /// Stores a generated file for a reader, without checking any caller.
+    pub(crate) async fn store_for(
+        self: &Arc<Self>,
+        (reader, deadline): (Reader, Instant),
+        name: &str,
+        media: Media,
+        pages: u32,
+        write: impl FnOnce(&mut dyn Write) -> Result<(), Failure> + Send + 'static,
+    ) -> Result<FileRef, Failure> {
         self.files.check_space(false)?;
         let (backend, name, permit) = (self.clone(), plain_name(name), try_permit(&self.files.generating)?);
         let work = async move {
@@ -632,10 +644,9 @@ impl Backend {
             backend.files.store_locally(whole).await?;
             backend.replicate(file).await
         };
-        let replicated = timeout_at(context.deadline.into(), self.files.detached(work))
-            .await
-            .map_err(|_| in_progress())??;
-        match self.commit_file(context, &replicated, reader).await {
+        let replicated =
+            timeout_at(deadline.into(), self.files.detached(work)).await.map_err(|_| in_progress())??;
+        match self.commit_file(deadline, &replicated, reader).await {
             Ok(_) => Ok(replicated.file),
             // The caller's own command has not started, so a retry is safe. An unreferenced file expires by
             // itself.

@@ -9,6 +9,7 @@ pub(crate) mod applicants;
 pub(crate) mod appointments;
 pub(crate) mod audit;
 pub(crate) mod authority;
+pub mod automation;
 pub(crate) mod blanks;
 pub(crate) mod call_centre;
 pub(crate) mod cases;

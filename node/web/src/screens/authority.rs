@@ -4,7 +4,11 @@ use crate::{
     error::{PageError, PageResult},
     forms,
     routing::{get, get_post},
-    screens::{cases::answers, names, url_with},
+    screens::{
+        cases::answers,
+        files::{self, UploadForm},
+        names, url_with,
+    },
     server::App,
     ui::{
         Language, application, labels, page,
@@ -23,13 +27,16 @@ use okno_client::v1::{self, AuthorityAction};
 use serde::Deserialize;
 use std::sync::Arc;
 
-const ROLES: &[&str] = &["authority"];
+pub(super) const ROLES: &[&str] = &["authority"];
 const PAGE_SIZE: u32 = 200;
 /// The maximum number of calls that fill one page. A call may find few sets among those of other authorities.
 const CALLS_MAX: usize = 10;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/authority", get(list)).route("/authority/{id}", get_post(one, handle))
+    Router::new()
+        .route("/authority", get(list))
+        .route("/authority/{id}", get_post(one, handle))
+        .route("/authority/{id}/decision", files::upload_route(decide))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -214,13 +221,17 @@ fn documents(l: Language, case: &v1::CaseSummary, documents: &[v1::SetDocument])
 fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
     let label = words(l, action).0;
     let has_reason = matches!(action, AuthorityAction::Return | AuthorityAction::Refusal);
-    html! { form.panel method="post" action=(path) {
+    let is_decision = matches!(action, AuthorityAction::Result | AuthorityAction::Refusal);
+    let target = if is_decision { format!("{path}/decision") } else { path.to_owned() };
+    html! { form.panel method="post" action=(target) enctype=[is_decision.then_some("multipart/form-data")] {
         (request())
         input type="hidden" name="step" value=(i32::from(action));
         h2 { (label) }
         @if has_reason { (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, focus: true, ..Field::default() })) }
-        @if matches!(action, AuthorityAction::Result | AuthorityAction::Refusal) {
+        @if is_decision {
             (field(Field { name: "reference", label: l.t("Номер и дата решения", "Number and date of the decision"), focus: !has_reason, ..Field::default() }))
+            (files::field("file", l.t("Файл решения, если он есть", "The decision's file, if there is one"), files::SCANS, false))
+            (files::field("signature", l.t("Его электронная подпись", "Its electronic signature"), files::SIGNATURES, false))
         }
         p {
             @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
@@ -232,6 +243,34 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
 }
 
 async fn handle(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Fields>) -> PageResult<Redirect> {
+    send(&signed, id, form, [None, None]).await
+}
+
+async fn decide(Path(id): Path<String>, form: UploadForm) -> PageResult<Redirect> {
+    let [request, reason, reference] =
+        ["request", "reason", "reference"].map(|name| form.text(name).to_owned());
+    let fields = Fields {
+        request,
+        reason,
+        reference,
+        action: form.text("step").parse().unwrap_or_default(),
+        ..Fields::default()
+    };
+    send(
+        &form.signed,
+        id,
+        fields,
+        ["file", "signature"].map(|name| form.files(name).first().map(files::named)),
+    )
+    .await
+}
+
+async fn send(
+    signed: &SignedIn,
+    id: String,
+    form: Fields,
+    [file, signature]: [Option<v1::NamedFile>; 2],
+) -> PageResult<Redirect> {
     let l = signed.l;
     let request = v1::HandleAuthoritySetRequest {
         meta: forms::meta(&form.request, 0),
@@ -239,6 +278,8 @@ async fn handle(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Field
         action: form.action,
         reason: form.reason,
         reference: form.reference,
+        file,
+        signature,
     };
     signed.call(request).await.map_err(|error: PageError| {
         let message = match error.is("FIELD_TOO_LONG") {

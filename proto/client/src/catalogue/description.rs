@@ -119,6 +119,7 @@ pub const SERVICE: &[Property] = &[
     of("route", "маршрут", Enum(names!(Route, "ROUTE_"))).omitting("\"authority\""),
     of("signed_decision", "решение подписывается", Flag).omitting("false"),
     of("electronic_result", "результат можно скачать", Flag).omitting("false"),
+    of("result_kinds", "результат — ответ на запрос", Line),
     of("receivers", "кому", Enums(names!(ReceiverKind, "RECEIVER_KIND_"))),
     of("representative", "через представителя", Flag),
     of("roles", "роли", List(ROLE)),

@@ -57,9 +57,13 @@ async fn each_regional_role_does_its_work() {
     b.click("#received a").await;
     b.press("Внести результат").await;
     b.fill("reference", "№ 1").await;
+    super::scans::choose(&b, "#file", &[super::scans::sample("page.jpg")]).await;
     b.is_accessible().await;
     b.click("#confirm").await;
     b.see("main", "Комплектов в работе нет").await;
+    let scans =
+        desk.call(proto::ListScansRequest { case_id: id.clone(), ..Default::default() }).await.unwrap().scans;
+    assert_eq!(scans[0].files[0].name, "page.jpg");
 
     desk.step(&id, Step::MakeReady(Default::default())).await.unwrap();
     b.sign_in(&home, "ivina").await;

@@ -1,5 +1,6 @@
 //! Tests messages to government systems on three real nodes, with the signer, the connector and the emulator.
 
+mod automatic;
 mod copies;
 mod desk;
 mod feeds;

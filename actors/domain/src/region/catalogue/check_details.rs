@@ -47,6 +47,28 @@ pub(super) fn check(checker: &mut Checker, service: &Service, load: &Load, prese
         let ru = "Подпись решения можно требовать только на маршруте, где решает МФЦ";
         checker.fault("signed_decision", ru, "false unless the route is centre", true);
     }
+    if !details.result_kinds.is_empty() {
+        checker.text_of("result_kinds", &details.result_kinds, NAME_MAX);
+        if !matches!(details.route, super::Route::Authority | super::Route::Automatic) {
+            let ru =
+                "Ответ на запрос бывает результатом, только если решает ведомство или решение автоматическое";
+            checker.fault(
+                "result_kinds",
+                ru,
+                "empty unless the route is authority or automatic",
+                &details.result_kinds,
+            );
+        }
+        if details.result_kinds().next().is_none() || !details.result_kinds().all(crate::validators::is_code)
+        {
+            checker.fault(
+                "result_kinds",
+                "Перечислите коды видов сведений через запятую",
+                "codes of data kinds between commas",
+                &details.result_kinds,
+            );
+        }
+    }
     roles(checker, &details.roles);
     if let Some(fee) = &details.fee {
         checker.under("fee".to_owned(), |checker| check_fee(checker, fee));

@@ -69,6 +69,19 @@ pub struct ServiceDetails {
         skip_serializing_if = "crate::since::Since::<10>::is_absent"
     )]
     pub electronic_result: bool,
+    /// The codes of the data kinds whose answer is the service's result, between commas. It is empty for most services.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub result_kinds: String,
+}
+
+impl ServiceDetails {
+    pub fn result_kinds(&self) -> impl Iterator<Item = &str> {
+        self.result_kinds.split(',').map(str::trim).filter(|code| !code.is_empty())
+    }
 }
 
 /// The sequence of steps that a case follows.

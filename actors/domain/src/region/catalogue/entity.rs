@@ -63,6 +63,7 @@ impl Load {
         let needs = |service: &Service| match service.details.rules[..] {
             [_, ..] => level::RULES,
             [] if service.details.signed_decision || service.details.electronic_result => level::RULES,
+            [] if !service.details.result_kinds.is_empty() => level::RULES,
             [] if is_plain(service) => level::BASE,
             [] => level::SERVICES,
         };

@@ -195,6 +195,8 @@ pub(super) struct ServiceV1 {
     signed_decision: bool,
     #[serde(default)]
     electronic_result: bool,
+    #[serde(default)]
+    result_kinds: String,
     transfer: Option<TermV1>,
 }
 
@@ -229,6 +231,7 @@ impl ServiceV1 {
             questions: Vec::new(),
             signed_decision: service.signed_decision,
             electronic_result: service.electronic_result,
+            result_kinds: service.result_kinds,
         };
         let record = Service {
             code: service.code,

@@ -4,9 +4,9 @@ methods! {
     "okno.v1.FileService" {
         // The node itself commits a file, once the bytes are stored on a quorum.
         UploadPiece "Загрузка файла" "Uploading a file" Never Nothing Offline []
-            callers[operator portal connector admin office] roles[] outside[AddDocuments ServeChannels] admin[Configure];
+            callers[operator portal connector admin office] roles[Authority] outside[AddDocuments ServeChannels] admin[Configure];
         FinishUpload "Добавление документа" "Adding a document" Changed Nothing Offline []
-            callers[operator portal connector admin office] roles[] outside[AddDocuments ServeChannels] admin[Configure];
+            callers[operator portal connector admin office] roles[Authority] outside[AddDocuments ServeChannels] admin[Configure];
         // Official blanks are files too. The handlers refuse other files without `ReadCases`.
         GetFile "Просмотр свойств файла" "Viewing a file's properties" Reads Nothing PendingFile []
             callers[operator portal connector auditor admin] roles[Director Authority] outside[AddDocuments ServeChannels ReadResults] admin[ReadCases Configure];

@@ -44,9 +44,10 @@ pub use self::{
     model::{life, routes, types},
     paper::{authority, handover, location, set},
     privacy::copies,
+    progress::automation,
     requests::{charges, correspondence, exchanges, fill, kinds},
     staff::work,
-    term::extend,
+    term::{extend, procedures},
 };
 pub(crate) use self::{parties::roles, privacy::redact};
 use crate::{
@@ -203,6 +204,7 @@ impl Case {
             Command::Advance { step } => Ok(self.with_upgrade(self.decide_step(step, context)?, context)),
             Command::TakeOver => self.take_over(context),
             Command::Collect { phone } => self.collect(phone, context),
+            Command::Automate(command) => self.automate(command, context),
             Command::Complex(command) => self.decide_complex(command, context),
             Command::Work(command) => self.decide_work(command, context),
             Command::ChooseIssuer { office } => self.choose_issuer(office, context),
@@ -436,6 +438,7 @@ impl Entity for Case {
             Event::Printed(print) => crate::file_ref::level_of(&print.signed),
             Event::NoticesChosen(_) | Event::Noticed(_) => level::DOCUMENTS,
             Event::TimersSet => level::CALENDARS,
+            Event::Work(work::Event::Commented(comment)) if comment.cause.is_some() => level::RULES,
             Event::Identified(_) | Event::Copied(_) => level::PARTIES,
             Event::Signed(_) | Event::SignatureChecked(_) => level::STATE,
             Event::Scanned { scan, .. } if scan.has_checks() => {
@@ -563,6 +566,9 @@ impl Entity for Case {
                         Command::SendSet(dispatch) => &dispatch.bodies,
                         Command::AskSigned(asked) => &asked.ask.bodies,
                         Command::AskKinds(asked) => &asked.bodies,
+                        Command::Automate(command) if let automation::Command::Accept(asked) = &**command => {
+                            &asked.bodies
+                        }
                         _ => continue,
                     };
                     let numbers = update.exchanges.iter().map(|exchange| exchange.body.number);

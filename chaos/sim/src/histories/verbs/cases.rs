@@ -1,5 +1,6 @@
 //! The work on one case.
 
+use crate::histories::region::RESULT_KIND;
 use crate::{
     clients::fixtures::SUSPENSION,
     histories::{
@@ -24,7 +25,12 @@ use okno_domain::{
         submit::{Submission, SubmittedDocument},
         work,
     },
+    case::{
+        automation::{self, ResultFile, Task},
+        kinds::KindsRequest,
+    },
     catalogue::Route,
+    catalogue::SendOrder,
     directory::Role,
     entity::Principal,
     exchange::Content,
@@ -44,12 +50,12 @@ super::verbs! {
         choose_notices Notices 4, withdraw Cancellation 2, take_over Staff 1,
     }
     online {
-        apply Inbox 8, reply Progress 6, download Progress 3, extend Term 10, annul Cancellation 1, revoke Revocation 10, correct_result Revocation 2,
+        apply Inbox 8, automate Progress 8, reply Progress 6, download Progress 3, extend Term 10, annul Cancellation 1, revoke Revocation 10, correct_result Revocation 2,
         join Complex 16, stop_waiting Complex 1, assign Staff 3, comment Staff 2,
     }
 }
 
-fn open_as(w: &mut World, by: Option<Principal>) -> Option<()> {
+fn open_as(w: &mut World, by: Option<Principal>, service: Option<String>) -> Option<()> {
     w.tracked().id.is_empty().then_some(())?;
     let (route, first, count) = (w.one_of(ROUTES)?, w.pick(3), w.one_of([1, 1, 2, 2, 3])?);
     let people: Vec<_> = Resident::APPLICANTS.into_iter().cycle().skip(first).take(count).collect();
@@ -59,7 +65,7 @@ fn open_as(w: &mut World, by: Option<Principal>) -> Option<()> {
         applicants[0] = people[0].represented();
     }
     let office = if w.pick(5) == 4 { OFFICES[1] } else { HOME };
-    let mut opening = Opening::new(office, route.name(), applicants);
+    let mut opening = Opening::new(office, service.as_deref().unwrap_or(route.name()), applicants);
     opening.details.note = w.text();
     let by = by.unwrap_or_else(|| w.head_of(office));
     let (id, is_old) = (ids::case_id(&by, w.cluster.request_id()), !w.is_latest());
@@ -70,11 +76,36 @@ fn open_as(w: &mut World, by: Option<Principal>) -> Option<()> {
 }
 
 fn open(w: &mut World) -> Option<()> {
-    open_as(w, None)
+    open_as(w, None, None)
 }
 
 fn apply(w: &mut World) -> Option<()> {
-    open_as(w, Some(principal("portal", "site")))
+    open_as(w, Some(principal("portal", "site")), None)
+}
+
+/// Brings a case whose result is an answer one step further, as a portal, an officer or the leader.
+fn automate(w: &mut World) -> Option<()> {
+    let Some(case) = w.case() else {
+        let route = w.one_of(["automatic", "automatic", "authority"]).filter(|_| w.is_latest())?;
+        return open_as(w, Some(principal("portal", "site")), Some(format!("{route}-{RESULT_KIND}")));
+    };
+    let request =
+        KindsRequest { kinds: vec![RESULT_KIND.into()], bodies: vec![body(w)?], order: SendOrder::Parallel };
+    let command = match (case.task(&w.cluster.world().catalogue).map(Task::group), w.pick(6)) {
+        (None, _) if case.state() == State::Accepted => return w.give(Command::AskKinds(Box::new(request))),
+        (None, _) => return reply(w),
+        (Some(group), 0) => automation::Command::Stop { group, reason: w.text() },
+        (Some(0), _) => automation::Command::Accept(request),
+        (Some(group), _) => automation::Command::Finish { group, files: vec![signed_file(w)] },
+    };
+    w.send::<Case>(&principal("node", "1"), case.id(), Command::Automate(Box::new(command)))
+}
+
+pub fn signed_file(w: &World) -> ResultFile {
+    ResultFile {
+        file: w.file(Media::Pdf),
+        signature: Some((w.file(Media::Signature), Check::Valid(Box::default()))),
+    }
 }
 
 /// Submits a draft again with its own parties, some of its documents and a new one.

@@ -144,6 +144,11 @@ fn decide(w: &mut World) -> Option<()> {
         0 => AuthorityAction::Receive,
         1 => AuthorityAction::Return { reason: w.text() },
         2 => AuthorityAction::Refusal { reason: w.text(), reference: w.text() },
+        _ if w.is_latest() && w.pick(2) == 0 => AuthorityAction::WithFile {
+            reason: None,
+            reference: w.text(),
+            file: super::cases::signed_file(w),
+        },
         _ => AuthorityAction::Result { reference: w.text() },
     };
     as_authority(w, action)

@@ -3,7 +3,11 @@
 use crate::{
     backend::{Backend, WriteRequest},
     failure::{Failure, Language},
-    features::{cases::convert::summary, handover::convert::set_document},
+    features::{
+        cases::convert::summary,
+        handover::convert::set_document,
+        signatures::signer::{Expected, SignedContent},
+    },
     lookup::case_ref,
     middleware::CallContext,
     node_backend::NodeBackend,
@@ -12,7 +16,7 @@ use crate::{
     wire::{date_text, timestamp},
 };
 use okno_domain::{
-    case::{Case, Command, Step, StepKind, authority::AuthorityAction},
+    case::{Case, Command, Step, StepKind, authority::AuthorityAction, automation::ResultFile},
     catalogue::Catalogue,
     directory::{Person, Role},
     file::FileId,
@@ -176,6 +180,27 @@ async fn handle(
     let target = case_ref(&message.case_id)?;
     let (reason, reference) = (message.reason.trim().to_owned(), message.reference.trim().to_owned());
     let action = match message.action() {
+        action @ (v1::AuthorityAction::Result | v1::AuthorityAction::Refusal)
+            if let Some(file) = &message.file =>
+        {
+            let file = backend.resolve_file(&context, &file.id, &file.name).await?;
+            let mut signature = None;
+            if let Some(named) = &message.signature {
+                let found = backend.resolve_file(&context, &named.id, &named.name).await?;
+                let expected = Expected { content: SignedContent::File(file.id), officer: None, at_ms: None };
+                let check = backend.shared().check_submitted(&context, &found, expected).await?;
+                signature = Some((found, check));
+            }
+            let reason = (action == v1::AuthorityAction::Refusal).then_some(reason);
+            AuthorityAction::WithFile { reason, reference, file: ResultFile { file, signature } }
+        }
+        _ if message.file.is_some() || message.signature.is_some() => {
+            return Err(Failure::field(
+                "file",
+                "файл решения прикладывают к результату или отказу, а подпись — к файлу",
+                "expected a file with a signature, and only with a result or refusal",
+            ));
+        }
         v1::AuthorityAction::Receive => AuthorityAction::Receive,
         v1::AuthorityAction::Resume => AuthorityAction::Resume,
         v1::AuthorityAction::Return => AuthorityAction::Return { reason },

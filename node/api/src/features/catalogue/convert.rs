@@ -214,6 +214,7 @@ pub fn service(service: &Service, catalogue: &Catalogue) -> v1::Service {
         questions: details.questions.iter().cloned().map(question).collect(),
         signed_decision: Some(details.signed_decision),
         electronic_result: Some(details.electronic_result),
+        result_kinds: Some(details.result_kinds.clone()),
     }
 }
 

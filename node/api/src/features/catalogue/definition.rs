@@ -52,6 +52,9 @@ pub fn definition_from(definition: &v1::ServiceDefinition, catalogue: &Catalogue
         details.signed_decision =
             wire.signed_decision.unwrap_or(latest.signed_decision && latest.route == details.route);
         details.electronic_result = wire.electronic_result.unwrap_or(latest.electronic_result);
+        if wire.result_kinds.is_none() && latest.route == details.route {
+            details.result_kinds.clone_from(&latest.result_kinds);
+        }
     }
     let is_new = catalogue.authority(&service.authority).is_none();
     let authority = wire.authority.as_ref().filter(|_| is_new).and_then(|authority| {
@@ -280,6 +283,7 @@ impl Reader {
             questions: Vec::new(),
             signed_decision: service.signed_decision(),
             electronic_result: service.electronic_result(),
+            result_kinds: service.result_kinds().trim().to_owned(),
         }
     }
 

@@ -13,8 +13,7 @@ use crate::{
     wire::state,
 };
 use okno_domain::{
-    case::{Advanced, Case, Command, InteragencyRequest, Reply, State, Step, correspondence::ANSWER_TERM},
-    catalogue::Deadline,
+    case::{Advanced, Case, Command, InteragencyRequest, Reply, State, Step},
     time::local_date,
 };
 use okno_proto::v1::{self};
@@ -45,19 +44,13 @@ impl Backend {
     fn waiting_requests(&self, case: &Case) -> Vec<v1::WaitingRequest> {
         let (world, head) = (self.query.world(), case.head());
         let office = world.directory.office(&head.office);
-        let (offset, region) = office.map_or((0, ""), |office| (office.utc_offset_minutes, &office.region));
-        let today = local_date(self.wall_ms(), offset);
+        let today = local_date(self.wall_ms(), office.map_or(0, |office| office.utc_offset_minutes));
         let waits = |request: &&InteragencyRequest| {
             request.answered_ms.is_none()
                 && case.exchanges().all(|exchange| exchange.number != request.number)
         };
         let to_proto = |request: &InteragencyRequest| {
-            let sent_on = request.ways.sent.as_ref().and_then(|way| way.on);
-            let sent_on = sent_on.unwrap_or_else(|| local_date(request.sent_ms, offset));
-            let last = match &request.internal {
-                Some(internal) => Some(Deadline { date: internal.due, provisional: None }),
-                None => world.catalogue.deadline(&ANSWER_TERM, sent_on, region).ok(),
-            };
+            let last = office.and_then(|office| request.last_day(office, &world.catalogue));
             v1::WaitingRequest {
                 case_id: case.id().to_owned(),
                 case_number: head.public_number().map(|number| number.to_string()).unwrap_or_default(),

@@ -37,7 +37,9 @@ async fn known(
     backend.read_barrier(context, read).await?;
     match carried {
         Some(carried) => backend.leased_attachment(context, id, carried).await,
-        None if authority::is_staff(backend, context) => backend.authority_file(context, id, case),
+        None if !case.is_empty() && authority::is_staff(backend, context) => {
+            backend.authority_file(context, id, case)
+        }
         None => backend.file_readable(context, id).await,
     }
 }

@@ -1,5 +1,4 @@
-//! The node's client of its signer (`docs/operator/signer.md`). The node only has signatures verified, and
-//! holds no signing key.
+//! The node's client of its signer (`docs/operator/signer.md`). The node itself holds no signing key.
 
 use crate::{backend::Backend, blobs::RangeReader, failure::Failure, middleware::CallContext};
 use okno_domain::{
@@ -31,6 +30,9 @@ section! {
         /// The path of the signer's socket. The package uses `/run/okno-signer/signer.sock`. If not set,
         /// signatures are stored as unchecked.
         socket: Option<PathBuf> = None;
+        /// The name of the key that signs the results which are made from authorities' answers. If empty, such cases go to an
+        /// officer.
+        result_key: String = String::new();
     }
 }
 
@@ -71,7 +73,7 @@ fn fault(reason: Reason) -> Option<Fault> {
     })
 }
 
-fn holder(verified: &Verified) -> Holder {
+pub(crate) fn holder(verified: &Verified) -> Holder {
     let line = |text: &str| text.chars().filter(|ch| !ch.is_control()).take(TEXT_MAX).collect();
     let ms = |seconds: i64| seconds.saturating_mul(1_000);
     Holder {

@@ -23,7 +23,11 @@ pub fn comment(comment: &Comment, directory: &Directory) -> v1::CaseComment {
         text: comment.text.clone(),
         written_at: timestamp(comment.at_ms),
         author: comment.author.clone(),
-        author_name: name(&comment.author, directory),
+        author_name: if comment.cause.is_some() {
+            "Okno".to_owned()
+        } else {
+            name(&comment.author, directory)
+        },
         addressee: comment.addressee.clone(),
         addressee_name: name(&comment.addressee, directory),
         read_at: comment.read_ms.and_then(timestamp),

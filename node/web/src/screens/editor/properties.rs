@@ -195,6 +195,11 @@ const PROVIDER: Section = Section {
                     "Заявитель может скачать подписанный результат",
                     "The applicant may download the signed result",
                 ),
+                line("result_kinds", "Результат — ответ на запрос", "The answer to a request is the result")
+                    .hint(
+                        "Коды видов сведений через запятую. Обычно пусто",
+                        "Codes of data kinds between commas. Usually empty",
+                    ),
                 plain("authority", Kind::Authority, "Ведомство", "Authority"),
                 line("department", "Подразделение ведомства", "Department"),
                 line("ticket_group", "Буква талонов", "Ticket letter")

@@ -53,6 +53,8 @@ pub fn routes() -> Router<Arc<App>> {
 fn upload_office(signed: &SignedIn) -> PageResult<String> {
     if signed.require_role(EDITOR_ROLES).is_ok() {
         Ok("*".to_owned())
+    } else if signed.require_role(super::authority::ROLES).is_ok() {
+        Ok(String::new())
     } else {
         Ok(signed.office()?.code.clone())
     }

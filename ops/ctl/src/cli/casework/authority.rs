@@ -30,6 +30,8 @@ pub enum AuthorityCommand {
         /// Number and date of the decision
         #[arg(long, default_value = "")]
         reference: String,
+        #[command(flatten)]
+        files: DecisionFiles,
     },
     /// Enter a refusal
     Refuse {
@@ -39,12 +41,25 @@ pub enum AuthorityCommand {
         /// Number and date of the decision
         #[arg(long, default_value = "")]
         reference: String,
+        #[command(flatten)]
+        files: DecisionFiles,
     },
     /// Resume a suspended case
     Resume { case: String },
 }
 
+#[derive(Debug, Default, clap::Args)]
+pub struct DecisionFiles {
+    /// The file of the decision
+    #[arg(long)]
+    file: Option<std::path::PathBuf>,
+    /// Its detached signature
+    #[arg(long, requires = "file")]
+    signature: Option<std::path::PathBuf>,
+}
+
 pub async fn run(session: &Session, command: AuthorityCommand) -> Result<(), Failure> {
+    let mut paths = DecisionFiles::default();
     let none = String::new;
     let (case, action, reason, reference) = match command {
         AuthorityCommand::List => return list(session).await,
@@ -52,14 +67,30 @@ pub async fn run(session: &Session, command: AuthorityCommand) -> Result<(), Fai
         AuthorityCommand::Resume { case } => (case, AuthorityAction::Resume, none(), none()),
         AuthorityCommand::Receive { case } => (case, AuthorityAction::Receive, none(), none()),
         AuthorityCommand::Return { case, reason } => (case, AuthorityAction::Return, reason, none()),
-        AuthorityCommand::Result { case, reference } => (case, AuthorityAction::Result, none(), reference),
-        AuthorityCommand::Refuse { case, reason, reference } => {
+        AuthorityCommand::Result { case, reference, files } => {
+            paths = files;
+            (case, AuthorityAction::Result, none(), reference)
+        }
+        AuthorityCommand::Refuse { case, reason, reference, files } => {
+            paths = files;
             (case, AuthorityAction::Refusal, reason, reference)
         }
     };
     let case_id = case_id(session, case).await?;
-    let request =
-        HandleAuthoritySetRequest { meta: session.meta(), case_id, action: action.into(), reason, reference };
+    let mut request = HandleAuthoritySetRequest {
+        meta: session.meta(),
+        case_id,
+        action: action.into(),
+        reason,
+        reference,
+        ..Default::default()
+    };
+    for (path, field) in [(paths.file, &mut request.file), (paths.signature, &mut request.signature)] {
+        if let Some(path) = path {
+            let file = crate::cli::documents::files::upload(session, "", &path).await?;
+            *field = Some(okno_client::v1::NamedFile { id: file.id, name: file.name });
+        }
+    }
     output::print(session.format, &session.call(request).await?, |_| "recorded".to_owned());
     Ok(())
 }

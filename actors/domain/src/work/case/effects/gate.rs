@@ -278,6 +278,10 @@ impl Gate<'_> {
             changes.retain(|change| !decision.timers.contains(change));
             decision.timers.extend(changes);
         }
+        let watch = after.procedures_timer(context);
+        if watch != before.procedures_timer(context) && !decision.timers.contains(&watch) {
+            decision.timers.push(watch);
+        }
         match after.state() {
             state if state == before.state() => {}
             State::Issued | State::Withdrawn | State::Unclaimed => {

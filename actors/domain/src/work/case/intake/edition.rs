@@ -27,11 +27,22 @@ const FIRST_ANSWERS: u64 = 1 << 40;
 pub struct Edition {
     pub number: u32,
     pub route: Route,
+    /// True if the answer to a request is the result. Index rows depend on it, and they cannot read the catalogue.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub has_result_kinds: bool,
 }
 
 impl Edition {
     pub const fn of(service: &Service) -> Self {
-        Self { number: service.details.edition, route: service.details.route }
+        Self {
+            number: service.details.edition,
+            route: service.details.route,
+            has_result_kinds: !service.details.result_kinds.is_empty(),
+        }
     }
 
     /// Returns the edition to record, or `None` below feature level 9.

@@ -39,6 +39,7 @@ rows! { Command {
     Self::SignStatement(_) => completes(&[Method::SignStatement]).since(level::STATE),
     Self::AskSigned(_) => completes(&[Method::AskSigned]).since(level::STATE),
     Self::Collect { .. } => completes(&[]).by(&["portal"]).since(level::RULES),
+    Self::Automate(_) => completes(&[]).since(level::RULES),
     Self::NoteCheck(_) => completes(&[]).since(level::STATE),
     Self::ChooseNotices(_) => completes(&[Method::ChooseNotices]).since(level::DOCUMENTS),
     Self::PutAnswers(_) => completes(&[Method::PutAnswers]).since(level::SERVICES),
@@ -55,7 +56,7 @@ rows! { Command {
     Self::Import(_) => begins(&[Method::ImportCase]).since(level::SERVICES),
     Self::Work(_) => completes(&[Method::AssignCase, Method::AddComment, Method::MarkCommentRead]).since(level::SERVICES),
     Self::ChooseIssuer { .. } => completes(&[Method::ChooseIssuingOffice]).since(level::SERVICES),
-    Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Resume) =>
+    Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Resume | crate::case::authority::AuthorityAction::WithFile { .. }) =>
         completes(&[Method::HandleAuthoritySet]).since(level::PARTIES),
     Self::Authority(_) => completes(&[Method::HandleAuthoritySet]).since(level::SERVICES),
 } }

@@ -161,6 +161,8 @@ pub enum Command {
     Collect {
         phone: String,
     },
+    /// A step that needs no officer. Issued by nodes. The reply is [`Reply::None`].
+    Automate(Box<crate::case::automation::Command>),
 }
 
 impl Command {

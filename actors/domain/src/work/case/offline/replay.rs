@@ -80,7 +80,7 @@ impl Case {
                 | Command::Work(_)
                 | Command::Hold(_),
             ) => return Err(invalid_entry("command")),
-            Some(Command::Authority(_)) => return Err(invalid_entry("command")),
+            Some(Command::Authority(_) | Command::Automate(_)) => return Err(invalid_entry("command")),
             Some(Command::ChooseIssuer { .. }) => return Err(invalid_entry("command")),
             Some(command)
                 if !self.exists()

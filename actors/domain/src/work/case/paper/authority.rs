@@ -4,6 +4,7 @@ use crate::{
     access::{self, stamp},
     case::{
         Case, Lifecycle, Reply, Stamp, State, Step, StepKind, StepRecord,
+        automation::ResultFile,
         decide::done,
         handover::{HandoverEvent, event},
         set::{Medium, Set},
@@ -31,6 +32,12 @@ pub enum AuthorityAction {
     },
     /// Ends a suspension.
     Resume,
+    /// Enters a result, or a refusal if there is a `reason`, together with the decision's file.
+    WithFile {
+        reason: Option<String>,
+        reference: String,
+        file: ResultFile,
+    },
 }
 
 /// An authority's confirmation that a set has arrived.
@@ -91,6 +98,13 @@ impl Case {
             AuthorityAction::Return { reason } => Step::ReturnForCorrection { reason },
             AuthorityAction::Result { reference } => Step::ReceiveResult { reference, note: String::new() },
             AuthorityAction::Refusal { reason, reference } => Step::ReceiveRefusal { reason, reference },
+            AuthorityAction::WithFile { reason, reference, file } => {
+                self.attach_result(&mut decision, &[file], context)?;
+                match reason {
+                    Some(reason) => Step::ReceiveRefusal { reason, reference },
+                    None => Step::ReceiveResult { reference, note: String::new() },
+                }
+            }
         };
         self.then_step(&mut decision, &step, context)?;
         Ok(decision)

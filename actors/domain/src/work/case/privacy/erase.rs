@@ -52,6 +52,7 @@ impl Case {
             outbound::BODIES_TIMER,
             notices::TIMER,
             crate::case::complex::TIMER,
+            crate::case::procedures::TIMER,
         ]);
         decision.timers.extend(timers.map(|name| TimerChange::Clear { name: name.to_owned() }));
         if self.root.opened.is_some() {

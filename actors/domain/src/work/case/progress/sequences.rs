@@ -59,6 +59,7 @@ impl Case {
     pub(crate) fn automatic_result(&self, context: &Context<'_>) -> Vec<Step> {
         let is_due = (self.route(), self.state()) == (Route::Automatic, State::Accepted)
             && context.catalogue.request_groups_of(&self.root.service).any(|group| group.mandatory)
+            && !self.has_result_kinds()
             && self.expect_satisfied(context).is_ok();
         if !is_due {
             return Vec::new();

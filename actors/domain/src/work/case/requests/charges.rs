@@ -5,7 +5,11 @@
 //! All amounts are in kopecks.
 
 use crate::{
-    case::{Case, Exchange, ExchangeState, kinds::DESK_GROUP, printable::not_due},
+    case::{
+        Case, Exchange, ExchangeState,
+        kinds::{DESK_GROUP, RESULT_GROUP},
+        printable::not_due,
+    },
     catalogue::Catalogue,
     entity::Refusal,
     validators,
@@ -111,8 +115,11 @@ impl<D> ChargeHistory<D> {
 impl Case {
     /// Returns the requests that clerks made at the desk, as opposed to those of the service's process.
     pub fn desk_requests(&self) -> impl Iterator<Item = &Exchange> {
-        let own =
-            |number| self.request_groups().any(|asking| asking.number == number && asking.code == DESK_GROUP);
+        let own = |number| {
+            self.request_groups().any(|asking| {
+                asking.number == number && [DESK_GROUP, RESULT_GROUP].contains(&asking.code.as_str())
+            })
+        };
         self.exchanges().filter(move |exchange| own(exchange.asking))
     }
 

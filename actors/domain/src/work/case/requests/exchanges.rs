@@ -142,7 +142,9 @@ impl ExchangeUpdate {
         let exchanges = self.exchanges.iter().map(|exchange| part_name("exchange", exchange.number));
         let requests = self.requests.iter().map(|request| part_name("request", request.number));
         let records = self.records.iter().map(|record| part_name("step", record.number));
-        let officer = self.life.iter().map(|_| part_name("officer", 1));
+        let is_for_result =
+            self.asking.as_ref().is_some_and(|group| group.code == super::kinds::RESULT_GROUP);
+        let officer = (self.life.is_some() || is_for_result).then(|| part_name("officer", 1));
         asking.chain(exchanges).chain(requests).chain(records).chain(officer).collect()
     }
 }

@@ -6,8 +6,8 @@
 //! yet with the authority.
 
 use crate::{
-    case::{Case, ExchangeState, RequestBody, State, decide::known},
-    catalogue::{Catalogue, GroupSpec, RequestSpec, SendOrder, Text, Wait, process::REQUESTS_MAX},
+    case::{Case, ExchangeState, Reply, RequestBody, State, Step, decide::known},
+    catalogue::{Catalogue, GroupSpec, RequestSpec, Route, SendOrder, Text, Wait, process::REQUESTS_MAX},
     entity::{Context, Decision, Refusal},
     exchange::sha256,
     kinds::{DataKind, KindsModule},
@@ -18,6 +18,8 @@ use serde::{Deserialize, Serialize};
 
 /// The code of all request groups made at the desk. No process can use it.
 pub const DESK_GROUP: &str = "@desk";
+/// The code of a group made at the desk whose only answer is the service's result.
+pub const RESULT_GROUP: &str = "@result";
 
 /// The data requests that an officer sends together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,18 +78,38 @@ impl Case {
         let requests = kinds
             .iter()
             .map(|(module, kind)| RequestSpec { channel: module.channel.clone(), kind: kind.code.clone() });
+        let is_for_result = self.has_result_kinds()
+            && matches!(state, State::Accepted | State::AtAuthority)
+            && matches!(&request.kinds[..], [code] if self.service(context.catalogue).is_some_and(|service| service.details.result_kinds().any(|own| own == code)));
         let ask = GroupSpec {
-            code: DESK_GROUP.to_owned(),
+            code: if is_for_result { RESULT_GROUP } else { DESK_GROUP }.to_owned(),
             title: Text::default(),
             requests: requests.collect(),
             wait: Wait::All,
             order: request.order,
-            blocking: matches!(state, State::Accepted | State::Interagency)
-                && kinds.iter().any(|(_, kind)| kind.blocking),
+            blocking: match is_for_result {
+                true => self.route() == Route::Automatic,
+                false => {
+                    matches!(state, State::Accepted | State::Interagency)
+                        && kinds.iter().any(|(_, kind)| kind.blocking)
+                }
+            },
             mandatory: false,
             expires_ms: None,
         };
         let spans: Vec<_> = kinds.iter().map(|(_, kind)| kind.expires_ms).collect();
-        self.create_group(&ask, &request.bodies, &spans, context)
+        let mut decision = self.create_group(&ask, &request.bodies, &spans, context)?;
+        // The request is the application itself, in the authority's format.
+        if is_for_result && (self.route(), state) == (Route::Authority, State::Accepted) {
+            self.then_step(
+                &mut decision,
+                &Step::SendToAuthority { register_number: kinds[0].0.channel.clone() },
+                context,
+            )?;
+            if let Reply::Asked { state, .. } = &mut decision.reply {
+                *state = State::AtAuthority;
+            }
+        }
+        Ok(decision)
     }
 }

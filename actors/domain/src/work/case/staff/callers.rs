@@ -187,8 +187,13 @@ impl Case {
         match (context.origin.principal.kind.as_str(), command) {
             (
                 "node",
-                Command::BringUpToDate | Command::Backfill(_) | Command::Recount | Command::NoteCheck(_),
+                Command::BringUpToDate
+                | Command::Backfill(_)
+                | Command::Recount
+                | Command::NoteCheck(_)
+                | Command::Automate(_),
             ) => Ok(()),
+            (_, Command::Automate(_)) => Err(access::denied(context)),
             ("portal", Command::Collect { .. })
                 if context.origin.principal.id == crate::grant::RECEIPT_PORTAL =>
             {

@@ -7,9 +7,11 @@ use crate::{
     case::{
         Case, Numbered, Reply, check,
         decide::{done, known},
-        get, part_name, put,
+        get, part_name,
+        procedures::Procedure,
+        put,
     },
-    directory::Person,
+    directory::{Person, Role},
     entity::{Context, Decision, PartName, Refusal, Row},
     level,
     refusal::{CASE_LIMIT, COLLEAGUE_UNKNOWN, FIELD_INVALID, refuse},
@@ -23,6 +25,8 @@ use std::sync::Arc;
 
 /// The maximum number of comments per case. With [`COMMENT_CHARS_MAX`], it bounds their share of the case's size.
 pub const COMMENTS_MAX: u32 = 100;
+/// The maximum number of comments that the system writes besides. An index row holds a comment's number in one byte.
+const OWN_COMMENTS_MAX: usize = 150;
 /// The maximum length of a comment, in characters.
 pub const COMMENT_CHARS_MAX: usize = 1_000;
 
@@ -68,11 +72,29 @@ pub struct Comment {
     pub number: u32,
     pub text: String,
     pub at_ms: i64,
-    /// The author's id in the directory.
+    /// The author's id in the directory. It is empty if the comment has a cause.
     pub author: String,
     /// The addressee's id in the directory, or empty.
     pub addressee: String,
     pub read_ms: Option<i64>,
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub cause: Option<Cause>,
+}
+
+/// Why the system itself wrote a comment. A case has at most one comment with each cause.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Cause {
+    /// The last day of a procedure has come.
+    Due(Procedure),
+    Missed(Procedure),
+    /// The case needs an officer after all. `group` is the request group for its result, or 0 if none was sent.
+    Stopped {
+        group: u32,
+    },
 }
 
 /// The state that the events of this module build.
@@ -86,6 +108,9 @@ impl Event {
     pub(crate) fn touched(&self) -> Vec<PartName> {
         match self {
             Self::Indexed => vec![part_name("indexed", 1), part_name("officer", 1)],
+            Self::Commented(comment) if matches!(comment.cause, Some(Cause::Stopped { .. })) => {
+                vec![part_name("comment", comment.number), part_name("officer", 1)]
+            }
             Self::Commented(comment) => vec![part_name("comment", comment.number)],
             Self::CommentRead { comment } => vec![part_name("comment", *comment)],
         }
@@ -180,7 +205,11 @@ impl Case {
                     let facts = WorkFacts { home: home.as_bytes(), ..self.work_facts() };
                     rows::case_for_work(self.state(), office, opened.at_ms, &facts)
                 };
-                [row(home, "")].into_iter().chain((holder != home).then(|| row(holder, home))).collect()
+                let others = [
+                    (holder != home).then(|| row(holder, home)),
+                    self.next_task().map(|_| rows::case_for_automation()),
+                ];
+                [row(home, "")].into_iter().chain(others.into_iter().flatten()).collect()
             }
             _ => Vec::new(),
         }
@@ -235,17 +264,58 @@ impl Case {
         if !addressee.is_empty() {
             self.colleague("addressee", addressee, context)?;
         }
-        let number = self.work.comments.last().map_or(1, |(last, _)| last + 1);
-        if number > COMMENTS_MAX {
+        if self.comments().filter(|comment| comment.cause.is_none()).count() >= COMMENTS_MAX as usize {
             return Err(refuse(CASE_LIMIT).with("comments", format!("at most {COMMENTS_MAX}")));
         }
         Ok(Event::Commented(Arc::new(Comment {
-            number,
+            number: self.next_comment(),
+            cause: None,
             text,
             at_ms: context.now_ms,
             author: context.origin.principal.id.clone(),
             addressee: addressee.to_owned(),
             read_ms: None,
+        })))
+    }
+
+    fn next_comment(&self) -> u32 {
+        self.work.comments.last().map_or(1, |(last, _)| last + 1)
+    }
+
+    pub(crate) fn has_comment(&self, cause: Cause) -> bool {
+        self.comments().any(|comment| comment.cause == Some(cause))
+    }
+
+    /// Returns true if the system may still remind anybody. The rest of its comments is reserved for [`Cause::Stopped`].
+    pub(crate) fn may_remind(&self) -> bool {
+        self.comments().filter(|comment| comment.cause.is_some()).count()
+            + (crate::case::INTERAGENCY_MAX as usize)
+            < OWN_COMMENTS_MAX
+    }
+
+    /// Returns a comment of the system. If its addressee cannot work on the case, it goes to a head, preferably one who is present.
+    pub(crate) fn own_comment(
+        &self,
+        cause: Cause,
+        text: &str,
+        addressee: &str,
+        context: &Context<'_>,
+    ) -> crate::case::Event {
+        let (office, directory) = (self.holding_office(), context.directory);
+        let head = || {
+            let heads =
+                directory.people().filter(|one| one.role == Role::Head && one.works_on_cases_in(office));
+            heads.min_by_key(|one| directory.absence_on(&one.id, check::today(office, context)).is_some())
+        };
+        let person = self.colleague("", addressee, context).ok().or_else(head);
+        crate::case::Event::Work(Event::Commented(Arc::new(Comment {
+            number: self.next_comment(),
+            text: text.chars().take(COMMENT_CHARS_MAX).collect(),
+            at_ms: context.now_ms,
+            author: String::new(),
+            addressee: person.map_or(self.officer_id(), |person| &person.id).to_owned(),
+            read_ms: None,
+            cause: Some(cause),
         })))
     }
 

@@ -2,4 +2,5 @@
 
 pub(super) mod deadlines;
 pub mod extend;
+pub mod procedures;
 pub(super) mod timers;

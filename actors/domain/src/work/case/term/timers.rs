@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 /// previous working day is used, so there is always a working day left to act.
 const NEAR_DAYS: i32 = 3;
 /// The local hour at which a deadline is marked as near: when the office opens.
-const NEAR_HOUR: i8 = 8;
+pub(super) const NEAR_HOUR: i8 = 8;
 
 /// Returns the last day of the period that `marker` watches: the service's term, the suspension or the
 /// storage of the result. Returns `None` if the case has no such day.
@@ -123,6 +123,9 @@ impl Case {
         }
         if let Some(range) = timer.strip_prefix(crate::case::sharing::TIMER_PREFIX) {
             return Ok(self.share_batch(range));
+        }
+        if timer == super::procedures::TIMER {
+            return Ok(self.remind(context));
         }
         if timer == BODIES_TIMER {
             return Ok(self.forget_bodies(context));

@@ -1,0 +1,169 @@
+//! The leader's task that takes the steps which need no officer (R-C11, R-C17; `docs/administrator/automatic.md`).
+//!
+//! It has no state: an index lists the cases with an open task, and a case refuses a command for a task that has ended.
+
+mod result;
+
+use crate::{failure::Failure, node_backend::NodeBackend};
+use okno_cluster::api::Proposer as _;
+use okno_domain::{
+    case::{
+        self, Case,
+        automation::{Command, Task},
+        fill::FillContext,
+        kinds::KindsRequest,
+    },
+    catalogue::SendOrder,
+    entity::EntityRef,
+    registry::AnyCommand,
+    rows::Table,
+};
+use okno_runtime::CallResult;
+use okno_signing::Signer;
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The pause after a round in which a case failed, such as while the signer is down.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// The number of cases read per round. Incomplete applications stay in the index, so the next round continues after them.
+const PAGE: usize = 50;
+const STEP_TIMEOUT: Duration = Duration::from_secs(20);
+
+struct Worker {
+    backend: Arc<NodeBackend>,
+    /// The name of the signer's key for results.
+    key: String,
+}
+
+/// Why a task cannot be done.
+#[derive(Debug)]
+enum Halt {
+    /// The cause is temporary. The text is for the log.
+    Later(String),
+    /// An officer must take over. The text is for that officer.
+    Officer(String),
+}
+
+impl From<Failure> for Halt {
+    fn from(failure: Failure) -> Self {
+        Self::Later(failure.reason().to_owned())
+    }
+}
+
+impl From<okno_signing::Error> for Halt {
+    fn from(error: okno_signing::Error) -> Self {
+        match error.reason().filter(|reason| !reason.passes()) {
+            Some(reason) => Self::Officer(format!(
+                "Подпись результата недействительна ({reason}): сообщите администратору"
+            )),
+            None => Self::Later(error.to_string()),
+        }
+    }
+}
+
+/// Does the open tasks whenever this node is the leader. Returns when the node stops.
+pub async fn run(backend: Arc<NodeBackend>, key: String) {
+    let (stop, worker) = (backend.stop.clone(), Worker { backend, key });
+    let work = async {
+        let (mut after, mut logged) = (None, None);
+        loop {
+            let is_leader = worker.backend.cluster.role().leading_term().is_some();
+            let problem = if is_leader { worker.round(&mut after).await.err() } else { None };
+            if let Some(why) = problem.as_ref().filter(|_| problem != logged) {
+                tracing::warn!(why, "an automatic step waits");
+            }
+            tokio::time::sleep(if problem.is_some() { RETRY_INTERVAL } else { POLL_INTERVAL }).await;
+            logged = problem;
+        }
+    };
+    stop.run_until_cancelled(work).await;
+}
+
+impl Worker {
+    /// Handles the next page of the index. One case's failure does not hold up the others, and the last one is returned.
+    async fn round(&self, after: &mut Option<String>) -> Result<(), String> {
+        let page = self
+            .backend
+            .query
+            .snapshot()
+            .and_then(|view| view.entities_in(Table::CaseForAutomation, after.as_deref(), PAGE));
+        let page = page.map_err(|error| error.to_string())?;
+        *after = page.get(PAGE - 1).map(ToString::to_string);
+        let mut outcome = Ok(());
+        for target in page {
+            let done = tokio::time::timeout(3 * STEP_TIMEOUT, self.handle(target)).await;
+            outcome = done.unwrap_or_else(|_| Err("a step took too long".to_owned())).and(outcome);
+        }
+        outcome
+    }
+
+    async fn handle(&self, target: EntityRef) -> Result<(), String> {
+        let found = tokio::task::block_in_place(|| self.backend.query.case(&target.id))
+            .map_err(|error| error.to_string())?;
+        let Some(case) = found.map(|read| read.value) else { return Ok(()) };
+        let Some(task) = case.task(&self.backend.query.world().catalogue) else { return Ok(()) };
+        let group = task.group();
+        let command = match task {
+            Task::Accept => self.request(&case).map(Command::Accept),
+            Task::Finish(exchange) => {
+                self.result(&case, exchange).await.map(|files| Command::Finish { group, files })
+            }
+        };
+        let command = match command {
+            Ok(command) => command,
+            Err(Halt::Officer(reason)) => Command::Stop { group, reason },
+            Err(Halt::Later(why)) => return Err(why),
+        };
+        let command = AnyCommand::Case(case::Command::Automate(Box::new(command)));
+        match self.backend.internal_command(target, command, "", STEP_TIMEOUT).await {
+            CallResult::Done { .. } => Ok(()),
+            CallResult::Refused(refusal) => Err(refusal.reason),
+            CallResult::NotApplied { reason, .. } | CallResult::Unknown { reason } => Err(reason),
+        }
+    }
+
+    fn signer(&self) -> Result<&Signer, Halt> {
+        let signer = self.backend.signer().filter(|_| !self.key.is_empty());
+        signer.ok_or_else(|| {
+            Halt::Officer("На сервере не настроена подпись результатов: сообщите администратору".to_owned())
+        })
+    }
+
+    /// Returns the request of the first of the service's result kinds that the application fills in completely.
+    fn request(&self, case: &Case) -> Result<KindsRequest, Halt> {
+        self.signer()?;
+        let (world, answers) = (self.backend.query.world(), self.backend.flat_answers(case)?);
+        let (catalogue, directory, now_ms) =
+            (&*world.catalogue, &*world.directory, self.backend.platform.now_ms());
+        let filling = FillContext {
+            case,
+            case_id: case.id(),
+            applicant: 0,
+            officer: "",
+            officer_snils: "",
+            now_ms,
+            catalogue,
+            directory,
+            answers: &answers,
+        };
+        let codes = case.service(catalogue).into_iter().flat_map(|service| service.details.result_kinds());
+        let kinds = Vec::from_iter(codes.filter_map(|code| case.requestable(code, catalogue).ok()));
+        let ready =
+            kinds.iter().find_map(|(_, kind)| Some((kind, kind.request(&BTreeMap::new(), &filling).ok()?)));
+        let (kind, fields) = ready.ok_or_else(|| {
+            Halt::Officer(
+                if kinds.is_empty() {
+                    "Модуль запроса не установлен: сообщите администратору"
+                } else {
+                    "Сведений заявления не хватает для запроса, или в них ошибка"
+                }
+                .to_owned(),
+            )
+        })?;
+        Ok(KindsRequest {
+            kinds: vec![kind.code.clone()],
+            bodies: vec![kind.body(&fields)],
+            order: SendOrder::Parallel,
+        })
+    }
+}

@@ -1,0 +1,148 @@
+//! Makes the signed files of a result from an authority's answer.
+
+use super::{Halt, Worker};
+use crate::{blobs::RangeReader, failure::Failure, features::signatures::signer::holder, written::moment};
+use okno_client::state::{Answer, Outcome};
+use okno_domain::{
+    case::{Case, Exchange, ExchangeState, automation::ResultFile, signatures::Check},
+    file::{FileId, FileRef, Media, Reader},
+};
+use quick_xml::escape::escape;
+use std::{io::Write, time::Instant};
+
+/// The largest file of an answer whose signature is verified for a result.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// Returns the answer if it can be a result without anybody reading it.
+fn positive(answer: Answer) -> Result<Answer, Halt> {
+    let is_unsigned = |one: &okno_client::state::Attachment| {
+        one.file.is_empty() || one.signed_by.is_empty() || !one.fault.is_empty()
+    };
+    Err(Halt::Officer(match answer {
+        Answer { outcome: Outcome::NoData | Outcome::Refused, summary, .. } => summary,
+        Answer { test: true, .. } => "Пришёл тестовый ответ".to_owned(),
+        Answer { more: true, .. } => "Пришла только часть ответа".to_owned(),
+        _ if answer.signed_by.is_empty() || answer.attachments.iter().any(is_unsigned) => {
+            "Подпись ответа или его вложения не подтверждена".to_owned()
+        }
+        _ => return Ok(answer),
+    }))
+}
+
+impl Worker {
+    async fn read(&self, id: &str) -> Result<(FileRef, Vec<u8>), Halt> {
+        let (backend, id): (_, FileId) = (self.backend.shared(), crate::wire::file_id("file", id)?);
+        let info = backend
+            .blocking_read(|| backend.file_info(&id.0))?
+            .filter(|info| info.file.size <= FILE_BYTES_MAX);
+        let info =
+            info.ok_or_else(|| Halt::Officer("Файл ответа слишком велик или уже удалён".to_owned()))?;
+        Ok((info.file.clone(), RangeReader::new(backend, info, 0, 0)?.read_all().await?))
+    }
+
+    async fn store(&self, office: &str, name: &str, media: Media, bytes: Vec<u8>) -> Result<FileRef, Halt> {
+        let write = move |to: &mut dyn Write| {
+            to.write_all(&bytes).map_err(|error| Failure::Internal { detail: error.to_string() })
+        };
+        let owner = (Reader::Office(office.to_owned()), Instant::now() + super::STEP_TIMEOUT);
+        Ok(self.backend.shared().store_for(owner, name, media, 0, write).await?)
+    }
+
+    /// Verifies a file's signature, and stores it.
+    async fn signed(
+        &self,
+        office: &str,
+        (file, bytes): (FileRef, &[u8]),
+        der: Vec<u8>,
+    ) -> Result<ResultFile, Halt> {
+        let check = Check::Valid(Box::new(holder(&self.signer()?.verify_cms(bytes, &der).await?)));
+        let signature = self.store(office, &format!("{}.sig", file.name), Media::Signature, der).await?;
+        Ok(ResultFile { file, signature: Some((signature, check)) })
+    }
+
+    /// Returns the answer as a document that the centre signs, followed by the answer's attachments with the authority's signatures.
+    pub(super) async fn result(&self, case: &Case, exchange: &Exchange) -> Result<Vec<ResultFile>, Halt> {
+        let request = case.requests().find(|request| request.number == exchange.number);
+        let failed = || {
+            Halt::Officer(format!(
+                "Запрос не дал сведений: {}",
+                request.map_or("", |request| &request.answer)
+            ))
+        };
+        let (ExchangeState::Closed { at_ms, .. }, Some(body)) = (&exchange.state, &exchange.answer) else {
+            return Err(failed());
+        };
+        let parse = |bytes: &[u8]| serde_json::from_slice::<Answer>(bytes).map_err(|_| failed());
+        let mut answer = positive(parse(&self.backend.body_bytes(body)?.unwrap_or_default())?)?;
+        if !answer.whole.is_empty() {
+            answer = positive(parse(&self.read(&answer.whole).await?.1)?)?;
+        }
+        if !matches!(&exchange.state, ExchangeState::Closed { outcome, .. } if outcome.is_answered())
+            || request.is_some_and(|one| one.answered_ms != Some(*at_ms))
+        {
+            return Err(failed());
+        }
+        let (world, office) = (self.backend.query.world(), case.head().office.as_str());
+        let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();
+        let mut text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Результат>\n".to_owned();
+        let head = [
+            ("Дело", number.as_str()),
+            ("Услуга", case.service(&world.catalogue).map_or("", |service| &service.name.ru)),
+            ("МФЦ", world.directory.office(office).map_or("", |office| &office.name)),
+            ("Запрос", request.map_or("", |request| &request.subject)),
+            ("Получен", &moment(&world.directory, office, *at_ms)),
+            ("Подписал", &answer.signed_by),
+            ("Сообщение", &answer.answer_id),
+            ("Ответ", &answer.summary),
+        ];
+        for (name, value) in head {
+            text += &format!("  <{name}>{}</{name}>\n", escape(value));
+        }
+        for section in &answer.sections {
+            text += &format!("  <Раздел название=\"{}\">\n", escape(&section.title));
+            for row in &section.rows {
+                text += &format!(
+                    "    <Сведение название=\"{}\">{}</Сведение>\n",
+                    escape(&row.label),
+                    escape(&row.value)
+                );
+            }
+            text += "  </Раздел>\n";
+        }
+        text += "</Результат>\n";
+        let der = self.signer()?.sign_cms(&self.key, text.as_bytes()).await?;
+        let file = self
+            .store(office, &format!("Результат {number}.xml"), Media::Xml, text.clone().into_bytes())
+            .await?;
+        let mut files = vec![self.signed(office, (file, text.as_bytes()), der).await?];
+        for attachment in &answer.attachments {
+            let (file, bytes) = self.read(&attachment.file).await?;
+            let der = okno_signing::signature_der(attachment.signature.as_bytes()).unwrap_or_default();
+            let file = FileRef { name: okno_domain::file::plain_name(&attachment.name), ..file };
+            files.push(self.signed(office, (file, &bytes), der.to_vec()).await?);
+        }
+        Ok(files)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use okno_client::state::Attachment;
+
+    #[test]
+    fn only_a_whole_signed_answer_with_data_is_a_result() {
+        let good = || Answer { signed_by: "ФНС".into(), ..Answer::default() };
+        assert!(positive(good()).is_ok());
+        for answer in [
+            Answer::default(),
+            Answer { outcome: Outcome::NoData, ..good() },
+            Answer { outcome: Outcome::Refused, ..good() },
+            Answer { test: true, ..good() },
+            Answer { more: true, ..good() },
+            Answer { attachments: vec![Attachment { file: "a".into(), ..Attachment::default() }], ..good() },
+        ] {
+            assert!(matches!(positive(answer.clone()), Err(Halt::Officer(_))), "{answer:?}");
+        }
+    }
+}

@@ -1,0 +1,211 @@
+//! Services whose result is an authority's answer or file (R-C11, R-C17).
+
+use okno_client::v1::{self, CaseState, advance_case_request::Step};
+use okno_e2e::{
+    channel,
+    cluster::Cluster,
+    desk::{self, Desk},
+    eventually,
+    people::QUIET_OFFICE,
+    rig::{ANSWERED_WITHIN, Rig},
+    signer::sign,
+};
+use std::time::{Duration, Instant};
+
+async fn apply(portal: &Desk, visitor: u32, number: &str) -> String {
+    let application = v1::OpenCaseRequest {
+        service: "fns.register-extract.electronic".into(),
+        answers_json: format!(r#"{{"subject_number":"{number}"}}"#),
+        ..desk::open(QUIET_OFFICE, visitor)
+    };
+    let request = v1::SubmitApplicationRequest {
+        application: Some(application),
+        key: visitor.to_string(),
+        ..Default::default()
+    };
+    portal.call(request).await.unwrap().case_id
+}
+
+async fn reaches(desk: &Desk, id: &str, state: CaseState) -> v1::Case {
+    eventually(state.as_str_name(), ANSWERED_WITHIN, async || match desk.case(id).await {
+        Ok(case) if case.state() == state => Ok(case),
+        other => Err(other),
+    })
+    .await
+}
+
+/// Returns each result file, after verifying its signature.
+async fn results(desk: &Desk, rig: &Rig, id: &str) -> Vec<Vec<u8>> {
+    let mut all = Vec::new();
+    for scan in
+        desk.call(v1::ListScansRequest { case_id: id.into(), ..Default::default() }).await.unwrap().scans
+    {
+        let ([file], [signature]) = (&scan.files[..], &scan.signatures[..]) else { panic!("{scan:?}") };
+        let content = desk.client.download_file(&file.id).await.unwrap().1;
+        let signature = desk.client.download_file(&signature.file.as_ref().unwrap().id).await.unwrap().1;
+        okno_signing::Signer::new(rig.socket()).verify_cms(&content, &signature).await.unwrap();
+        all.push(content);
+    }
+    all
+}
+
+/// Returns the comment that leaves the case to an officer.
+async fn stopped(officer: &Desk, id: &str) -> String {
+    eventually("a comment", ANSWERED_WITHIN, async || {
+        let list = v1::ListCommentsRequest { case_id: id.into(), ..Default::default() };
+        officer
+            .call(list)
+            .await
+            .unwrap()
+            .comments
+            .pop()
+            .filter(|one| !one.addressee.is_empty())
+            .map(|one| one.text)
+            .ok_or("none")
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_positive_answer_becomes_a_signed_result_without_an_officer() {
+    let (cluster, rig) = Rig::start(1).await;
+    let (portal, officer) = (cluster.desk("portal", "region"), cluster.officer());
+    for (visitor, number, words) in
+        [(1, "1020000000008", "Юридическое лицо"), (2, "304000000000007", "ОГРНИП")]
+    {
+        let began = Instant::now();
+        let id = apply(&portal, visitor, number).await;
+        let case = reaches(&portal, &id, CaseState::ReadyForIssue).await;
+        println!("ready after {:?}", began.elapsed());
+        assert!(began.elapsed() < Duration::from_secs(10));
+        let text = String::from_utf8(results(&portal, &rig, &id).await.concat()).unwrap();
+        assert!([number, words, &case.number].iter().all(|part| text.contains(part)), "{text}");
+    }
+    // The register lacks the first number, and the second has a wrong check digit.
+    for (visitor, number, state, words) in [
+        (3, "9999000006", CaseState::Accepted, "не найдены"),
+        (4, "1020000000003", CaseState::Draft, "ошибка"),
+    ] {
+        let id = apply(&portal, visitor, number).await;
+        let text = stopped(&officer, &id).await;
+        assert!(text.contains(words), "{text}");
+        assert_eq!(
+            (officer.case(&id).await.unwrap().state(), results(&officer, &rig, &id).await.len()),
+            (state, 0)
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_automatic_service_completes_once_although_the_leader_dies_at_each_step() {
+    let (mut cluster, mut rig) = Rig::start(3).await;
+    let (portal, officer) = (cluster.desk("portal", "region"), cluster.officer());
+    async fn kill_leader(cluster: &mut Cluster) {
+        let leader = cluster.leader().await;
+        cluster.kill(leader);
+        cluster.start_node(leader);
+        cluster.wait_ready().await;
+    }
+    // Each program is stopped until the case waits for it.
+    rig.kill_connector();
+    let id = apply(&portal, 1, "1020000000008").await;
+    kill_leader(&mut cluster).await;
+    reaches(&portal, &id, CaseState::Interagency).await;
+    kill_leader(&mut cluster).await;
+    for node in cluster.ids() {
+        cluster.set_of(node, "signer", "socket", cluster.scratch().join("late.sock").to_str().unwrap());
+        cluster.kill(node);
+        cluster.start_node(node);
+        cluster.wait_ready().await;
+    }
+    rig.start_connector();
+    reaches(&portal, &id, CaseState::Accepted).await;
+    kill_leader(&mut cluster).await;
+    assert!(results(&officer, &rig, &id).await.is_empty());
+    std::os::unix::fs::symlink(rig.socket(), cluster.scratch().join("late.sock")).unwrap();
+    kill_leader(&mut cluster).await;
+    reaches(&portal, &id, CaseState::ReadyForIssue).await;
+    kill_leader(&mut cluster).await;
+    // A later case shows that the new leader has looked at the index.
+    reaches(&portal, &apply(&portal, 2, "304000000000007").await, CaseState::ReadyForIssue).await;
+    assert_eq!(results(&officer, &rig, &id).await.len(), 1);
+    assert_eq!((officer.case(&id).await.unwrap().steps.len(), rig.received().await.len()), (5, 2));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_case_goes_to_rosreestr_as_its_statement_and_the_signed_extract_is_the_result() {
+    let (cluster, rig) = Rig::start(1).await;
+    let officer = cluster.officer();
+    for (visitor, number) in [(1, "50:00:0000000:1"), (2, "50:00:0000000:9999")] {
+        let answers_json = format!(r#"{{"extract":"main","cadastral_number":"{number}"}}"#);
+        let open = v1::OpenCaseRequest {
+            service: "rosreestr.extract".into(),
+            answers_json,
+            ..desk::open(QUIET_OFFICE, visitor)
+        };
+        let id = officer.call(open).await.unwrap().case_id;
+        officer.step(&id, Step::Accept(Default::default())).await.unwrap();
+        let request = v1::KindRequest {
+            kind: "egrn.extract".into(),
+            values: [("object".into(), "flat".into())].into(),
+            ..Default::default()
+        };
+        let ask = v1::AskKindsRequest { case_id: id.clone(), requests: vec![request], ..Default::default() };
+        assert_eq!(officer.call(ask).await.unwrap().state, "at-authority");
+        if visitor == 1 {
+            reaches(&officer, &id, CaseState::ResultReceived).await;
+            let [text, archive] = <[_; 2]>::try_from(results(&officer, &rig, &id).await).unwrap();
+            assert!(String::from_utf8(text).unwrap().contains(number) && archive.starts_with(b"PK"));
+            officer.step(&id, Step::MakeReady(Default::default())).await.unwrap();
+        } else {
+            assert!(stopped(&officer, &id).await.contains("Объект не найден"));
+            assert_eq!(officer.case(&id).await.unwrap().state(), CaseState::AtAuthority);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_authority_attaches_its_result_unless_the_signature_is_invalid() {
+    let (cluster, rig) = Rig::start(1).await;
+    let position = Some(v1::StaffPosition { authority: "rosreestr".into(), ..Default::default() });
+    let person = v1::OfficePerson {
+        person_id: "inspector".into(),
+        name: "Примеров".into(),
+        role: "authority".into(),
+        position,
+        ..Default::default()
+    };
+    cluster.admin().call(v1::PutPersonRequest { person: Some(person), ..Default::default() }).await.unwrap();
+    let (officer, staff) =
+        (cluster.officer(), cluster.desk_with(&channel::issue(&cluster, "operator", "inspector")));
+    let id = channel::accepted_case(&officer, 1).await.unwrap();
+    officer.step(&id, Step::SendToAuthority(Default::default())).await.unwrap();
+    let upload = async |desk: &Desk, name: &str, bytes: &[u8]| {
+        Some(v1::NamedFile {
+            id: desk.client.upload_file(QUIET_OFFICE, name, bytes).await.unwrap().id,
+            name: name.into(),
+        })
+    };
+    let xml = "<Решение>выдать</Решение>".as_bytes();
+    let decide = async |file, holder| {
+        let signature = upload(&staff, "решение.sig", &sign(&rig, holder, xml).await).await;
+        let action = v1::AuthorityAction::Result.into();
+        let request = v1::HandleAuthoritySetRequest {
+            case_id: id.clone(),
+            action,
+            file,
+            signature,
+            ..Default::default()
+        };
+        staff.call(request).await.map(drop).map_err(|error| error.reason().to_owned())
+    };
+    let own = upload(&staff, "решение.xml", xml).await;
+    assert_eq!(
+        decide(upload(&officer, "чужой.xml", b"<a/>").await, "provider").await.unwrap_err(),
+        "FILE_UNKNOWN"
+    );
+    assert_eq!(decide(own.clone(), "expired").await.unwrap_err(), "SIGNATURE_INVALID");
+    decide(own, "provider").await.unwrap();
+    reaches(&officer, &id, CaseState::ResultReceived).await;
+    assert_eq!(results(&officer, &rig, &id).await, [xml]);
+}
