@@ -85,6 +85,9 @@ for_test() {
     [ -x /usr/sbin/haproxy ] || [ -x $proxies/haproxy ] || unpacked="$unpacked haproxy"
     # Report files are opened in a spreadsheet.
     [ -e /usr/lib/libreoffice/program/libsclo.so ] || have localc || missing="$missing libreoffice-calc-nogui"
+    # Keys are tested on a PKCS#11 token, and the GOST tunnel in stunnel.
+    have softhsm2-util || missing="$missing softhsm2"
+    have stunnel4 || missing="$missing stunnel4"
     # zbar reads the QR code of a printed payment document.
     have zbarimg || missing="$missing zbar-tools"
     # Another eSCL client drives the stand-in scanner.

@@ -13,6 +13,7 @@ use openssl::x509::X509;
 use serde::Serialize;
 
 use crate::gost::{self, Key, failure};
+use crate::keys::Secret;
 use crate::settings::{KeyFiles, Settings, files};
 use crate::trust::{Crl, Trust, certificates_in, moment};
 use crate::{cms, stamps};
@@ -29,6 +30,8 @@ pub struct Backend {
     unwatched: BTreeSet<String>,
     trust: Trust,
     settings: Settings,
+    /// The reasons why the latest signatures of keys failed, by the key's name.
+    failing: Mutex<BTreeMap<String, String>>,
     /// The reason why the latest time stamp failed.
     unstamped: Mutex<Option<String>>,
     /// The time of loading, which tells clients that the files have changed.
@@ -55,7 +58,8 @@ impl Backend {
         let keys = settings.keys.iter().map(|(name, files)| {
             Ok((name.clone(), load_key(files).with_context(|| format!("key `{name}`"))?))
         });
-        Ok(Self {
+        let backend = Self {
+            failing: Mutex::default(),
             keys: keys.collect::<Result<_>>()?,
             unwatched: settings
                 .keys
@@ -68,7 +72,39 @@ impl Backend {
             settings: settings.clone(),
             unstamped: Mutex::default(),
             trust: Trust::new(trusted, lists.into_iter().flatten().collect(), settings.without_list)?,
-        })
+        };
+        // A key that does not sign is reported. Exiting would have it tried again at every restart.
+        for name in backend.keys.keys() {
+            drop(backend.with_key(name, |key| key.sign(&mut std::io::empty())));
+        }
+        Ok(backend)
+    }
+
+    /// Returns a sentence for each key whose latest signature failed.
+    pub fn failing_keys(&self) -> Vec<String> {
+        self.failing
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .iter()
+            .map(|(name, why)| format!("key `{name}`: {why}"))
+            .collect()
+    }
+
+    fn with_key(
+        &self,
+        name: &str,
+        sign: impl FnOnce(&Key) -> Result<Vec<u8>, Refusal>,
+    ) -> Result<Vec<u8>, Refusal> {
+        let key = self.key(name)?;
+        let made = sign(key);
+        let mut failing = self.failing.lock().unwrap_or_else(PoisonError::into_inner);
+        match &made {
+            Err(refusal) if refusal.reason == Reason::Failure && key.private().is_err() => {
+                drop(failing.insert(name.to_owned(), refusal.text.clone()))
+            }
+            _ => drop(failing.remove(name)),
+        }
+        made
     }
 
     /// Records that changed files could not be loaded, so that this backend stays in use.
@@ -106,7 +142,11 @@ impl Backend {
         let lists =
             newest.into_iter().filter_map(|(issuer, (until, from))| list_problem(issuer, from, until, now));
         let unstamped = self.unstamped.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        keys.chain(rejected.into_iter().chain(unstamped).chain(lists).map(warning))
+        self.failing_keys()
+            .into_iter()
+            .map(|text| Problem { urgent: true, text })
+            .chain(keys)
+            .chain(rejected.into_iter().chain(unstamped).chain(lists).map(warning))
             .take(PROBLEMS_MAX)
             .collect()
     }
@@ -127,12 +167,12 @@ impl Backend {
             }
             Call::Certificate { key } => value(self.key(key)?.certificate.to_der().map_err(failure)?),
             Call::Digest { algorithm } => value(gost::digest(*algorithm, content)?),
-            Call::SignRaw { key } => value(gost::sign(&self.key(key)?.private, content)?),
+            Call::SignRaw { key } => value(self.with_key(key, |key| key.sign(content))?),
             Call::SignCms { key } => {
                 let is_stamped =
                     self.settings.time_stamps.as_ref().is_some_and(|stamps| stamps.keys.contains(key));
-                value(cms::sign(self.key(key)?, content, |raw| {
-                    if is_stamped { self.stamp(raw) } else { Ok(None) }
+                value(self.with_key(key, |key| {
+                    cms::sign(key, content, |raw| if is_stamped { self.stamp(raw) } else { Ok(None) })
                 })?)
             }
             Call::VerifyRaw { certificate, signature, at } => {
@@ -226,6 +266,17 @@ pub(crate) fn authorities(settings: &Settings) -> Result<Vec<X509>> {
 }
 
 pub(crate) fn load_key(files: &KeyFiles) -> Result<Key> {
+    let mut issuers = certificates_in(&files.certificate)?;
+    let certificate = issuers.remove(0);
+    if let Some(token) = &files.pkcs11 {
+        return Ok(Key { secret: Secret::Token(token.clone(), Mutex::default()), certificate, issuers });
+    } else if !files.command.is_empty() {
+        return Ok(Key {
+            secret: Secret::Command(files.command.clone(), false.into()),
+            certificate,
+            issuers,
+        });
+    }
     let path = files.key.display();
     let pem = std::fs::read(&files.key).with_context(|| format!("cannot read {path}"))?;
     ensure!(
@@ -236,12 +287,10 @@ pub(crate) fn load_key(files: &KeyFiles) -> Result<Key> {
     let private = PKey::private_key_from_pem_passphrase(&pem, b"")
         .map_err(|_| anyhow!("{path} holds no key in PEM without a password"))?;
     let algorithm = gost::algorithm_of(&private)?;
-    let mut issuers = certificates_in(&files.certificate)?;
-    let certificate = issuers.remove(0);
     let probe = gost::sign(&private, &mut std::io::empty())?;
     let fits = gost::verify(&certificate, &gost::digest(algorithm, &mut std::io::empty())?, &probe).is_ok();
     ensure!(fits, "{} is not the certificate of {path}", files.certificate.display());
-    Ok(Key { private, certificate, issuers })
+    Ok(Key { secret: Secret::File(private), certificate, issuers })
 }
 
 #[cfg(test)]

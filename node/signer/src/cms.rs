@@ -34,7 +34,7 @@ pub fn sign(
     content: &mut dyn Read,
     stamp: impl FnOnce(&[u8]) -> Result<Option<Vec<u8>>, Refusal>,
 ) -> Result<Vec<u8>, Refusal> {
-    let algorithm = gost::algorithm_of(&key.private)?;
+    let algorithm = gost::algorithm_in(&key.certificate)?;
     let digest_name = der::algorithm(&gost::digest_oid(algorithm));
     let certificate = key.certificate.to_der().map_err(failure)?;
     let (issuer, serial) =
@@ -53,7 +53,7 @@ pub fn sign(
     ];
     attributes.sort();
     let attributes = attributes.concat();
-    let signature = gost::sign(&key.private, &mut &encode(SET, &[&attributes])[..])?;
+    let signature = key.sign(&mut &encode(SET, &[&attributes])[..])?;
     let one = encode(INTEGER, &[&[1]]);
     let signer = encode(
         SEQUENCE,

@@ -199,8 +199,7 @@ fn side_by_side(socket: &Path) -> Result<()> {
 /// Makes a raw and a CMS signature with a trial key and returns the signer's verification of each.
 async fn verify_both(signer: &Signer, folder: &Path, holder: &str) -> Result<[Result<Verified, Error>; 2]> {
     let key = trial::key(folder, holder)?;
-    let (raw, detached) =
-        (gost::sign(&key.private, &mut &*CONTENT)?, cms::sign(&key, &mut &*CONTENT, |_| Ok(None))?);
+    let (raw, detached) = (key.sign(&mut &*CONTENT)?, cms::sign(&key, &mut &*CONTENT, |_| Ok(None))?);
     Ok([
         signer.verify_raw(&key.certificate.to_der()?, CONTENT, &raw).await,
         signer.verify_cms(CONTENT, &detached).await,

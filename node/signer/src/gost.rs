@@ -7,14 +7,9 @@ use openssl::hash::{Hasher, MessageDigest};
 use openssl::nid::Nid;
 use openssl::pkey::{PKey, PKeyRef, Private};
 use openssl::pkey_ctx::PkeyCtx;
-use openssl::x509::{X509, X509Ref};
+use openssl::x509::X509Ref;
 
-/// A private key with its certificate, and the issuers' certificates to include in CMS signatures.
-pub struct Key {
-    pub private: PKey<Private>,
-    pub certificate: X509,
-    pub issuers: Vec<X509>,
-}
+pub use crate::keys::Key;
 
 /// Returns the encoded OID `1.2.643.7.1.1.family.number`.
 pub const fn oid(family: u8, number: u8) -> [u8; 8] {

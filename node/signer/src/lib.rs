@@ -9,6 +9,7 @@ pub mod conform;
 mod der;
 pub mod engine;
 mod gost;
+mod keys;
 pub mod refresh;
 pub mod serve;
 pub mod settings;

@@ -164,10 +164,10 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         }
         None if arguments.check => {
             let settings = Settings::load(&arguments.config)?;
-            Backend::load(&settings)?
-                .problems()
-                .iter()
-                .for_each(|problem| println!("warning: {}", problem.text));
+            let backend = Backend::load(&settings)?;
+            let failing = backend.failing_keys();
+            anyhow::ensure!(failing.is_empty(), "{}", failing.join("; "));
+            backend.problems().iter().for_each(|problem| println!("warning: {}", problem.text));
             println!("{} can be served; keys: {}.", arguments.config.display(), settings.keys.len());
         }
         None => {

@@ -100,14 +100,31 @@ pub enum WithoutList {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KeyFiles {
-    /// PKCS#8 in PEM, without a password.
+    /// PKCS#8 in PEM, without a password. A key has either this, `command` or `pkcs11`.
+    #[serde(default)]
     pub key: PathBuf,
+    /// A program with its arguments. It reads a digest and writes the raw signature.
+    #[serde(default)]
+    pub command: Vec<String>,
+    pub pkcs11: Option<Token>,
     /// The file with the key's certificate, optionally followed by issuers' certificates to include in CMS
     /// signatures.
     pub certificate: PathBuf,
     /// If true, the state of the certificate is not reported. It is for keys that are invalid on purpose.
     #[serde(default)]
     pub unwatched: bool,
+}
+
+/// A key on a PKCS#11 token.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Token {
+    /// The vendor's library.
+    pub module: PathBuf,
+    /// The labels of the token and of the private key.
+    pub token: String,
+    pub label: String,
+    pub pin_file: PathBuf,
 }
 
 impl Settings {
@@ -117,7 +134,19 @@ impl Settings {
         let mut settings: Self =
             okno_settings::from_toml(&text).with_context(|| format!("{} is wrong", path.display()))?;
         let folder = path.parent().unwrap_or(Path::new(""));
-        let keys = settings.keys.values_mut().flat_map(|files| [&mut files.key, &mut files.certificate]);
+        for (name, files) in &settings.keys {
+            let ways = [!files.key.as_os_str().is_empty(), !files.command.is_empty(), files.pkcs11.is_some()];
+            ensure!(
+                ways.iter().filter(|is_given| **is_given).count() == 1,
+                "key `{name}`: expected one of `key`, `command` and `pkcs11`"
+            );
+        }
+        let keys = settings.keys.values_mut().flat_map(|files| {
+            [
+                files.pkcs11.as_mut().map_or(&mut files.key, |token| &mut token.pin_file),
+                &mut files.certificate,
+            ]
+        });
         for path in settings
             .trusted
             .iter_mut()

@@ -111,6 +111,8 @@ pub fn reissue_crl(folder: &Path, revoke: Option<&str>, days: i64) -> Result<()>
 
 pub(crate) fn key(folder: &Path, name: &str) -> Result<Key> {
     load_key(&KeyFiles {
+        command: Vec::new(),
+        pkcs11: None,
         key: folder.join(format!("{name}.key")),
         certificate: folder.join(format!("{name}.pem")),
         unwatched: false,
@@ -142,7 +144,7 @@ fn list(folder: &Path, revoked: Vec<(Vec<u8>, i64)>, until: i64) -> Result<()> {
             &encode(SEQUENCE, &[&entries.concat()]),
         ],
     );
-    let signature = gost::sign(&authority.private, &mut &body[..])?;
+    let signature = authority.sign(&mut &body[..])?;
     let text = base64::prelude::BASE64_STANDARD
         .encode(encode(SEQUENCE, &[&body, &method, &encode(BITS, &[&[0], &signature])]));
     let lines = text.as_bytes().chunks(64).collect::<Vec<_>>().join(&b'\n');
@@ -202,12 +204,12 @@ fn issue(subject: Subject, issuer: Option<&Key>, days: (i64, i64)) -> Result<Key
         made.append_extension(BasicConstraints::new().critical().ca().build()?)?;
         made.append_extension(KeyUsage::new().critical().key_cert_sign().crl_sign().build()?)?;
     }
-    made.sign(issuer.map_or(&private, |issuer| &issuer.private), gost::method(Algorithm::Gost256)?)?;
-    Ok(Key { private, certificate: made.build(), issuers: Vec::new() })
+    made.sign(issuer.map_or(Ok(&private), Key::private)?, gost::method(Algorithm::Gost256)?)?;
+    Ok(Key { secret: crate::keys::Secret::File(private), certificate: made.build(), issuers: Vec::new() })
 }
 
 fn save(folder: &Path, name: &str, key: &Key) -> Result<()> {
-    write(&folder.join(format!("{name}.key")), &key.private.private_key_to_pem_pkcs8()?, 0o600)?;
+    write(&folder.join(format!("{name}.key")), &key.private()?.private_key_to_pem_pkcs8()?, 0o600)?;
     write(&folder.join(format!("{name}.pem")), &key.certificate.to_pem()?, 0o644)
 }
 

@@ -5,6 +5,7 @@
     reason = "helpers of tests: a panic is the failure of the test that calls them"
 )]
 
+mod keys;
 mod stamps;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
