@@ -30,14 +30,19 @@ fn main() -> ExitCode {
 
 fn start(arguments: &Arguments) -> Result<()> {
     let settings::File {
-        settings: settings::Settings { attachment, service }, proxy, sets, case_ids, ..
+        settings: settings::Settings { attachment, service },
+        proxy,
+        sets,
+        case_ids,
+        signing,
+        ..
     } = settings::load_all(&arguments.config)?;
     program::look_over(&attachment.client.tls, arguments.check)?;
     if let Some((cert, key)) = service.own.clone() {
         program::look_over(&TlsFiles { ca: service.ca.clone(), cert, key }, arguments.check)?;
     }
     let software = concat!("okno-https ", env!("CARGO_PKG_VERSION"));
-    let plain = HttpsConnector::with_proxy(service, proxy)?.with_case_ids(case_ids);
+    let plain = HttpsConnector::with_proxy(service, proxy)?.with_case_ids(case_ids).with_signing(signing);
     let Some(sets) = sets else { return attachment.serve(software, plain, arguments.check) };
     attachment.serve_by(software, async |client, setup, stop| {
         if !arguments.check {

@@ -3,7 +3,11 @@
 //! Each request uses a new connection: on a reused one, a service that responds twice would answer the next
 //! message with its second response. TLS sessions are resumed, so new connections are cheap.
 
-use super::{retry_after, settings::Service};
+use super::{
+    retry_after,
+    settings::Service,
+    signing::{self, Signing},
+};
 use crate::message::Message;
 use anyhow::{Context as _, Result, anyhow};
 use bytes::Bytes;
@@ -67,6 +71,7 @@ impl Fault {
 pub struct Exchange {
     service: Service,
     client: Client,
+    pub(super) signing: Option<Signing>,
 }
 
 impl Exchange {
@@ -86,17 +91,17 @@ impl Exchange {
             pool: None,
         };
         let client = Client::new(&service.url, options).map_err(|error| anyhow!("service.url: {error}"))?;
-        Ok(Self { service, client })
+        Ok(Self { service, client, signing: None })
     }
 
     /// Sends the message and waits for the whole answer.
     pub async fn post(&self, message: &Message) -> Result<Answer, Fault> {
-        self.send(self.request(message)?, &message.id).await
+        self.send(self.request(message).await?, &message.id).await
     }
 
     /// Sends the message like [`Self::post`], with this content type instead of the service's.
     pub async fn post_as(&self, message: &Message, content_type: &str) -> Result<Answer, Fault> {
-        let mut request = self.request(message)?;
+        let mut request = self.request(message).await?;
         let content_type =
             HeaderValue::from_str(content_type).map_err(|error| Fault::Request(error.to_string()))?;
         request.headers_mut().insert(header::CONTENT_TYPE, content_type);
@@ -112,17 +117,25 @@ impl Exchange {
             return Err(Fault::OtherMessage);
         }
         let body = body.collect(self.service.answer_bytes_max).await.map_err(Fault::of)?;
+        // A gateway cannot sign its errors, and they end no request.
+        if let Some(signing) = self.signing.as_ref().filter(|_| !super::is_retried(head.status)) {
+            signing.verify(id, &body, head.headers.get(signing::HEADER)).await?;
+        }
         let retry_after = retry_after(head.headers.get(header::RETRY_AFTER));
         Ok(Answer { status: head.status, retry_after, body })
     }
 
-    fn request(&self, message: &Message) -> Result<Request<Full<Bytes>>, Fault> {
+    async fn request(&self, message: &Message) -> Result<Request<Full<Bytes>>, Fault> {
         let value = |text: &str| {
             HeaderValue::from_str(text).map_err(|_| Fault::Request("a header cannot carry it".into()))
         };
         let authority = self.service.url.authority().map_or("", |authority| authority.as_str());
         let path = self.service.url.path_and_query().map_or("/", |path| path.as_str());
-        Request::post(path)
+        let mut request = Request::post(path);
+        if let Some(signing) = &self.signing {
+            request = request.header(signing::HEADER, signing.sign(&message.id, &message.body).await?);
+        }
+        request
             .header(header::HOST, value(authority)?)
             .header(header::CONTENT_TYPE, self.service.content_type.clone())
             .header(header::CONNECTION, HeaderValue::from_static("close"))

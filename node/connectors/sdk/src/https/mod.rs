@@ -14,6 +14,7 @@
 pub mod exchange;
 pub mod sets;
 pub mod settings;
+pub mod signing;
 
 use crate::message::{Handler, Message, Verdict, Work};
 use bytes::Bytes;
@@ -47,6 +48,13 @@ impl HttpsConnector {
     #[must_use]
     pub fn with_case_ids(self, case_ids: bool) -> Self {
         Self { case_ids, ..self }
+    }
+
+    /// Sets the signatures of requests and answers.
+    #[must_use]
+    pub fn with_signing(mut self, signing: Option<signing::Signing>) -> Self {
+        self.exchange.signing = signing;
+        self
     }
 
     /// Returns a text of a message in the form that the service sees.
@@ -89,14 +97,17 @@ fn verdict_for(Answer { status, retry_after, body }: Answer) -> Verdict {
     let some = |body: Bytes| (!body.is_empty()).then_some(body);
     match status {
         status if status.is_success() => Verdict::complete(summary, body),
-        StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_EARLY | StatusCode::TOO_MANY_REQUESTS => {
-            Verdict::Fail { reason: summary, retry_after, body: some(body) }
-        }
-        status if status.is_server_error() => {
-            Verdict::Fail { reason: summary, retry_after, body: some(body) }
-        }
+        status if is_retried(status) => Verdict::Fail { reason: summary, retry_after, body: some(body) },
         _ => Verdict::Reject { reason: summary, body: some(body) },
     }
+}
+
+fn is_retried(status: StatusCode) -> bool {
+    status.is_server_error()
+        || matches!(
+            status,
+            StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_EARLY | StatusCode::TOO_MANY_REQUESTS
+        )
 }
 
 /// Parses a `Retry-After` in seconds; a date is ignored.

@@ -26,9 +26,12 @@
 //! # case_ids = true                       # send case ids instead of their aliases, as version 0.1 did
 //! ```
 //!
-//! An optional section `[sets]` has the keys of [`Sets`].
+//! The optional sections `[sets]` and `[signing]` have the keys of [`Sets`] and [`Signing`].
 
-use super::sets::{self, Sets};
+use super::{
+    sets::{self, Sets},
+    signing::Signing,
+};
 use crate::{
     message::BODY_BYTES_MAX,
     program::{Attachment, ConnectorV1, FILE_MAX, OknoV1, TIME_MAX_MS},
@@ -50,6 +53,7 @@ struct FileV1 {
     connector: ConnectorV1,
     service: ServiceV1,
     sets: Option<Sets>,
+    signing: Option<Signing>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -132,7 +136,8 @@ pub fn load_with_proxy(path: &Path) -> Result<(Settings, Option<Proxy>)> {
 /// Reads and validates a file that may have `service.proxy` and `[sets]`. A file with `service.case_ids` needs [`load_all`].
 pub fn load_with_sets(path: &Path) -> Result<(Settings, Option<Proxy>, Option<Sets>)> {
     match load_all(path)? {
-        File { settings, proxy, sets, case_ids: false } => Ok((settings, proxy, sets)),
+        File { signing: Some(_), .. } => bail!("{}: signing: this program does not sign", path.display()),
+        File { settings, proxy, sets, case_ids: false, .. } => Ok((settings, proxy, sets)),
         _ => bail!("{}: service.case_ids: this program sends only aliases", path.display()),
     }
 }
@@ -146,6 +151,7 @@ pub struct File {
     pub sets: Option<Sets>,
     /// True if the service gets case ids instead of their aliases.
     pub case_ids: bool,
+    pub signing: Option<Signing>,
 }
 
 /// Reads and validates a file with any of the settings.
@@ -155,7 +161,7 @@ pub fn load_all(path: &Path) -> Result<File> {
 }
 
 fn parse(text: &str, folder: &Path) -> Result<File> {
-    let FileV1 { okno, connector, service, sets } = okno_client::from_toml(text)?;
+    let FileV1 { okno, connector, service, sets, signing } = okno_client::from_toml(text)?;
     if sets.is_some_and(|given| !(1..=sets::BYTES_MAX).contains(&given.bytes_max)) {
         bail!("sets.bytes_max: expected 1 to {}", sets::BYTES_MAX);
     }
@@ -192,7 +198,8 @@ fn parse(text: &str, folder: &Path) -> Result<File> {
             content_type: service.content_type.parse().context("service.content_type")?,
         },
     };
-    Ok(File { settings, proxy, sets, case_ids: service.case_ids })
+    let signing = signing.map(|signing| Signing { socket: here(signing.socket), ..signing });
+    Ok(File { settings, proxy, sets, case_ids: service.case_ids, signing })
 }
 
 #[cfg(test)]
