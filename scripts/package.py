@@ -147,6 +147,9 @@ def stage(package: Package, kind: str, tree: Path) -> None:
     bill = sbom.document(ROOT, package.name, package.version, package.description["crates"], moment)
     write(tree / "usr/share" / package.name / "sbom.cdx.json", bill)
     stage_programs(package, tree)
+    programs = sorted(file for file in tree.glob("usr/**/okno*") if file.is_file() and not file.is_symlink())
+    sums = (f"{hashlib.sha256(file.read_bytes()).hexdigest()}  /{file.relative_to(tree)}\n" for file in programs if os.access(file, os.X_OK))
+    write(tree / "usr/share" / package.name / "programs.sha256", "".join(sums))
     stage_help(package, tree, FOLDERS[kind]["zsh"])
     sources = [ROOT / name for name in manuals.sources(ROOT)]
     for place, patterns in package.description["files"].items():

@@ -5,6 +5,7 @@ mod layers;
 mod requirements;
 mod rules;
 mod tidy;
+mod units;
 
 use std::path::{Path, PathBuf};
 

@@ -12,4 +12,5 @@ mod siem;
 mod strangers;
 mod table;
 mod trail;
+mod tunnel;
 mod virus_scanner;
