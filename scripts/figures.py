@@ -45,7 +45,9 @@ class Journal:
         elif event == "ticket":
             self.ticket(name, line)
         elif event == "consultation":
-            self.note(event, name, line, day=date(line["day"]), **{key: line[key] for key in ("service", "officer", "window")})
+            self.note(event, name, line, day=date(line["day"]), detail=line.get("topic", ""),
+                      took=None if line.get("seconds") is None else line["seconds"] * 1000,
+                      **{key: line[key] for key in ("service", "officer", "window")})
         elif event == "complaint":
             self.complaints[name] = [self.note(event, line["office"], line, day=date(line["on"]), detail=line["ground"])]
         elif event == "complaint-corrected":
@@ -96,6 +98,8 @@ class Journal:
             case["holder"] = line["office"]
         elif event == "officer":
             case["officer"] = line["officer"]
+        elif event == "procedure-missed":
+            note(event, day=date(line["last_day"]) + ONE_DAY, hour=0)
         elif event == "marked" and line["mark"] == "deadline-passed":
             overdue()
         elif event == "marked" and line["mark"] == "storage-over":
@@ -196,7 +200,7 @@ def figures(facts):
         "accepted": "accepted", "issued": "issued", "refusals": "receive-refusal", "withdrawn": "withdrawn", "declined": "declined",
         "overdue": "overdue", "consultations": "consultation", "done": "done", "storage_over": "storage-over",
         "unclaimed": "mark-unclaimed", "requests": "request", "answers": "answer", "requests_failed": "no answer", "visits": "visit",
-        "complaints": "complaint", "complaints_ended": "complaint-ended", "marks": "mark",
+        "complaints": "complaint", "complaints_ended": "complaint-ended", "marks": "mark", "procedures_missed": "procedure-missed",
     }
     decisions = {"upheld": "upheld", "partly": "partly-upheld", "rejected": "rejected", "forwarded": "forwarded"}
     return {
@@ -204,6 +208,9 @@ def figures(facts):
         **{outcome: each("visit", "outcome").count(outcome) for outcome in ("served", "did_not_come", "left", "unserved")},
         **{f"complaints_{name}": each("complaint-ended", "outcome").count(outcome) for name, outcome in decisions.items()},
         "complaints_late": sum(each("complaint-ended", "late")),
+        "consultation_p90": within(each("consultation", "took"), 90, MINUTE),
+        "consultation_quick_share": share([took < 5 * MINUTE for took in each("consultation", "took")]),
+        "consultation_slow_share": share([took >= 15 * MINUTE for took in each("consultation", "took")]),
         "done_late": sum(each("done", "late")),
         "done_average": average(each("done", "took"), DAY),
         "done_p50": within(each("done", "took"), 50, DAY),

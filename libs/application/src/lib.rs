@@ -29,6 +29,7 @@ pub mod rules;
 mod schema;
 #[cfg(test)]
 mod tests;
+pub mod topics;
 pub mod typed;
 pub mod validators;
 mod value;

@@ -40,3 +40,13 @@ pub fn now() -> i64 {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
 }
+
+/// Returns the attributes of a certificate's subject by their dotted OIDs. Those that are no text are left out.
+pub fn subject_attributes(certificate: &[u8]) -> std::collections::BTreeMap<String, String> {
+    let Ok((_, parsed)) = x509_parser::parse_x509_certificate(certificate) else { return Default::default() };
+    parsed
+        .subject()
+        .iter_attributes()
+        .filter_map(|one| Some((one.attr_type().to_id_string(), one.as_str().ok()?.to_owned())))
+        .collect()
+}

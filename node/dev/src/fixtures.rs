@@ -175,6 +175,7 @@ pub fn further_people() -> Vec<proto::OfficePerson> {
 /// Returns the details of office `n`, which also need feature level 9.
 pub fn office_details(n: u8) -> proto::OfficeDetails {
     proto::OfficeDetails {
+        contract: None,
         legal_name: "ГАУ «МФЦ Вымышленной области»".into(),
         founder: "Министерство цифрового развития Вымышленной области".into(),
         phone: format!("+7 000 000-00-{n:02}"),

@@ -215,6 +215,9 @@ impl MeasureEvaluator<'_> {
             Subset::Good => record.good(),
             Subset::Bad => record.value().is_some() && !record.good(),
             Subset::Outcome(_) => Some(record.name(Field::Outcome)) == self.outcome,
+            Subset::Minutes(from, to) => {
+                record.value().is_some_and(|ms| (from..to).contains(&(ms / okno_domain::time::MINUTE_MS)))
+            }
             Subset::Quick => record.good() && record.second().is_some_and(|share| share <= 50),
         }
     }

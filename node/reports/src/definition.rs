@@ -32,7 +32,7 @@ pub const KEYS_MAX: usize = 2_000;
 const TITLE_MAX: usize = 120;
 const ABOUT_MAX: usize = 600;
 
-const SHIPPED: [&str; 9] = [
+const SHIPPED: [&str; 10] = [
     include_str!("../shipped/cases.toml"),
     include_str!("../shipped/terms.toml"),
     include_str!("../shipped/load.toml"),
@@ -40,6 +40,7 @@ const SHIPPED: [&str; 9] = [
     include_str!("../shipped/requests.toml"),
     include_str!("../shipped/complaints.toml"),
     include_str!("../shipped/unclaimed.toml"),
+    include_str!("../shipped/consultations.toml"),
     include_str!("../shipped/plan.toml"),
     include_str!("../shipped/marks.toml"),
 ];

@@ -59,7 +59,10 @@ impl Base {
                 !complaint && !matches!(kind, K::ProcedureMissed | K::Overdue | K::StorageOver | K::Rating)
             }
             Self::Window => matches!(kind, K::Visit | K::Consultation | K::Accepted | K::Issued),
-            Self::Detail => complaint || matches!(kind, K::Visit | K::Requested | K::Answered | K::Rating),
+            Self::Detail => {
+                complaint
+                    || matches!(kind, K::Consultation | K::Visit | K::Requested | K::Answered | K::Rating)
+            }
             _ => true,
         }
     }

@@ -63,6 +63,7 @@ fn to_json(event: &AnyEvent) -> Option<Value> {
         }
         AnyEvent::Queue(queue::Event::Consulted { consultation: one, .. }) => json!({
             "event": "consultation", "day": one.day, "service": one.service, "officer": one.officer, "window": one.window,
+            "topic": one.about.topic, "seconds": one.about.seconds,
         }),
         AnyEvent::Complaint(complaint::Event::Recorded(one)) => {
             json!({"event": "complaint", "office": one.lodged.office, "ground": ground(one.lodged.ground), "on": one.on})
@@ -123,6 +124,11 @@ fn case_event_json(event: &case::Event) -> Option<Value> {
             "revokes": if let case::Step::Revoke { step, .. } = stepped.record.step { Some(step) } else { None },
         }),
         E::Handover(_) => json!({"event": "arrived", "office": event.arrival()?}),
+        E::Work(case::work::Event::Commented(comment))
+            if let Some(case::work::Cause::Missed(procedure)) = comment.cause =>
+        {
+            json!({"event": "procedure-missed", "last_day": procedure.last_day})
+        }
         E::Marked { mark } => json!({"event": "marked", "mark": mark.timer()}),
         E::Asked(dealt) | E::Exchanged(dealt) if !dealt.requests.is_empty() => {
             let requests = dealt.requests.iter().map(|one| {

@@ -230,6 +230,8 @@ impl Extractor {
                     service: consultation.service.clone(),
                     officer: consultation.officer.clone(),
                     window: consultation.window.clone(),
+                    detail: consultation.about.topic.clone(),
+                    value: consultation.about.seconds.map(|seconds| i64::from(seconds) * 1_000),
                     subject: consultation.ticket.as_ref().map(|one| one.number.clone()).unwrap_or_default(),
                     ..at.fact_on(FactKind::Consultation, consultation.day, office)
                 }),

@@ -51,6 +51,7 @@ pub enum FactKind {
     /// - `outcome`: `served`, `did-not-come`, `unserved` or `left`.
     /// - `detail`: the purpose of the visit.
     Visit,
+    /// A consultation was given. `value` is its length in milliseconds, and `detail` its topic.
     Consultation,
     /// A complaint was registered. It is counted on the day of registration, and `detail` is its ground.
     Complaint,

@@ -57,7 +57,10 @@ const DETAILS: &[(&str, &str, &str)] = &[
 ];
 
 /// The systems that answer requests without being authorities of the catalogue, by module or channel.
-const SYSTEMS: [(&str, &str, &str); 12] = [
+const SYSTEMS: [(&str, &str, &str); 15] = [
+    ("zags", "ЕГР ЗАГС", "Civil records"),
+    ("incomes", "ФНС: доходы", "Tax service: incomes"),
+    ("frgu", "Федеральный реестр услуг", "Federal registry of services"),
     ("egrn", "Росреестр: ЕГРН", "Rosreestr: register of real estate"),
     ("inn", "ФНС: ИНН", "Tax service: INN"),
     ("snils", "СФР: СНИЛС", "Social Fund: SNILS"),
@@ -119,9 +122,12 @@ impl Labeler<'_> {
                     SYSTEMS.iter().find(|one| one.0 == key).map(|(_, ru, en)| self.pick(ru, en))?.to_owned()
                 }
             },
-            Base::Detail => {
-                DETAILS.iter().find(|one| one.0 == key).map(|(_, ru, en)| self.pick(ru, en))?.to_owned()
-            }
+            Base::Detail => DETAILS
+                .iter()
+                .chain(&okno_application::topics::TOPICS)
+                .find(|one| one.0 == key)
+                .map(|(_, ru, en)| self.pick(ru, en))?
+                .to_owned(),
             Base::Day => self.day(key.parse().ok()?),
             Base::Week => {
                 key.parse().ok().map(|from| self.period(Period { from, to: plus_days(from, 6) }))?

@@ -47,6 +47,8 @@ pub(crate) enum Subset {
     Outcome(&'static str),
     /// The cases completed within half their time limit.
     Quick,
+    /// The facts whose `value` is within these minutes. The lower bound is included.
+    Minutes(i64, i64),
 }
 
 /// Selects which numeric field of a fact to aggregate.
@@ -103,6 +105,9 @@ figures! {
     "overdue" Overdue All, Count, Count "Просрочено" "Overdue";
     "procedures_missed" ProcedureMissed All, Count, Count "Нарушено сроков процедур" "Missed terms of procedures";
     "consultations" Consultation All, Count, Count "Консультации" "Consultations";
+    "consultation_p90" Consultation All, Percentile(Value, 90), Minutes "90 % консультаций до, мин" "90 % of consultations within, min";
+    "consultation_quick_share" Consultation Valued, Share(Subset::Minutes(0, 5)), Percent "Быстро (до 5 минут), %" "Quick (under 5 minutes), %";
+    "consultation_slow_share" Consultation Valued, Share(Subset::Minutes(15, 24 * 60)), Percent "Медленно (от 15 минут), %" "Slow (from 15 minutes), %";
     "done" Done All, Count, Count "Исполнено" "Done";
     "done_late" Done Bad, Count, Count "Исполнено позже срока" "Done late";
     "done_average" Done All, Average(Value), Days "В среднем, дней" "Average, days";

@@ -86,14 +86,26 @@ async function certificatesIn(...where) {
   return usable;
 }
 
-/** Detached CAdES-BES, as base64. */
-async function signBytes(bytes, { certificate, digest }) {
+async function hashOf(bytes, digest) {
   const hashed = await cades.CreateObjectAsync('CAdESCOM.HashedData');
   await hashed.propset_Algorithm(digest);
   await hashed.propset_DataEncoding(CADES.BASE64_TO_BINARY);
   for (let at = 0; at < bytes.length; at += CADES_PIECE) {
     await hashed.Hash(btoa(Array.from(bytes.subarray(at, at + CADES_PIECE), (byte) => String.fromCharCode(byte)).join('')));
   }
+  return hashed;
+}
+
+/** Fills the form with a raw signature and its certificate, both hexadecimal. */
+async function signRaw(form, { certificate, digest }) {
+  const raw = await cades.CreateObjectAsync('CAdESCOM.RawSignature');
+  form.elements.raw.value = await raw.SignHash(await hashOf(await bytesToSign(form), digest), certificate);
+  form.elements.holder.value = Array.from(atob(await certificate.Export(0)), (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+}
+
+/** Detached CAdES-BES, as base64. */
+async function signBytes(bytes, { certificate, digest }) {
+  const hashed = await hashOf(bytes, digest);
   const signer = await cades.CreateObjectAsync('CAdESCOM.CPSigner');
   await signer.propset_Certificate(certificate);
   return (await cades.CreateObjectAsync('CAdESCOM.CadesSignedData')).SignHash(hashed, signer, CADES.BES);
@@ -134,6 +146,11 @@ document.addEventListener('click', async (event) => {
     cades ??= await findPlugIn();
     const own = chooseCertificate(form, button, await ownCertificates());
     if (!own) return;
+    if (form.elements.raw) {
+      await signRaw(form, own);
+      form.requestSubmit();
+      return;
+    }
     const carried = new DataTransfer();
     carried.items.add(new File([await signBytes(await bytesToSign(form), own)], 'подпись.sig'));
     if (!form.isConnected) return;

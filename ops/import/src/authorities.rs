@@ -79,9 +79,32 @@ impl Authorities {
             return known.clone();
         }
         let short: String = short.chars().take(SHORT_MAX).collect();
-        let new = Authority { code, name: russian(name), short_name: russian(short.trim_end()) };
+        let new = Authority {
+            code,
+            name: russian(name),
+            short_name: russian(short.trim_end()),
+            ..Default::default()
+        };
         self.all.push(Self::with_keys(new.clone()));
         new
+    }
+
+    /// Like [`Self::resolve`], but the id in the federal registry decides first, and a new authority gets it.
+    pub fn resolve_registered(&mut self, name: &str, id: &str) -> Authority {
+        if let Some((known, _)) = self.all.iter().find(|(one, _)| !id.is_empty() && one.registry_id == id) {
+            return known.clone();
+        }
+        let found = self.resolve(name);
+        match self.all[self.in_catalogue..]
+            .iter_mut()
+            .find(|(one, _)| one.code == found.code && one.registry_id.is_empty())
+        {
+            Some((new, _)) => {
+                id.clone_into(&mut new.registry_id);
+                new.clone()
+            }
+            None => found,
+        }
     }
 
     pub fn is_new(&self, code: &str) -> bool {

@@ -17,6 +17,7 @@ pub mod migration;
 mod overlay;
 mod plan;
 mod publish;
+mod registry;
 mod report;
 pub mod schema;
 mod standing;

@@ -104,6 +104,13 @@ impl Overlay<'_> {
 "NO RUSSIAN NAME: a new service is inactive, and is off the kiosk and the site. Name and activate it at /services",
 ));
         }
+        if draft.starts_closed && existing.is_none() {
+            service.active = false;
+            assumed.push(Message::new(
+                "ЧЕРНОВИК: в реестре нет пошлин, реквизитов и форм, поэтому приём по новой услуге закрыт. Дополните её и откройте приём в разделе «Услуги»",
+                "A DRAFT: the registry has no fees, bank details or forms, so a new service is inactive. Complete and activate it at /services",
+            ));
+        }
         let is_unlisted = service.documents.is_empty();
         // Staff may have removed the identity document from an existing service.
         if (is_unlisted || existing.is_none())
@@ -182,7 +189,8 @@ impl Overlay<'_> {
 
     fn authority(&mut self, service: &mut v1::Service, draft: &Draft) -> Option<Message> {
         if !draft.authority.is_empty() {
-            service.authority = Some(self.authorities.resolve(&draft.authority));
+            service.authority =
+                Some(self.authorities.resolve_registered(&draft.authority, &draft.authority_id));
             return None;
         }
         let is_unnamed = |one: &v1::Authority| one.code == codes::of_name(NO_AUTHORITY, &[]);

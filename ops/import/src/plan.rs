@@ -20,6 +20,10 @@ pub(crate) struct Draft {
     pub name_is_made_up: bool,
     /// The authority's name or code.
     pub authority: String,
+    /// The authority's id in the federal registry, or empty.
+    pub authority_id: String,
+    /// True if a new service must be completed before it takes applications.
+    pub starts_closed: bool,
     /// The legal act that sets the term.
     pub act: String,
     pub fee: Option<Fee>,
@@ -80,6 +84,11 @@ impl Plan {
                     .about(&index.name)
                     .into());
             }
+            (Source::Table(bytes), None) if let Some(xml) = crate::registry::text_of(&bytes) => (
+                crate::registry::read(&name, &xml, &mut notes).map_err(|message| message.about(&name))?,
+                false,
+                list::no_reading(),
+            ),
             (Source::Table(bytes), None) => {
                 let list = list::read(&name, &bytes, &mapping, &mut notes)?;
                 listed.extend(list.authorities);

@@ -30,7 +30,7 @@
     <senderKpp>{{ settings.sender_kpp }}</senderKpp>
     <senderInn>{{ settings.sender_inn }}</senderInn>
     {% if fields.first %}
-      {% set target = settings.targets[fields.service] or settings.targets.other or "" %}
+      {% set target = settings.targets[fields.service] or fields.target or settings.targets.other or "" %}
       {% if not (target ~ "") | trim("0") %}
         {{ fail("для услуги " ~ fields.service ~ " не указан код цели в ФРГУ: добавьте его в targets модуля epgu") }}
       {% endif %}

@@ -10,6 +10,22 @@ use serde::{Deserialize, Serialize};
 /// The JSON key of a request that holds its [`Extras`].
 pub const EXTRAS: &str = "smev";
 
+/// The keys of [`Answer::details`] with which a connector returns a request that the sending official must sign first.
+pub mod to_sign {
+    /// The request's XML.
+    pub const CONTENT: &str = "to_sign.content";
+    /// The canonical `SignedInfo`, whose raw signature is needed.
+    pub const SIGNED_INFO: &str = "to_sign.signed_info";
+
+    /// Builds a `ds:Signature`. The signature's value and its certificate are in base64.
+    pub fn signature(signed_info: &str, value: &str, certificate: &str) -> String {
+        format!(
+            "<ds:Signature xmlns:ds=\"http://www.w3.org/2000/09/xmldsig#\">{signed_info}<ds:SignatureValue>{value}</ds:SignatureValue>\
+             <ds:KeyInfo><ds:X509Data><ds:X509Certificate>{certificate}</ds:X509Certificate></ds:X509Data></ds:KeyInfo></ds:Signature>"
+        )
+    }
+}
+
 /// Optional parts of a request besides the fields of its data kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

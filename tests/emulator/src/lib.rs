@@ -4,6 +4,7 @@
 //! It shares no code with the connector or the signer, so it exposes their mistakes instead of repeating
 //! them. All state is in memory and bounded.
 
+pub mod adapter;
 pub mod control;
 pub mod dsig;
 pub mod esia;

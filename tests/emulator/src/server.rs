@@ -121,7 +121,12 @@ impl Bound {
 
     /// Serves until a listener fails.
     pub async fn serve(self) -> std::io::Result<()> {
+        let adapter = Arc::new(Mutex::new(crate::adapter::Adapter::default()));
+        let to_adapter = move |envelope: String| {
+            std::future::ready(adapter.lock().call(&envelope).ok_or(axum::http::StatusCode::BAD_REQUEST))
+        };
         let routes = Router::new()
+            .route("/adapter/ws", post(to_adapter))
             .route("/smev/{*version}", post(soap))
             .route(
                 "/control",

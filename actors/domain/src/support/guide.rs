@@ -31,10 +31,12 @@ pub enum ArticleKind {
     Scheme,
     Checklist,
     Answer,
+    /// An answer that the public site and the kiosks show too.
+    ForApplicants,
 }
 
 /// The keywords accepted before the colon of a heading, with the article kind that each begins.
-const HEADINGS: [(&str, ArticleKind); 9] = [
+const HEADINGS: [(&str, ArticleKind); 11] = [
     ("Схема", ArticleKind::Scheme),
     ("Технологическая схема", ArticleKind::Scheme),
     ("Scheme", ArticleKind::Scheme),
@@ -44,6 +46,8 @@ const HEADINGS: [(&str, ArticleKind); 9] = [
     ("Вопрос", ArticleKind::Answer),
     ("Ответ", ArticleKind::Answer),
     ("Question", ArticleKind::Answer),
+    ("Заявителю", ArticleKind::ForApplicants),
+    ("Applicant", ArticleKind::ForApplicants),
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -172,7 +176,11 @@ impl Entity for Guide {
             let russian = "Текст слишком длинный: помещается около 35 000 букв";
             return Err(invalid_field("text", russian, &format!("at most {TEXT_BYTES_MAX} bytes in UTF-8")));
         }
-        let articles = u32::try_from(articles(text)?.len()).unwrap_or(u32::MAX);
+        let articles = articles(text)?;
+        if articles.iter().any(|article| article.kind == ArticleKind::ForApplicants) {
+            context.require_level(level::RULES)?;
+        }
+        let articles = u32::try_from(articles.len()).unwrap_or(u32::MAX);
         let text = if articles == 0 { String::new() } else { text.replace("\r\n", "\n") };
         if text == self.root.text {
             return Ok(decision_of(Vec::new(), Reply { revision: self.root.revision, articles }));

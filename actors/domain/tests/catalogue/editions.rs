@@ -170,7 +170,7 @@ fn an_upgrade_keeps_the_released_records_as_edition_zero() {
     region.level = level::OFFICES;
     assert_eq!(region.run(&Command::Load(shipped_load())).unwrap_err().reason, "FEATURE_LEVEL_LOW");
     region.level = level::RULES;
-    assert_eq!(region.run(&Command::Load(shipped_load())), Ok(20));
+    assert_eq!(region.run(&Command::Load(shipped_load())), Ok(21));
     assert_eq!(region.run(&Command::Load(shipped_load())), Ok(0));
     assert_eq!(region.catalogue.edition(CODE, 0), Some(&before));
     assert_eq!(region.catalogue.editions(CODE).map(|one| one.details.edition).collect::<Vec<_>>(), [0, 1]);
@@ -270,7 +270,7 @@ fn an_editor_changes_only_services() {
     assert_eq!(region.publish(6, None).unwrap_err().reason, "ACCESS_DENIED");
     region.caller = ("operator", "editor");
     assert_eq!(region.publish(6, None), Ok(1));
-    assert_eq!(region.run(&Command::Load(shipped_load())), Ok(20));
+    assert_eq!(region.run(&Command::Load(shipped_load())), Ok(21));
 
     let (mut calendar, mut authority) = (released(), released());
     Arc::make_mut(&mut calendar.calendars[0]).provisional = Some("проект".into());

@@ -25,6 +25,7 @@ fn record(text: &str) -> Content {
 /// Returns a sign-in with the correct password for this credential record.
 fn sign_in(record: u64, session: &str) -> SignIn {
     SignIn {
+        texted: false,
         record,
         session: session.into(),
         address: "192.0.2.1".into(),

@@ -101,7 +101,8 @@ impl Scene {
     fn batch(&mut self, source: Source) -> Batch {
         let (root, facts) = (self.root(source), self.world.held::<Feed>("facts").state.clone());
         let seen = Seen(&self.world, facts);
-        let mut gathering = BatchBuilder::new(source, &root, &seen, &self.world.directory.state);
+        let mut gathering =
+            BatchBuilder::new(source, &root, &seen, &self.world.directory.state, &self.world.catalogue);
         for (index, (time_ms, entity, events)) in
             (1..).zip(self.world.journal.iter().flatten()).skip(root.cursor as usize)
         {
@@ -244,6 +245,7 @@ fn visit_and_case_facts_are_published_in_order_and_linked() {
     scene.receive(&ticket);
     let (window, service) = ("1".to_owned(), "paper".to_owned());
     scene.hall(queue::Command::Consult {
+        about: Default::default(),
         window,
         ticket: Some(ticket.clone()),
         service,

@@ -386,9 +386,9 @@ fn modules_are_isolated_and_all_their_errors_are_reported() {
         scene.world.catalogue.data_kinds().map(|(_, kind)| kind.code.clone()).collect::<Vec<_>>()
     };
     let shipped = codes(&scene);
-    scene.install(&module("zags", &(kind("zags.birth", "") + &kind("zags.death", "")))).unwrap();
-    scene.install(&module("zags", &kind("zags.birth", "[kind.connector]\nanything = 1"))).unwrap();
-    assert_eq!(codes(&scene), [shipped, vec!["zags.birth".to_owned()]].concat());
+    scene.install(&module("zoo", &(kind("zoo.birth", "") + &kind("zoo.death", "")))).unwrap();
+    scene.install(&module("zoo", &kind("zoo.birth", "[kind.connector]\nanything = 1"))).unwrap();
+    assert_eq!(codes(&scene), [shipped, vec!["zoo.birth".to_owned()]].concat());
     let refusal = scene.install(&module("other", &kind("fns.egrul", ""))).unwrap_err();
     assert!(refusal.details["kind[0].code"].ends_with("fns.egrul of the module fns"), "{refusal:?}");
 

@@ -6,6 +6,7 @@
 )]
 
 mod accounts;
+mod agreements;
 mod applications;
 mod case_size;
 mod channel_deferred;

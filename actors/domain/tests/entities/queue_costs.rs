@@ -295,6 +295,7 @@ fn consultations_are_small_and_retained_as_long_as_daily_statistics() {
     let mut world = World::with_office();
     world.level = level::NUMBERS;
     let consult = |note: &str| Command::Consult {
+        about: Default::default(),
         window: "1".into(),
         ticket: None,
         service: "paper".into(),

@@ -348,6 +348,7 @@ fn add_days(all: &mut Samples) {
 
 fn add_consultations(all: &mut Samples) {
     let consultation = Arc::new(Consultation {
+        about: Default::default(),
         day: name().day,
         number: 7,
         at_ms: AT_MS,

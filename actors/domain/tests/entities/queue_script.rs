@@ -314,6 +314,7 @@ fn command(name: &str, args: &mut Args<'_>, leader: u64) -> Result<Option<Comman
         }
         "consult" => {
             return Ok(Some(Command::Consult {
+                about: Default::default(),
                 window: args.take("window").into(),
                 ticket: ticket(args)?,
                 service: args.take("service").into(),

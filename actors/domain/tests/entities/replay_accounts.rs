@@ -33,6 +33,7 @@ fn put() -> Command {
 fn sign_in(session: &str, code_period: Option<u64>) -> Command {
     let (session, address) = (session.into(), "192.0.2.1".into());
     Command::SignIn(Box::new(SignIn {
+        texted: false,
         record: 1,
         session,
         address,

@@ -75,7 +75,12 @@ fn serve(world: &mut World) {
 
 fn consult(world: &mut World) {
     let (service, note) = Default::default();
-    world.queue(OFFICE, &Command::Consult { window: "1".into(), ticket: None, service, note }).unwrap();
+    world
+        .queue(
+            OFFICE,
+            &Command::Consult { about: Default::default(), window: "1".into(), ticket: None, service, note },
+        )
+        .unwrap();
 }
 
 fn book(world: &mut World, time: &str) -> BookingRef {

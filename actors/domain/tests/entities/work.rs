@@ -142,6 +142,7 @@ fn the_day_for_passing_a_case_on_is_indexed_while_it_is_awaited() {
 #[test]
 fn the_last_day_of_a_procedure_goes_to_its_officer_and_a_missed_one_to_the_head() {
     let (mut world, id) = team();
+    world.level = okno_domain::level::RULES;
     let told = |world: &mut World, days: i64| {
         let known = case(world, &id).comments().len();
         world.advance_to(world.now_ms + days * DAY_MS);

@@ -8,7 +8,6 @@ use crate::{
 };
 use okno_domain::{
     case::Case,
-    directory::Directory,
     entity::{EntityRef, Kind},
     feed::{Batch, BatchBuilder, Held, Journal, Part, Root, Source, Stall, Visit, visit_part},
     registry::AnyEvent,
@@ -36,11 +35,11 @@ impl Snapshot {
     pub fn feed_batch(
         &self,
         (source, root): (Source, &Root),
-        directory: &Directory,
+        world: &crate::world::World,
         passed: u64,
         limit: usize,
     ) -> Result<(Batch, Option<Stall<StorageError>>), StorageError> {
-        let mut gathering = BatchBuilder::new(source, root, self, directory);
+        let mut gathering = BatchBuilder::new(source, root, self, &world.directory, &world.catalogue);
         gathering.pass(passed);
         let rows = self.view.journal(passed.max(root.cursor), limit)?;
         for row in &rows {

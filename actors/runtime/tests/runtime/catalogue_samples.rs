@@ -128,3 +128,8 @@ pub fn records() -> Vec<Record> {
     ]
     .concat()
 }
+
+pub fn authority() -> catalogue::Authority {
+    let load = files::read(&[fixture()], &Catalogue::default()).expect("the fixture is right");
+    catalogue::Authority::clone(&load.authorities[0])
+}

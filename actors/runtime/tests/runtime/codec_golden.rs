@@ -259,6 +259,7 @@ fn sign_in(written: &mut Written, level: u32) {
     let (one, other) = (String::from("0a"), String::from("0b"));
     let enter = |session: &String, recovery: Option<u8>| {
         account::Command::SignIn(Box::new(SignIn {
+            texted: false,
             record: 1 + u64::from(recovery.is_some()),
             session: session.clone(),
             address: "192.0.2.1".into(),

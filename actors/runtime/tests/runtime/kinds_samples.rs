@@ -44,7 +44,12 @@ pub fn add(to: &mut impl Samples) {
         expires_ms: Some(60_000),
         fields: fields.collect(),
         one_of: vec!["inn".into()],
-        proposals: vec![Proposal { scope: scope(), documents: vec!["fee".into()], reason: text() }],
+        proposals: vec![Proposal {
+            scope: scope(),
+            documents: vec!["fee".into()],
+            reason: text(),
+            roles: Vec::new(),
+        }],
     };
     let module =
         KindsModule { code: "sample".into(), title: text(), channel: "smev".into(), kinds: vec![kind] };

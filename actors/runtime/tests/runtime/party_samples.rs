@@ -84,10 +84,70 @@ fn cases() -> Vec<Record> {
     [encoded(RecordKind::Part(Kind::Case), parts), encoded(RecordKind::Event(Kind::Case), events)].concat()
 }
 
+/// Returns samples of an agreement, the system's comments and a consultation's topic.
+fn automatic() -> Vec<Record> {
+    use case::work::{self, Cause};
+    use okno_domain::catalogue::{
+        self, Term,
+        agreement::{Agreement, Contract},
+    };
+    let (day, texts) = (jiff::civil::date(2026, 3, 2), |text: &str| vec![text.to_owned()]);
+    let agreement = Agreement {
+        contract: Contract {
+            number: "7".into(),
+            from: Some(day),
+            until: Some(day),
+            services: texts("paper"),
+        },
+        kinds: texts("fns.egrul"),
+        transfer: Some(Term::working(2)),
+        formats: texts("pdf"),
+        file_megabytes: Some(5),
+        signed_files: true,
+        file_names: "{n}".into(),
+    };
+    let authority = catalogue::Authority {
+        agreement: Some(agreement.into()),
+        registry_id: "9".into(),
+        ..crate::catalogue_samples::authority()
+    };
+    let procedure = case::procedures::Procedure { request: 1, last_day: day };
+    let comments = [Cause::Due(procedure), Cause::Missed(procedure), Cause::Stopped { group: 1 }]
+        .map(|cause| work::Comment { cause: Some(cause), ..crate::work_samples::comment() });
+    let consultation = queue::Consultation {
+        day,
+        number: 1,
+        at_ms: AT_MS,
+        service: "paper".into(),
+        note: String::new(),
+        officer: "anna".into(),
+        window: "1".into(),
+        ticket: None,
+        about: queue::About { topic: "topic-fee".into(), seconds: Some(60) },
+    };
+    [
+        encoded(RecordKind::Part(Kind::Catalogue), [catalogue::Part::Authority(authority.into())]),
+        encoded(
+            RecordKind::Event(Kind::Case),
+            comments.map(|comment| case::Event::Work(work::Event::Commented(comment.into()))),
+        ),
+        encoded(
+            RecordKind::Event(Kind::Queue),
+            [queue::Event::Consulted { consultation: consultation.into(), tallies: Vec::new() }],
+        ),
+    ]
+    .concat()
+}
+
 pub fn records() -> Vec<Record> {
     let keeping = Keeping { cases: ["golden".into()].into(), is_erasure_due: true };
     let mut office = directory::Office { code: "tikhaya".into(), ..Default::default() };
     office.details.successor = "rechnaya".into();
+    office.details.contract = Some(okno_domain::catalogue::agreement::Contract {
+        number: "7".into(),
+        services: vec!["mvd.passport".into()],
+        ..Default::default()
+    });
     let ticket = crate::probe::ticket();
     let counted = Box::new(Counted {
         day: ticket.day,
@@ -104,6 +164,7 @@ pub fn records() -> Vec<Record> {
     [
         cases(),
         encoded(RecordKind::Part(Kind::Catalogue), [crate::catalogue_samples::ruled()]),
+        automatic(),
         encoded(RecordKind::Message, messages.map(Message::Privacy)),
         encoded(
             RecordKind::Event(Kind::Transfer),

@@ -30,6 +30,7 @@ pub fn records() -> Vec<Record> {
         }))
     });
     let details = Box::new(OfficeDetails {
+        contract: None,
         legal_name: "ГАУ".into(),
         inn: "1".into(),
         kpp: "2".into(),

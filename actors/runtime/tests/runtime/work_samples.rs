@@ -6,8 +6,8 @@ use okno_runtime::codec::RecordKind;
 use okno_storage::commit::Record;
 use std::sync::Arc;
 
-pub fn records() -> Vec<Record> {
-    let comment = Arc::new(work::Comment {
+pub fn comment() -> work::Comment {
+    work::Comment {
         number: 1,
         text: "пример".into(),
         at_ms: START_MS,
@@ -15,7 +15,11 @@ pub fn records() -> Vec<Record> {
         addressee: "boris".into(),
         read_ms: Some(START_MS + 1),
         cause: None,
-    });
+    }
+}
+
+pub fn records() -> Vec<Record> {
+    let comment = Arc::new(comment());
     let events = [
         work::Event::Indexed,
         work::Event::Commented(comment.clone()),

@@ -228,7 +228,18 @@ fn services(level: u32) -> Load {
             };
             let code = format!("{}-{RESULT_KIND}", route.name());
             load.add_service(
-                Service { code, details, documents: Vec::new(), ..service.clone() },
+                Service {
+                    code,
+                    details,
+                    documents: service.documents[..1]
+                        .iter()
+                        .map(|one| catalogue::DocumentKind {
+                            need: catalogue::DocumentNeed::WhenApplies,
+                            ..one.clone()
+                        })
+                        .collect(),
+                    ..service.clone()
+                },
                 &Form::default(),
             );
         }
@@ -293,7 +304,7 @@ fn rules(level: u32) -> Arc<Rules> {
     Arc::new(Rules::read(&text).expect("the rules are valid"))
 }
 
-fn register() -> Arc<Definition> {
+fn register(level: u32) -> Arc<Definition> {
     let column = |code: &str, source| Column {
         code: code.into(),
         name: code.into(),
@@ -302,7 +313,11 @@ fn register() -> Arc<Definition> {
         ..Column::default()
     };
     let columns = vec![column("name", Source::ApplicantName), column("reference", Source::ResultReference)];
-    let services = Route::ALL.map(|route| route.name().to_owned()).into();
+    let services = if level >= level::RULES {
+        vec!["*".to_owned()]
+    } else {
+        Route::ALL.map(|route| route.name().to_owned()).into()
+    };
     Arc::new(Definition {
         code: REGISTER.into(),
         name: "Результаты".into(),
@@ -370,7 +385,7 @@ pub fn raise(cluster: &mut Cluster, to: u32) {
     }
     if adds(level::DOCUMENTS) || adds(level::SERVICES) {
         loads.extend([
-            catalogue::Command::PutRegister(register()),
+            catalogue::Command::PutRegister(register(to)),
             catalogue::Command::LoadNotices(rules(to)),
         ]);
     }

@@ -425,6 +425,7 @@ fn sign_in(seen: &Snapshot, marker: String) -> Option<PlannedCall> {
     let record = seen.entity::<Account>(&target.id).ok()??.value.head().record.as_ref()?.number;
     let (session, address) = (marker.clone(), "192.0.2.1".to_owned());
     let sign_in = SignIn {
+        texted: false,
         record,
         session,
         address,

@@ -87,6 +87,11 @@ impl Kind {
         self.declared.connector.repeatable || self.is_local()
     }
 
+    /// Returns true if a request needs the sending official's own XML signature.
+    pub fn needs_personal_signature(&self) -> bool {
+        self.declared.connector.personal_signature
+    }
+
     /// Returns true if outbound requests of this kind can be sent.
     pub fn can_request(&self) -> bool {
         self.declared.connector.request.is_some()

@@ -89,6 +89,8 @@ pub(crate) struct ConnectorSpec {
     pub feed: bool,
     /// True if a request changes nothing at the authority, so that a restored cluster may send it again.
     pub repeatable: bool,
+    /// True if a request needs the sending official's own XML signature of its root element.
+    pub personal_signature: bool,
     /// Kind-specific parameters for templates that several kinds share, available as `with`.
     pub with: toml::Table,
     /// Sample fields for `module try`.

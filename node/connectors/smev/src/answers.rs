@@ -27,7 +27,7 @@ const INTERIM: &[&str] = &[
     "messageIsDelivered",
 ];
 
-fn answer_with(outcome: Outcome, summary: String) -> Answer {
+pub(crate) fn answer_with(outcome: Outcome, summary: String) -> Answer {
     Answer { outcome, summary, ..Answer::default() }
 }
 
@@ -102,16 +102,27 @@ impl Connector {
 
     /// Determines a message's effect on its request and the answer to display. `kind` is the request's data
     /// kind, or empty if the request is unknown. The error explains why the message is unreadable.
-    fn interpret(&self, incoming: VerifiedMessage<'_, '_>, kind: &str) -> Result<(Effect, Answer), String> {
+    pub(crate) fn interpret(
+        &self,
+        incoming: VerifiedMessage<'_, '_>,
+        kind: &str,
+    ) -> Result<(Effect, Answer), String> {
         if let Some(status) = incoming.signed.status() {
             return Ok(of_smev(status));
         }
         let provided = incoming.signed.provided().ok_or("В сообщении нет ответа")?;
         if let Some(status) = xml::child(provided, "RequestStatus") {
-            return Ok(self.of_provider(status, kind));
+            return Ok(self.of_provider(
+                &xml::text_of(status, "StatusCode"),
+                &xml::text_of(status, "StatusDescription"),
+                kind,
+            ));
         }
         if xml::child(provided, "RequestRejected").is_some() {
-            return Ok(rejected(provided));
+            let reason = |one| {
+                (xml::text_of(one, "RejectionReasonCode"), xml::text_of(one, "RejectionReasonDescription"))
+            };
+            return Ok(rejected(&Vec::from_iter(xml::children(provided, "RequestRejected").map(reason))));
         }
         let content = content(incoming.signed).ok_or("В сообщении нет ответа")?;
         if kind.is_empty() {
@@ -123,11 +134,10 @@ impl Connector {
         Ok((if answer.outcome == Outcome::Refused { Effect::Reject } else { Effect::Complete }, answer))
     }
 
-    fn of_provider(&self, status: Node<'_, '_>, kind: &str) -> (Effect, Answer) {
-        let code = xml::text_of(status, "StatusCode");
+    pub(crate) fn of_provider(&self, code: &str, description: &str, kind: &str) -> (Effect, Answer) {
         let effect = status_effect(&self.smev.status, kind, code.parse().ok());
         let outcome = if effect == Effect::Progress { Outcome::Data } else { Outcome::Refused };
-        (effect, answer_with(outcome, format!("{} (код {code})", xml::text_of(status, "StatusDescription"))))
+        (effect, answer_with(outcome, format!("{description} (код {code})")))
     }
 }
 
@@ -169,13 +179,8 @@ fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
     (effect, answer_with(Outcome::Refused, format!("{} ({category})", fault.describe())))
 }
 
-/// Interprets `RequestRejected`. `NO_DATA` counts as a valid answer; anything else is a refusal.
-fn rejected(provided: Node<'_, '_>) -> (Effect, Answer) {
-    let reasons: Vec<(String, String)> = xml::children(provided, "RequestRejected")
-        .map(|one| {
-            (xml::text_of(one, "RejectionReasonCode"), xml::text_of(one, "RejectionReasonDescription"))
-        })
-        .collect();
+/// Interprets the codes and descriptions of a rejection. `NO_DATA` counts as a valid answer; anything else is a refusal.
+pub(crate) fn rejected(reasons: &[(String, String)]) -> (Effect, Answer) {
     if reasons.iter().all(|(code, _)| code == "NO_DATA") {
         let details: Vec<&str> = reasons.iter().map(|(_, description)| description.as_str()).collect();
         return (

@@ -38,11 +38,10 @@ pub fn signed_info(element: Node<'_, '_>) -> Result<String, Invalid> {
 
 /// Builds a `ds:Signature`. `value` is s‖r over `signed_info`, and `certificate` is DER.
 pub fn signature(signed_info: &str, value: &[u8], certificate: &[u8]) -> String {
-    format!(
-        "<ds:Signature xmlns:ds=\"{DSIG}\">{signed_info}<ds:SignatureValue>{}</ds:SignatureValue><ds:KeyInfo><ds:X509Data>\
-         <ds:X509Certificate>{}</ds:X509Certificate></ds:X509Data></ds:KeyInfo></ds:Signature>",
-        BASE64_STANDARD.encode(value),
-        BASE64_STANDARD.encode(certificate)
+    okno_client::state::to_sign::signature(
+        signed_info,
+        &BASE64_STANDARD.encode(value),
+        &BASE64_STANDARD.encode(certificate),
     )
 }
 

@@ -32,10 +32,18 @@ async fn problems(connector: &Arc<Connector>) -> Vec<String> {
         Ok::<_, okno_signing::Error>(status.problems.into_iter().map(|problem| problem.text).collect())
     };
     // The node shows only the beginning of a long text, so the problems that hold up every answer come first.
-    let mut found =
-        tokio::task::block_in_place(|| connector.pins.refresh(jiff::Timestamp::now().as_second()));
-    let of_signer: Vec<String> = signer.await.unwrap_or_else(|error| vec![error.to_string()]);
-    found.extend(of_signer);
+    let mut found = Vec::new();
+    if connector.adapter.is_none() {
+        found = tokio::task::block_in_place(|| connector.pins.refresh(jiff::Timestamp::now().as_second()));
+        let of_signer: Vec<String> = signer.await.unwrap_or_else(|error| vec![error.to_string()]);
+        found.extend(of_signer);
+    }
+    found.extend(
+        connector
+            .http
+            .is_on_reserve()
+            .then(|| "the main route to SMEV has failed, and the reserve is in use".to_owned()),
+    );
     // The first check compiles every schema.
     let shared = connector.clone();
     if let Ok(Err(error)) = tokio::task::spawn_blocking(move || shared.kinds.check_schemas()).await {

@@ -7,7 +7,10 @@ use bytes::Bytes;
 use http::{Request, Uri, header};
 use http_body_util::Full;
 use okno_http::{Body, Client, ConnectError, Error, Options, Pool, Proxy};
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::{Duration, Instant},
+};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Limit on idle connections. `IDLE_FOR` is shorter than any server's idle timeout, so that none closes
@@ -18,9 +21,14 @@ const HEAD_BYTES_MAX: usize = 64 * 1024;
 /// The timeout grows by one second per this many bytes, to allow for slow links.
 const BYTES_A_SECOND: u64 = 128 * 1024;
 
+/// How long the reserve route is used before the main one is tried again.
+const RESERVE_FOR: Duration = Duration::from_secs(300);
+
 pub struct Http {
-    url: Uri,
-    client: Client,
+    /// The main route, and the reserve if there is one.
+    routes: Vec<(Uri, Client)>,
+    /// When the main route last failed, while the reserve is in use.
+    failed_at: Mutex<Option<Instant>>,
     rates: CallRates,
     answer: Duration,
     answer_bytes_max: u64,
@@ -46,28 +54,41 @@ fn no_connection(why: impl std::fmt::Display) -> Transient {
     Transient(format!("Нет связи со СМЭВ: {why}"))
 }
 
+fn route(smev: &Smev, url: &str, proxy: Option<&str>) -> Result<(Uri, Client)> {
+    let url: Uri = url.parse().context("smev.url")?;
+    let tls = match (url.scheme_str(), &smev.ca) {
+        (Some("http"), None) => None,
+        (Some("https"), Some(ca)) => {
+            Some(okno_http::tls_config(crate::settings::certificates(ca)?, None).context("smev.ca")?)
+        }
+        _ => bail!("smev.url: expected http://…, or https://… together with smev.ca"),
+    };
+    let options = Options {
+        tls,
+        proxy: Proxy::from_settings(proxy, smev.proxy_credentials_file.as_deref())
+            .map_err(|error| anyhow!("smev.{error}"))?,
+        connect_timeout: Duration::from_millis(smev.connect_ms),
+        head_bytes_max: HEAD_BYTES_MAX,
+        pool: Some(Pool { idle_max: IDLE_MAX, idle_timeout: IDLE_FOR }),
+        ..Options::default()
+    };
+    let client = Client::new(&url, options).map_err(|error| anyhow!("smev.url: {error}"))?;
+    Ok((url, client))
+}
+
 impl Http {
     pub fn new(smev: &Smev) -> Result<Self> {
-        let url: Uri = smev.url.parse().context("smev.url")?;
-        let tls = match (url.scheme_str(), &smev.ca) {
-            (Some("http"), None) => None,
-            (Some("https"), Some(ca)) => {
-                Some(okno_http::tls_config(crate::settings::certificates(ca)?, None).context("smev.ca")?)
-            }
-            _ => bail!("smev.url: expected http://…, or https://… together with smev.ca"),
-        };
-        let options = Options {
-            tls,
-            proxy: Proxy::from_settings(smev.proxy.as_deref(), smev.proxy_credentials_file.as_deref())
-                .map_err(|error| anyhow!("smev.{error}"))?,
-            connect_timeout: Duration::from_millis(smev.connect_ms),
-            head_bytes_max: HEAD_BYTES_MAX,
-            pool: Some(Pool { idle_max: IDLE_MAX, idle_timeout: IDLE_FOR }),
-            ..Options::default()
-        };
+        let mut routes = vec![route(smev, &smev.url, smev.proxy.as_deref())?];
+        if smev.reserve_url.is_some() || smev.reserve_proxy.is_some() {
+            let (url, proxy) = (
+                smev.reserve_url.as_ref().unwrap_or(&smev.url),
+                smev.reserve_proxy.as_ref().or(smev.proxy.as_ref()),
+            );
+            routes.push(route(smev, url, proxy.map(String::as_str)).context("the reserve route")?);
+        }
         Ok(Self {
-            client: Client::new(&url, options).map_err(|error| anyhow!("smev.url: {error}"))?,
-            url,
+            routes,
+            failed_at: Mutex::default(),
             rates: CallRates::new(smev),
             answer: Duration::from_millis(smev.answer_ms),
             answer_bytes_max: smev.answer_bytes_max,
@@ -76,16 +97,42 @@ impl Http {
         })
     }
 
+    pub fn is_on_reserve(&self) -> bool {
+        self.failed_at
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .is_some_and(|at| at.elapsed() < RESERVE_FOR)
+    }
+
+    /// Posts by the route in use. A failure is returned, and makes the caller's next attempt take the other route.
     pub async fn post(&self, operation: &str, envelope: Bytes) -> Result<Reply, Transient> {
         self.rates.wait(operation).await;
+        let is_on_reserve = self.is_on_reserve();
+        let reply = self.post_by(&self.routes[usize::from(is_on_reserve)], operation, envelope).await;
+        // A gateway answers 502 to 504 for a link that is down.
+        if self.routes.len() > 1
+            && !reply.as_ref().is_ok_and(|reply| !(502..=504).contains(&reply.status.as_u16()))
+        {
+            *self.failed_at.lock().unwrap_or_else(PoisonError::into_inner) =
+                (!is_on_reserve).then(Instant::now);
+        }
+        reply
+    }
+
+    async fn post_by(
+        &self,
+        (url, client): &(Uri, Client),
+        operation: &str,
+        envelope: Bytes,
+    ) -> Result<Reply, Transient> {
         let within = self.time_for(envelope.len() as u64);
-        let request = Request::post(self.url.path_and_query().map_or("/", |path| path.as_str()))
-            .header(header::HOST, self.url.authority().map_or("", |authority| authority.as_str()))
+        let request = Request::post(url.path_and_query().map_or("/", |path| path.as_str()))
+            .header(header::HOST, url.authority().map_or("", |authority| authority.as_str()))
             .header(header::CONTENT_TYPE, "text/xml; charset=UTF-8")
             .header("SOAPAction", format!("\"urn:{operation}\""))
             .body(Full::new(envelope))
             .map_err(no_connection)?;
-        let response = self.client.send(request, within).await.map_err(|error| match error {
+        let response = client.send(request, within).await.map_err(|error| match error {
             Error::Connect(ConnectError::Timeout(_)) => no_connection("не удаётся соединиться"),
             Error::Timeout(_) => no_connection("нет ответа"),
             other => no_connection(other),

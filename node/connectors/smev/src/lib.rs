@@ -6,6 +6,8 @@
 //! - Nothing is acknowledged before the cluster has its bytes.
 //! - Only the element whose signature was verified is read.
 
+pub mod acceptance;
+pub mod adapter;
 mod answers;
 mod attachments;
 mod body;
@@ -61,6 +63,7 @@ pub struct Connector {
     pins: pins::Pins,
     smev: Smev,
     ftp: Option<Ftp>,
+    adapter: Option<settings::Adapter>,
     http: http::Http,
     /// The result of the latest check of this host, which heartbeats carry to the node.
     problem: watch::Sender<Option<String>>,
@@ -106,9 +109,14 @@ impl Connector {
             key: own.signer.key,
             kinds: LiveKinds::open(&own.kinds)?,
             http: http::Http::new(&own.smev)?,
-            pins: pins::Pins::open(&own.smev.certificates)?,
+            pins: if own.adapter.is_some() {
+                pins::Pins::default()
+            } else {
+                pins::Pins::open(&own.smev.certificates)?
+            },
             smev: own.smev,
             ftp: own.ftp,
+            adapter: own.adapter,
             problem: watch::Sender::new(None),
         })
     }
@@ -118,6 +126,9 @@ impl Connector {
     pub async fn check(&self) -> anyhow::Result<String> {
         self.kinds.check_schemas()?;
         self.kinds.current().check_settings()?;
+        if let Some(adapter) = &self.adapter {
+            return Ok(format!("the adapter's system {}", adapter.system));
+        }
         let probe = b"okno-smev --check";
         let certificate = self.signer.certificate(&self.key).await?;
         let signature = self.signer.sign_raw(&self.key, probe).await?;
@@ -133,8 +144,13 @@ impl Connector {
         let sender = send::Sender(connector.clone());
         tokio::join!(
             okno_connectors::run(connector.client.clone(), setup, sender, stop.clone()),
-            poll::run(connector.clone(), stop.clone()),
-            health::run(connector, stop)
+            async {
+                match &connector.adapter {
+                    Some(own) => drop(stop.run_until_cancelled(connector.poll_adapter(own)).await),
+                    None => poll::run(connector.clone(), stop.clone()).await,
+                }
+            },
+            health::run(connector.clone(), stop.clone())
         );
     }
 

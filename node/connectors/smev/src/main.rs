@@ -21,7 +21,14 @@ struct Arguments {
     #[arg(long, value_name = "FOLDER", global = true)]
     modules: Option<PathBuf>,
     #[command(subcommand)]
-    command: Option<okno_data_kinds::cli::Command>,
+    command: Option<Command>,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Command {
+    #[command(flatten)]
+    Kinds(okno_data_kinds::cli::Command),
+    Acceptance(okno_smev::acceptance::Options),
 }
 
 fn main() -> ExitCode {
@@ -31,7 +38,7 @@ fn main() -> ExitCode {
 }
 
 fn start(Arguments { config, check, modules, command }: Arguments) -> Result<()> {
-    if let Some(command) = command {
+    if let Some(Command::Kinds(command)) = &command {
         let kinds = match modules {
             Some(modules) => okno_data_kinds::Setup { modules, ..Default::default() },
             None => settings::kinds(&config)?,
@@ -39,14 +46,32 @@ fn start(Arguments { config, check, modules, command }: Arguments) -> Result<()>
         return Ok(command.run(&kinds, &mut std::io::stdout())?);
     }
     ensure!(modules.is_none(), "--modules needs a command, such as `module list`");
-    let (attachment, own) = settings::load(&config)?;
+    let (attachment, mut own) = settings::load(&config)?;
+    if let Some(Command::Acceptance(options)) = &command {
+        let smev = &mut own.smev;
+        ensure!(own.adapter.is_none(), "the adapter has its own test mode: use settings without [adapter]");
+        let is_in_use = smev.url == options.url || smev.reserve_url.as_ref() == Some(&options.url);
+        ensure!(
+            smev.test || !is_in_use,
+            "--url is the working address of these settings: name the test environment"
+        );
+        (smev.url, smev.reserve_url, smev.reserve_proxy) = (options.url.clone(), None, None);
+    }
     program::look_over(&attachment.client.tls, check)?;
     if own.kinds.without_schemas {
         tracing::warn!("kinds.without_schemas is set, so messages that have no schema leave unchecked");
     }
     attachment.serve_by(concat!("okno-smev ", env!("CARGO_PKG_VERSION")), async |client, setup, stop| {
         let connector = Connector::new(client, &setup.channel, own)?;
-        if check {
+        if let Some(Command::Acceptance(options)) = &command {
+            let (passed, all) = connector.accept(options).await?;
+            writeln!(
+                std::io::stdout(),
+                "{passed} of {all} kinds passed; the protocol is {}",
+                options.into.join("protocol.txt").display()
+            )?;
+            ensure!(passed == all && all > 0, "not every kind has passed");
+        } else if check {
             writeln!(std::io::stdout(), "ready; signs as {}", connector.check().await?)?;
         } else {
             connector.run(setup, stop).await;

@@ -23,11 +23,13 @@ const UNKNOWN_MAX: usize = 4;
 /// The most characters of a subject that a problem quotes.
 const SUBJECT_MAX: usize = 80;
 
+#[derive(Default)]
 pub struct Pins {
     paths: Vec<PathBuf>,
     state: Mutex<State>,
 }
 
+#[derive(Default)]
 struct State {
     /// The pinned certificates, in DER.
     pinned: Arc<Vec<Vec<u8>>>,

@@ -15,7 +15,7 @@ use crate::{
 use bytes::Bytes;
 use jiff::{SignedDuration, Timestamp};
 use okno_client::{
-    state::{Answer, EXTRAS, Extras, Outcome, Raw},
+    state::{Answer, EXTRAS, Extras, Outcome, Raw, to_sign},
     v1::{self, message_note::Said},
 };
 use okno_connectors::{Handler, Message, Verdict, Work, message::BODY_BYTES_MAX};
@@ -50,6 +50,23 @@ fn of_kind(error: okno_data_kinds::Error) -> Stop {
 
 fn malformed(why: impl std::fmt::Display) -> Stop {
     Stop::Reject(format!("Запрос заполнен неверно: {why}"))
+}
+
+/// Rejects a request that lacks its official's signature, and returns what that official must sign.
+fn unsigned(content: &str) -> Result<Verdict, Stop> {
+    let signed_info = dsig::signed_info(xml::parse(content.as_bytes()).map_err(malformed)?.root_element())
+        .map_err(malformed)?;
+    let details =
+        [(to_sign::CONTENT.to_owned(), content.to_owned()), (to_sign::SIGNED_INFO.to_owned(), signed_info)]
+            .into();
+    let summary =
+        "Запрос ещё не отправлен: ведомство требует подпись сотрудника. Откройте запрос и подпишите его"
+            .to_owned();
+    let answer = Answer { outcome: Outcome::Refused, summary, details, ..Answer::default() };
+    Ok(Verdict::Reject {
+        body: Some(serde_json::to_vec(&answer).map_err(malformed)?.into()),
+        reason: answer.summary,
+    })
 }
 
 fn postponed(reason: String) -> v1::PostponeMessage {
@@ -96,7 +113,7 @@ impl Connector {
                 let mut fields: serde_json::Value =
                     serde_json::from_slice(&message.body).map_err(malformed)?;
                 let extras = fields.as_object_mut().and_then(|fields| fields.remove(EXTRAS));
-                let extras =
+                let extras: Extras =
                     extras.map(serde_json::from_value).transpose().map_err(malformed)?.unwrap_or_default();
                 if kind.is_local() {
                     let answer =
@@ -104,11 +121,29 @@ impl Connector {
                     let body = serde_json::to_vec(&answer).map_err(malformed)?;
                     return Ok(Verdict::complete(answer.summary, body));
                 }
-                let (id, envelope) = self.build((message, work), &kind, &fields, &extras).await?;
+                if let Some(folder) = self.smev.folders.get(kind.code()) {
+                    return self.export(&kind, &fields, message, folder);
+                }
+                let (now, test) = (Timestamp::now(), self.smev.test || extras.test);
+                let earlier = work.left.as_ref().filter(|_| !work.doubted);
+                let about = MessageInfo {
+                    id: earlier.map_or_else(|| ids::fresh(now, test), |(id, _)| id.clone()),
+                    now,
+                    test,
+                };
+                if kind.needs_personal_signature() && extras.signature.is_empty() {
+                    return unsigned(&kind.request(&fields, &about).map_err(of_kind)?);
+                }
+                let attachments = self.enclose((message, work), &extras.attachments).await?;
+                let (envelope, id) =
+                    (self.build(&about, &kind, (&fields, &extras), &attachments).await?, about.id);
                 self.record_send((message, work), &id, &envelope).await?;
                 (id, envelope)
             }
         };
+        if self.adapter.is_some() {
+            return self.send_to_adapter(envelope).await.map(|()| Verdict::Await);
+        }
         let Receipt::Fault(fault, bytes) = self.send("SendRequest", &id, envelope).await? else {
             return Ok(Verdict::Await);
         };
@@ -164,23 +199,64 @@ impl Connector {
         }
     }
 
-    async fn build(
+    /// Writes a request into a folder instead of sending it. A redelivery replaces the same file.
+    fn export(
         &self,
-        (message, work): (&Message, &Work),
         kind: &Kind,
         fields: &serde_json::Value,
-        extras: &Extras,
-    ) -> Result<(String, Bytes), Stop> {
-        let (now, test) = (Timestamp::now(), self.smev.test || extras.test);
-        let earlier = work.left.as_ref().filter(|_| !work.doubted);
-        let id = earlier.map_or_else(|| ids::fresh(now, test), |(id, _)| id.clone());
-        let about = MessageInfo { id: id.clone(), now, test };
+        message: &Message,
+        folder: &std::path::Path,
+    ) -> Result<Verdict, Stop> {
+        let about = MessageInfo {
+            id: ids::fresh(Timestamp::now(), false),
+            now: Timestamp::now(),
+            test: self.smev.test,
+        };
+        let (xml, name) = (
+            kind.request(fields, &about).map_err(of_kind)?,
+            crate::receive::fingerprint(message.id.as_bytes()),
+        );
+        let (partial, whole) = (folder.join(format!(".{name}")), folder.join(format!("{name}.xml")));
+        let write = || {
+            std::fs::write(&partial, xml)?;
+            std::fs::File::open(&partial)?.sync_all()?;
+            std::fs::rename(&partial, &whole)?;
+            std::fs::File::open(folder)?.sync_all()
+        };
+        tokio::task::block_in_place(write)
+            .map_err(|error| Transient(format!("Файл не записан в {}: {error}", folder.display())))?;
+        let answer =
+            Answer { summary: format!("Записано в файл {name}.xml"), ..Answer::default() };
+        Ok(Verdict::complete(answer.summary.clone(), serde_json::to_vec(&answer).map_err(malformed)?))
+    }
+
+    /// Returns the bytes to post for a request.
+    pub(crate) async fn build(
+        &self,
+        about: &MessageInfo,
+        kind: &Kind,
+        (fields, extras): (&serde_json::Value, &Extras),
+        attachments: &[crate::envelope::Attached],
+    ) -> Result<Bytes, Stop> {
+        let MessageInfo { id, now, test } = about.clone();
         let (content, personal_signature) = if extras.content.is_empty() && extras.signature.is_empty() {
-            (kind.request(fields, &about).map_err(of_kind)?, String::new())
+            (kind.request(fields, about).map_err(of_kind)?, String::new())
         } else {
             self.ready_made(kind, extras).await?
         };
-        let options = kind.envelope(fields, &about).map_err(of_kind)?;
+        let options = kind.envelope(fields, about).map_err(of_kind)?;
+        if let Some(adapter) = &self.adapter {
+            if !attachments.is_empty()
+                || kind.package_namespaces().next().is_some()
+                || options != Default::default()
+            {
+                return Err(Stop::Operator(format!(
+                    "Через адаптер СМЭВ нельзя отправить {} с вложениями или маршрутом",
+                    kind.code()
+                )));
+            }
+            return Ok(crate::adapter::request(adapter, about, &content, &personal_signature).into());
+        }
         let routing = self.route(&id, &options).await?.map_err(malformed)?;
         if !routing.is_empty() && !self.smev.writer().is_extended() {
             let why = format!(
@@ -189,9 +265,8 @@ impl Connector {
             );
             return Err(Stop::Operator(why));
         }
-        let documents = kind.package(fields, &about).map_err(of_kind)?;
+        let documents = kind.package(fields, about).map_err(of_kind)?;
         let package = self.pack(documents).await?;
-        let attachments = self.enclose((message, work), &extras.attachments).await?;
         let span = self
             .smev
             .end_of_life_ms
@@ -201,7 +276,7 @@ impl Connector {
             id: &id,
             content: &content,
             personal_signature: &personal_signature,
-            attachments: &attachments,
+            attachments,
             package: package.as_ref(),
             options: Some(&options),
             routing: &routing,
@@ -210,8 +285,7 @@ impl Connector {
         };
         let weight = if attachments.is_empty() { 0 } else { usize::MAX };
         let unsigned = heavy(weight, || self.smev.writer().request(&request));
-        let envelope = self.seal(&unsigned).await?.map_err(malformed)?;
-        Ok((id, envelope))
+        self.seal(&unsigned).await?.map_err(malformed)
     }
 
     /// Validates ready-made content and an officer's signature over it. Returns only the root element of

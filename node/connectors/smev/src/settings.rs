@@ -22,10 +22,11 @@ struct FileV1 {
     format: u32,
     okno: OknoV1,
     connector: ConnectorV1,
-    signer: SignerSocket,
+    signer: Option<SignerSocket>,
     kinds: okno_data_kinds::Setup,
     smev: Smev,
     ftp: Option<Ftp>,
+    adapter: Option<Adapter>,
 }
 
 /// The settings specific to the SMEV connector.
@@ -35,6 +36,15 @@ pub struct SmevSettings {
     pub kinds: okno_data_kinds::Setup,
     pub smev: Smev,
     pub ftp: Option<Ftp>,
+    pub adapter: Option<Adapter>,
+}
+
+/// The `[adapter]` section. With it, `smev.url` is the address of the state's adapter, which signs and verifies by itself.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Adapter {
+    /// The mnemonic under which the adapter knows this system.
+    pub system: String,
 }
 
 /// The `[signer]` section.
@@ -56,6 +66,11 @@ fn system() -> String {
 #[serde(deny_unknown_fields, default)]
 pub struct Smev {
     pub url: String,
+    /// The address and the proxy of a reserve route. Each defaults to the main one.
+    pub reserve_url: Option<String>,
+    pub reserve_proxy: Option<String>,
+    /// The folders into which the requests of some kinds are written instead of being sent, by the kind's code.
+    pub folders: std::collections::BTreeMap<String, PathBuf>,
     /// The CA certificate for an `https` URL.
     pub ca: Option<PathBuf>,
     /// An outbound proxy for `url`, as `http://host:port`. FTP does not use it.
@@ -104,6 +119,9 @@ impl Default for Smev {
         };
         Self {
             url: String::new(),
+            reserve_url: None,
+            reserve_proxy: None,
+            folders: Default::default(),
             ca: None,
             proxy: None,
             proxy_credentials_file: None,
@@ -223,7 +241,11 @@ fn calls_a_second(text: &str) -> Result<u32> {
 }
 
 fn parse(text: &str, folder: &Path) -> Result<(Attachment, SmevSettings)> {
-    let FileV1 { format, okno, connector, mut signer, kinds, mut smev, ftp } = okno_client::from_toml(text)?;
+    let FileV1 { format, okno, connector, signer, kinds, mut smev, ftp, adapter } =
+        okno_client::from_toml(text)?;
+    let unused = adapter.as_ref().map(|_| SignerSocket { socket: PathBuf::new(), key: system() });
+    let mut signer = signer.or(unused).context("[signer] is missing")?;
+    smev.folders.values_mut().for_each(|path| *path = folder.join(&*path));
     ensure!(format == FORMAT, "format: expected {FORMAT}");
     smev.calls_a_second = calls_a_second(text)?;
     let bounds: [(&str, u64, RangeInclusive<u64>); _] = [
@@ -245,7 +267,9 @@ fn parse(text: &str, folder: &Path) -> Result<(Attachment, SmevSettings)> {
     let is_version = matches!(smev.version.as_bytes(), [b'1'..=b'9', b'.', b'0'..=b'9']);
     ensure!(is_version, "smev.version: expected one like 1.3");
     smev.certificates = smev.certificates.iter().map(|path| folder.join(path)).collect();
-    crate::pins::read(&smev.certificates)?;
+    if adapter.is_none() {
+        crate::pins::read(&smev.certificates)?;
+    }
     if let Some(ftp) = &ftp {
         let port = ftp.address.rsplit_once(':').map(|(_, port)| port.parse::<u16>());
         ensure!(matches!(port, Some(Ok(_))), "ftp.address: expected HOST:PORT");
@@ -255,7 +279,7 @@ fn parse(text: &str, folder: &Path) -> Result<(Attachment, SmevSettings)> {
     signer.socket = folder.join(signer.socket);
     Ok((
         Attachment::of(okno, connector, folder)?,
-        SmevSettings { signer, kinds: kinds.relative_to(folder), smev, ftp },
+        SmevSettings { signer, kinds: kinds.relative_to(folder), smev, ftp, adapter },
     ))
 }
 

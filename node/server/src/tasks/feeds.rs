@@ -118,7 +118,7 @@ impl FeedReader {
             return Ok(None);
         }
         let scanned = if self.scanned.0 == root.cursor { self.scanned.1 } else { root.cursor };
-        let (batch, stall) = snapshot.feed_batch((self.source, &root), &world.directory, scanned, PAGE)?;
+        let (batch, stall) = snapshot.feed_batch((self.source, &root), &world, scanned, PAGE)?;
         Ok(Some((batch, snapshot.applied_index, stall.map(|stall| stall.to_string()))))
     }
 

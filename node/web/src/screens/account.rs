@@ -63,7 +63,7 @@ async fn show(signed: SignedIn) -> Markup {
             section {
                 h2 { (l.t("Код при входе", "Second factor")) }
                 p {
-                    @if signed.me.second_factor { (l.t("Подключён: при входе нужен код из приложения.", "Set up: signing in needs a code of the authenticator.")) }
+                    @if signed.me.second_factor { (l.t("Подключён: при входе нужен код.", "Set up: signing in needs a code.")) }
                     @else { (l.t("Не подключён.", "Not set up.")) }
                 }
                 a.button href="/account/second-factor" { @if signed.me.second_factor { (l.t("Подключить другой телефон", "Use another telephone")) } @else { (l.t("Подключить", "Set up")) } }
@@ -156,7 +156,8 @@ async fn second_factor(signed: SignedIn) -> Markup {
                     (request())
                     input type="hidden" name="secret" value=(hex::encode(secret));
                     input type="hidden" name="codes" value=(codes.join(" "));
-                    (field(Field { name: "code", label: l.t("Код, который показывает приложение", "The code that the authenticator shows"), autocomplete: "one-time-code", digits: true, required: true, ..Field::default() }))
+                    (field(Field { name: "code", label: l.t("Код, который показывает приложение", "The code that the authenticator shows"), autocomplete: "one-time-code", digits: true, ..Field::default() }))
+                    (field(Field { name: "phone", label: l.t("Или мобильный телефон для кодов по СМС", "Or a mobile number for codes by text message"), hint: l.t("Оставьте код пустым и нажмите «Подключить». Затем впишите код из СМС и нажмите ещё раз", "Leave the code empty and press Set up. Then type the code from the message and press again"), kind: "tel", ..Field::default() }))
                     @if signed.me.second_factor {
                         (field(Field { name: "old_code", label: l.t("Код с прежнего телефона", "The code of the old telephone"), hint: l.t("Или прежний запасной код. Нет ни того, ни другого — попросите у администратора новый пароль", "Or an old recovery code. Without either, ask an administrator for a new password"), required: true, ..Field::default() }))
                     }
@@ -188,6 +189,8 @@ struct SecondFactor {
     password: String,
     #[serde(default)]
     old_code: String,
+    #[serde(default)]
+    phone: String,
 }
 
 async fn set_second_factor(signed: SignedIn, Form(form): Form<SecondFactor>) -> PageResult {
@@ -198,20 +201,25 @@ async fn set_second_factor(signed: SignedIn, Form(form): Form<SecondFactor>) -> 
         code: form.code,
         recovery_codes: form.codes.split(' ').map(str::to_owned).collect(),
         old_code: form.old_code,
+        phone: form.phone.clone(),
     };
     signed.call(call).await.map_err(|error| match error.details.contains_key("code") {
         true => {
             let message = signed.l.t(
-                "Код не подходит: введите тот, что приложение показывает сейчас",
-                "The code is wrong: type the one that the authenticator shows now",
+                "Код не подходит: введите тот, что приложение показывает сейчас, или код из СМС",
+                "The code is wrong: type the one that the authenticator shows now, or that of the text message",
             );
             PageError::new(signed.l, message).with_field("code", message)
+        }
+        false if error.is("SECOND_FACTOR_NEEDED") && !form.phone.trim().is_empty() => {
+            let message = error.text.clone();
+            error.with_field("code", message)
         }
         false if error.is("SECOND_FACTOR_NEEDED") => {
             let message = signed.l.t("Введите код с прежнего телефона", "Type the code of the old telephone");
             PageError::new(signed.l, message).with_field("old_code", message)
         }
-        false => wrong_password(&signed, at_field(error, "old_code", "old_code"), "password"),
+        false => wrong_password(&signed, at_field(at_field(error, "phone", "phone"), "old_code", "old_code"), "password"),
     })?;
     Ok(Redirect::to("/account").into_response())
 }

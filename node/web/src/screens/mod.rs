@@ -27,6 +27,7 @@ mod migration;
 pub mod names;
 mod notices;
 pub mod office;
+mod party_signing;
 pub mod prints;
 pub mod privacy;
 mod public;

@@ -53,7 +53,7 @@ async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Markup {
                 required: true, ..Field::default()
             }))
             (field(Field {
-                name: "code", label: l.t("Код из приложения", "Code of the authenticator"), autocomplete: "one-time-code",
+                name: "code", label: l.t("Код из приложения или СМС", "Code of the authenticator or text message"), autocomplete: "one-time-code",
                 hint: l.t("Если вы его подключили. Нет телефона — введите запасной код", "If you have one. Without the telephone, use a recovery code"),
                 ..Field::default()
             }))
@@ -140,7 +140,10 @@ pub fn explain_refusal(visit: &Visit, mut error: PageError) -> PageError {
     } else if error.is("SECOND_FACTOR_NEEDED") {
         error = error.with_field(
             "code",
-            l.t("Введите код, который показывает приложение", "Type the code that the authenticator shows"),
+            l.t(
+                "Введите код из приложения или из СМС",
+                "Type the code from the authenticator or the text message",
+            ),
         );
     } else if error.is("REQUEST_ID_REUSED") {
         // The same form was resubmitted with another password, after a refusal that the cluster remembers.

@@ -42,6 +42,7 @@ type SubjectPath = Path<(String, String, u32)>;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
+        .merge(super::party_signing::routes())
         .route("/cases/{id}/signatures", get(list))
         .route("/cases/{id}/signatures/{kind}/{number}", get(statement))
         .route("/files/signatures/{id}/{kind}/{number}", files::upload_route(sign))
@@ -67,6 +68,12 @@ pub fn check_result(l: Language, check: SignatureCheck, finding: Option<&Signatu
     html! { (tag(l, check)) @if let Some(finding) = finding { " " (finding.name) (finding.why) } }
 }
 
+/// Returns an address that holds a text itself.
+pub fn embedded(text: &str) -> String {
+    text.bytes()
+        .fold("data:application/octet-stream,".to_owned(), |link, byte| link + &format!("%{byte:02X}"))
+}
+
 /// Renders a statement and the form that signs it. The file to sign is embedded in the page, so the officer
 /// signs exactly the displayed text.
 pub fn statement_form(
@@ -76,8 +83,7 @@ pub fn statement_form(
     button: &str,
     fields: Markup,
 ) -> Markup {
-    let bytes: String = stated.text.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let file = format!("data:application/octet-stream,{bytes}");
+    let file = embedded(&stated.text);
     html! {
         section.panel {
             h2 { (l.t("Вы подписываете этот текст", "You sign this text")) }
@@ -130,6 +136,7 @@ async fn list(
     let l = signed.l;
     let all = signed.call(v1::ListSignaturesRequest { read: None, case_id: id.clone() }).await?;
     let (title, offset) = (l.t("Подписи", "Signatures"), all.utc_offset_minutes);
+    let by_party = super::party_signing::links(&signed, &id).await;
     let content = html! {
         @if signed.me.role != "auditor" { p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) } } }
         h1 { (title) }
@@ -161,6 +168,7 @@ async fn list(
                 }
             }
         }
+        (by_party)
         section #signatures.panel {
             h2 { (l.t("Кто что подписал", "Who signed what")) }
             @if all.signatures.is_empty() { (empty_message(l.t("Подписей пока нет", "No signatures yet"))) } @else {

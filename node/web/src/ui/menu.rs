@@ -22,8 +22,8 @@ const CASEWORK: &[Item] = &[
     ("/requests", "Запросы", "Requests"),
     COMPLAINTS,
 ];
-const REFERENCE: &[Item] =
-    &[("/registers", "Реестры результатов", "Registers of results"), ("/guides", "Подсказки", "Guides")];
+const REFERENCE: &[Item] = &[("/registers", "Реестры результатов", "Registers of results"), GUIDES];
+const GUIDES: Item = ("/guides", "Подсказки", "Guides");
 const ADMINISTRATION: &[Item] = &[
     ("/admin/people", "Сотрудники", "People"),
     ("/admin/offices", "Офисы и окна", "Offices and windows"),
@@ -57,7 +57,7 @@ fn items(role: &str) -> (Vec<Item>, Vec<Item>) {
         "auditor" => (vec![REPORTS, AUDIT], vec![]),
         "security" => (vec![AUDIT, ("/privacy", "Персональные данные", "Personal data")], vec![]),
         "courier" => (vec![("/courier", "Доставка", "Deliveries")], vec![]),
-        "call-operator" => (vec![("/calls", "Звонки", "Calls")], vec![]),
+        "call-operator" => (vec![("/calls", "Звонки", "Calls"), GUIDES], vec![]),
         "authority" => (vec![("/authority", "Комплекты", "Document sets")], vec![]),
         _ => (vec![], vec![]),
     }

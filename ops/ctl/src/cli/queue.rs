@@ -65,7 +65,13 @@ pub enum QueueCommand {
         /// Code of the service discussed
         #[arg(long, default_value = "")]
         service: String,
-        /// Topic of the consultation: at most 200 characters, without names
+        /// Code of the topic, such as topic-documents
+        #[arg(long, default_value = "")]
+        topic: String,
+        /// How many minutes it took. With a ticket, the default is the time since its service began
+        #[arg(long)]
+        minutes: Option<u16>,
+        /// A note of at most 200 characters, without names
         #[arg(long, default_value = "")]
         note: String,
         /// Window at which the consultation was given
@@ -219,13 +225,22 @@ pub async fn run(session: &Session, command: QueueCommand) -> Result<(), Failure
         QueueCommand::Booking(command) => bookings::run(session, command).await?,
         QueueCommand::Settings(command) => settings::run(session, command).await?,
         QueueCommand::Board { office, count } => board(session, office, count).await?,
-        QueueCommand::Consult { office, service, note, window, ticket, ticket_day } => {
+        QueueCommand::Consult { office, service, topic, minutes, note, window, ticket, ticket_day } => {
             let ticket = match ticket {
                 None => None,
                 Some(number) => Some(ticket_ref(session, &office, number, ticket_day).await?),
             };
             let meta = session.meta();
-            let request = RecordConsultationRequest { meta, office, window, ticket, service, note };
+            let request = RecordConsultationRequest {
+                meta,
+                office,
+                window,
+                ticket,
+                service,
+                note,
+                topic,
+                seconds: minutes.map(|minutes| u32::from(minutes) * 60),
+            };
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| {
                 let number = r.consultation.as_ref().map_or(0, |consultation| consultation.number);

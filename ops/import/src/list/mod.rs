@@ -20,6 +20,7 @@ use okno_tables::{
     Layout, Record, Sheet, Skipped, Table,
     values::{clean, fold},
 };
+pub(crate) use values::receivers;
 use values::{items, read_cell, read_documents};
 
 /// A service of a list or a folder, before it has a code and a parent.

@@ -115,7 +115,7 @@ pub(super) fn items(text: &str, separators: &[char]) -> Vec<String> {
     items.filter(|item| !item.is_empty() && seen.insert(fold(item))).collect()
 }
 
-fn receivers(text: &str) -> Result<Vec<i32>, Message> {
+pub(crate) fn receivers(text: &str) -> Result<Vec<i32>, Message> {
     use ReceiverKind::{LegalEntity, NonCitizen, Person, SoleTrader};
     let stems: [(&str, &[ReceiverKind]); 5] = [
         ("физ физическ физлиц фл person", &[Person, NonCitizen]),

@@ -99,7 +99,8 @@ const FEE: &[Property] = &[
     of("payee", "реквизиты", Section(PAYEE)),
 ];
 
-pub const AUTHORITY: &[Property] = &[CODE, NAME, of("short", "кратко", TEXT).at("short_name")];
+pub const AUTHORITY: &[Property] =
+    &[CODE, NAME, of("short", "кратко", TEXT).at("short_name"), of("registry_id", "номер в реестре", Line)];
 
 /// The properties of a service besides its application form, in the order of an exported file.
 pub const SERVICE: &[Property] = &[

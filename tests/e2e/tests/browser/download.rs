@@ -46,7 +46,14 @@ async fn a_signed_result_goes_only_to_the_applicants_own_number_and_counts_as_ha
             .await
             .unwrap();
         officer
-            .call(v1::AttachSignatureRequest { meta: None, case_id, document, signs, signature })
+            .call(v1::AttachSignatureRequest {
+                by_party: false,
+                meta: None,
+                case_id,
+                document,
+                signs,
+                signature,
+            })
             .await
             .unwrap();
         let early =

@@ -18,6 +18,7 @@ mod failover;
 mod foreigners;
 mod forms;
 mod grants;
+mod guides;
 mod handover;
 mod import;
 mod journeys;
@@ -42,6 +43,7 @@ mod scans;
 mod secrets;
 mod signing;
 mod site;
+mod text_codes;
 mod work;
 
 use okno_e2e::{accounts, browser::Browser, cluster::Cluster, people};

@@ -242,3 +242,28 @@ async fn a_missing_snils_is_requested_during_the_reception() {
     assert_eq!(digits(&clerk.value("a.snils").await), digits(&summary));
     assert_eq!(clerk.value("a.birth_place").await, "с. Вымышленное");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_companys_details_are_requested_by_its_inn_during_the_reception() {
+    let (cluster, _rig) = Rig::start(1).await;
+    accounts::open(&cluster, people::OFFICER).await;
+    let (clerk, reception) = (officer(&cluster, 1, 1).await, format!("{}/reception", home(&cluster, 1)));
+    clerk.go(&reception).await;
+    find_service(&clerk, "выписка из ЕГРН", people::SERVICE).await;
+    clerk.click("[name=kind] [value=legal_entity]").await;
+    clerk.fill("organisation", "ООО «Пример»").await;
+    clerk.fill("inn", "9900000024").await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.press("Запросить сведения по ИНН").await;
+    clerk.click("#asks a[href*='/fns.egrul/']").await;
+    send(&clerk, "Отправить запрос", "9900000024").await;
+    clerk.click("#fill").await;
+    clerk.click("#confirm").await;
+    clerk.see_not("#from-answer").await;
+    clerk.go(&reception).await;
+    clerk.see("#application", "").await;
+    clerk.press("Назад").await;
+    clerk.see("#applicant", "").await;
+    assert_eq!([clerk.value("ogrn").await, clerk.value("kpp").await], ["1159900000028", "990001001"]);
+    assert_ne!(clerk.value("address").await, "");
+}

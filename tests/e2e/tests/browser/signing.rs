@@ -37,6 +37,7 @@ const PLUG_IN_STUB: &str = r"
     };
     const certificate = (Thumbprint, SubjectName, ValidToDate, Value = '1.2.643.7.1.1.1.1') => object({ Thumbprint, SubjectName, ValidToDate }, {
         HasPrivateKey: async () => true,
+        Export: async () => window.exported,
         PublicKey: async () => object({ Algorithm: object({ Value }) }),
     });
     const all = [
@@ -57,6 +58,7 @@ const PLUG_IN_STUB: &str = r"
             if (await this.Algorithm !== 101 || await this.DataEncoding !== 1) throw { message: 'another digest' };
             this.bytes += atob(piece);
         } }),
+        'CAdESCOM.RawSignature': () => object({}, { SignHash: (hashed) => new Promise((answer) => { window.asked = { content: btoa(hashed.bytes), answer }; }) }),
         'CAdESCOM.CadesSignedData': () => object({}, { async SignHash(hashed, signer, kind) {
             if (kind !== 1) throw { message: 'no address of a time-stamp service' };
             const holder = await (await signer.Certificate).Thumbprint;
@@ -242,4 +244,154 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     answer(&browser, &rig).await;
     browser.click("#question [href$='/signatures']").await;
     browser.see("#signatures", "Запрос № 2: Начисление по УИН").await;
+}
+
+/// Returns an officer's browser on a cluster with the state's systems.
+async fn at_the_desk() -> (Cluster, Rig, Browser, String) {
+    let (cluster, rig) = Rig::start(1).await;
+    let (browser, home) = (Browser::open().await, super::home(&cluster, 1));
+    okno_e2e::accounts::open(&cluster, okno_e2e::people::OFFICER).await;
+    browser.sign_in(&home, okno_e2e::people::OFFICER).await;
+    (cluster, rig, browser, home)
+}
+
+/// Loads the plug-in, and has it sign with this holder's certificate.
+async fn ask_plug_in(browser: &Browser, holder: &str) {
+    browser.see(PLUG_IN, "").await;
+    browser.client.execute(PLUG_IN_STUB, Vec::new()).await.expect("the stub");
+    browser.click(PLUG_IN).await;
+    start_signing(browser, holder).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_for_incomes_leaves_only_with_its_officials_own_xml_signature() {
+    let (cluster, rig, b, home) = at_the_desk().await;
+    let own = okno_client::v1::PutSignatoryRequest {
+        person_id: okno_e2e::people::OFFICER.into(),
+        snils: OFFICER_SNILS.into(),
+        ..Default::default()
+    };
+    cluster.admin().call(own).await.unwrap();
+    let case = okno_e2e::channel::accepted_case(&cluster.officer(), 1).await.unwrap();
+    let request = okno_client::v1::KindRequest {
+        kind: "incomes.by-agents".into(),
+        values: [("year".into(), "2025".into())].into(),
+        ..Default::default()
+    };
+    cluster
+        .officer()
+        .call(okno_client::v1::AskKindsRequest {
+            case_id: case.clone(),
+            requests: vec![request],
+            ..Default::default()
+        })
+        .await
+        .unwrap();
+    let signer = okno_signing::Signer::new(rig.socket());
+    for (holder, words) in [("colleague", "Подпись не принята"), ("officer", "1000.50 руб.")]
+    {
+        b.go(&format!("{home}/cases/{case}/answers/1")).await;
+        b.see(PLUG_IN, "").await;
+        b.is_accessible().await;
+        ask_plug_in(&b, holder).await;
+        assert!(rig.received().await.is_empty());
+        let content = b.client.execute("return asked.content", Vec::new()).await.unwrap();
+        let mut raw = signer
+            .sign_raw(holder, &BASE64_STANDARD.decode(content.as_str().unwrap()).unwrap())
+            .await
+            .unwrap();
+        raw.reverse();
+        let given = vec![
+            json!(BASE64_STANDARD.encode(signer.certificate(holder).await.unwrap())),
+            json!(hex::encode_upper(raw)),
+        ];
+        b.client
+            .execute("window.exported = arguments[0]; asked.answer(arguments[1]); window.asked = null", given)
+            .await
+            .unwrap();
+        b.see("main", words).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_attorney_is_read() {
+    let (cluster, rig, b, home) = at_the_desk().await;
+    let file = |name: &str, bytes: &[u8]| {
+        std::fs::write(cluster.scratch().join(name), bytes).unwrap();
+        [cluster.scratch().join(name)]
+    };
+    b.go(&format!("{home}/reception")).await;
+    super::reception::find_service(&b, "выписка из ЕГРН", okno_e2e::people::SERVICE).await;
+    b.click("#by-certificate").await;
+    b.see("#statement", "Одноразовый код").await;
+    b.is_accessible().await;
+    // A signature of an earlier text proves nothing.
+    let (page, earlier) = (format!("{home}{}", b.path().await), b.text("#statement").await);
+    b.go(&page).await;
+    super::scans::choose(
+        &b,
+        "#certificate",
+        &file("old.sig", &sign(&rig, "colleague", earlier.as_bytes()).await),
+    )
+    .await;
+    b.click("#sign [type=submit]").await;
+    b.see("main", "Подпись не принята").await;
+    b.go(&page).await;
+    ask_plug_in(&b, "colleague").await;
+    answer(&b, &rig).await;
+    b.see("#applicant", "").await;
+    assert_eq!(
+        [
+            b.value("last_name").await,
+            b.value("middle_name").await,
+            b.value("snils").await.replace(['-', ' '], "")
+        ],
+        ["Примеров", "Петрович", "12345678964"]
+    );
+
+    let today = jiff::Zoned::now().date();
+    let xml = format!(
+        r#"<Доверенность xmlns="urn://x-artefacts/EMCHD_1"><Документ><Довер><СвДов НомДовер="7-7" ДатаВыдДовер="{}" СрокДейст="2099-01-01"/>
+        <СвДоверит><Доверит><ФЛДовер СНИЛС="123-456-789 64"><СведФЛ><ФИО Фамилия="Примеров" Имя="Борис"/></СведФЛ></ФЛДовер></Доверит></СвДоверит>
+        <СвУпПред><Пред><СведФизЛ СНИЛС="112-233-445 95"><СведФЛ><ФИО Фамилия="Образцова" Имя="Анна"/></СведФЛ></СведФизЛ></Пред></СвУпПред>
+        <СвПолн ПрСовмПолн="1"><ТекстПолн>Подавать заявления</ТекстПолн></СвПолн></Довер></Документ></Доверенность>"#,
+        today.yesterday().unwrap()
+    );
+    for (holder, words) in [("officer", "подписал не доверитель"), ("colleague", "Подавать заявления")]
+    {
+        b.go(&page).await;
+        super::scans::choose(&b, "#power", &file("power.xml", xml.as_bytes())).await;
+        super::scans::choose(
+            &b,
+            "#power_signature",
+            &file("power.sig", &sign(&rig, holder, xml.as_bytes()).await),
+        )
+        .await;
+        b.click("#attorney button.second").await;
+        b.see("main", words).await;
+    }
+    b.click("main a.button").await;
+    b.see("[name=rep_last_name]", "").await;
+    assert_eq!([b.value("rep_last_name").await, b.value("rep_poa_number").await], ["Образцова", "7-7"]);
+
+    let (officer, mut open) = (cluster.officer(), okno_e2e::desk::open(okno_e2e::people::QUIET_OFFICE, 1));
+    let person = okno_client::v1::Person { snils: "12345678964".into(), ..okno_e2e::people::person(1) };
+    open.applicants[0].kind = Some(okno_client::v1::applicant::Kind::Person(person));
+    let case_id = officer.call(open).await.unwrap().case_id;
+    let document = officer.add(&case_id, "1").await.unwrap();
+    let id = officer.client.upload_file(okno_e2e::people::QUIET_OFFICE, "a.xml", b"<a/>").await.unwrap().id;
+    let files = vec![okno_client::v1::NamedFile { id, name: "заявление.xml".into() }];
+    officer
+        .call(okno_client::v1::AddScanRequest { meta: None, case_id: case_id.clone(), document, files })
+        .await
+        .unwrap();
+    for (holder, words) in
+        [("officer", "не совпадает со СНИЛС"), ("colleague", "Подпись проверена и сохранена")]
+    {
+        b.go(&format!("{home}/cases/{case_id}/signatures")).await;
+        b.click("#by-party a").await;
+        ask_plug_in(&b, holder).await;
+        answer(&b, &rig).await;
+        b.see("main", words).await;
+    }
 }

@@ -2,6 +2,7 @@
 //! (R-I4).
 
 use super::support::{CHANNEL, Policy, SOON, World, answer_to};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use okno_client::v1;
 use okno_e2e::{
     channel,
@@ -12,9 +13,17 @@ use okno_e2e::{
     process::{child_of, signal_child},
     queue,
 };
+use okno_signing::Signer;
 use rustls::{RootCertStore, ServerConfig, server::WebPkiClientVerifier};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
-use std::{net::Ipv4Addr, path::Path, sync::Arc};
+use std::{
+    net::Ipv4Addr,
+    path::Path,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicUsize, Ordering},
+    },
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
@@ -71,10 +80,46 @@ async fn answer(acceptor: TlsAcceptor, tcp: TcpStream, forms: watch::Sender<Form
     } else {
         answer_to(&seen[end..])
     };
-    let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len());
+    let signature =
+        countersign(&String::from_utf8_lossy(&seen[..end]), &seen[end..], &body).await.unwrap_or_default();
+    let head =
+        format!("HTTP/1.1 200 OK\r\n{signature}Content-Length: {}\r\nConnection: close\r\n\r\n", body.len());
     stream.write_all(head.as_bytes()).await.ok()?;
     stream.write_all(&body).await.ok()?;
     stream.shutdown().await.ok()
+}
+
+/// The service's signer, and the number of validly signed requests.
+static SIGNER: OnceLock<(Signer, AtomicUsize)> = OnceLock::new();
+
+/// Verifies a signed request, and returns the answer's header. Only the fourth answer is signed correctly.
+async fn countersign(head: &str, request: &[u8], answer: &[u8]) -> Option<String> {
+    let header = |name| head.lines().find_map(|line| line.strip_prefix(name));
+    let (signature, id) =
+        (BASE64_STANDARD.decode(header("okno-signature: ")?).ok()?, header("idempotency-key: ")?);
+    let (signer, count) = SIGNER.get()?;
+    signer.verify_cms(&[id.as_bytes(), b"\n", request].concat(), &signature).await.ok()?;
+    let (key, id) = [None, Some(("provider", id)), Some(("system", "another")), Some(("system", id))]
+        [count.fetch_add(1, Ordering::SeqCst)]?;
+    let signature = signer.sign_cms(key, &[id.as_bytes(), b"\n", answer].concat()).await.ok()?;
+    Some(format!("Okno-Signature: {}\r\n", BASE64_STANDARD.encode(signature)))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_is_signed_and_only_its_authoritys_signed_answer_counts() {
+    let (_cluster, rig) = okno_e2e::rig::Rig::start(1).await;
+    let (_, signed) = SIGNER.get_or_init(|| (Signer::new(rig.socket()), AtomicUsize::new(0)));
+    let base = format!(
+        "[connector]\nchannel = '{CHANNEL}'\n[signing]\nsocket = '{}'\nkey = 'system'\nanswers_from = '1000000000000'\n",
+        rig.socket().display()
+    );
+    let world = World::start_with(&Policy::default(), async |cluster| {
+        drop(prepare_from(cluster, 1, "egrn-1", &base).await)
+    })
+    .await;
+    let (case, _) = world.case_with_request("extract").await;
+    world.ended(&case, "answered").await;
+    assert_eq!(signed.load(Ordering::SeqCst), 4);
 }
 
 /// Writes the connector's file and names it in a node's settings.
@@ -214,8 +259,14 @@ async fn a_set_reaches_the_authority_with_its_files_by_the_shipped_settings() {
     let signs = scan.id.clone();
     let add = v1::AddScanRequest { meta: None, case_id: case_id.clone(), document, files: vec![scan] };
     officer.call(add).await.unwrap();
-    let sign =
-        v1::AttachSignatureRequest { meta: None, case_id: case_id.clone(), document, signs, signature };
+    let sign = v1::AttachSignatureRequest {
+        by_party: false,
+        meta: None,
+        case_id: case_id.clone(),
+        document,
+        signs,
+        signature,
+    };
     officer.call(sign).await.unwrap();
     officer.step(&case_id, v1::advance_case_request::Step::Accept(v1::AcceptStep {})).await.unwrap();
     eventually("the case's number", SOON, async || {

@@ -53,8 +53,14 @@ async fn scans_become_one_certified_document_that_outlives_the_leader() {
     assert_eq!(pages, [(&jpeg.id, 1, 270), (&tiff.id, 1, 0)]);
 
     let (signs, signature) = (jpeg.id.clone(), Some(upload(&officer, "page.sig").await));
-    let attach =
-        proto::AttachSignatureRequest { meta: None, case_id: case_id.clone(), document, signs, signature };
+    let attach = proto::AttachSignatureRequest {
+        by_party: false,
+        meta: None,
+        case_id: case_id.clone(),
+        document,
+        signs,
+        signature,
+    };
     officer.call(attach).await.unwrap();
     let compose = proto::ComposeScanRequest { meta: None, case_id: case_id.clone(), document };
     let whole = officer.call(compose.clone()).await.unwrap().whole.unwrap();

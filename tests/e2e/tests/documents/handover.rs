@@ -283,8 +283,14 @@ async fn a_portal_application_is_corrected_accepted_and_forwarded_with_its_files
         .await
         .unwrap();
     let (signs, signature) = (scan.id.clone(), Some(signature));
-    let sign =
-        proto::AttachSignatureRequest { meta: None, case_id: case_id.clone(), document, signs, signature };
+    let sign = proto::AttachSignatureRequest {
+        by_party: false,
+        meta: None,
+        case_id: case_id.clone(),
+        document,
+        signs,
+        signature,
+    };
     portal.call(sign).await.unwrap();
     assert_eq!(inbox().await, [(case_id.clone(), Some(true))]);
     let number = accept(&officer, &case_id).await.number;

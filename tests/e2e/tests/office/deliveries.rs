@@ -57,7 +57,7 @@ async fn a_result_is_issued_only_where_its_paper_is() {
     let by_name = proto::case_filter::TextFilter { office: FAR.into(), text: "посетит".into() };
     let filter = Some(proto::CaseFilter { by: Some(By::Name(by_name)) });
     let own = proto::ListCasesRequest { filter: filter.clone(), ..Default::default() };
-    let everywhere = proto::SearchRegionRequest { read: None, filter };
+    let everywhere = proto::SearchRegionRequest { filter, ..Default::default() };
     assert_eq!(far.case(&id).await.unwrap_err().reason(), "OFFICE_FOREIGN");
     assert_eq!(far.call(own.clone()).await.unwrap().cases, []);
     let number = far.call(everywhere.clone()).await.unwrap().cases.remove(0).number;

@@ -126,6 +126,50 @@ async fn a_case_is_found_by_name_and_its_applicant_corrected() {
 }
 
 #[tokio::test]
+async fn an_applicants_whole_history_comes_in_pages() {
+    let cluster = Cluster::start(1).await;
+    let (officer, mut opened) = (cluster.officer(), Vec::new());
+    for _ in 0..45 {
+        opened.insert(0, officer.open(1).await.unwrap());
+    }
+    let by = proto::case_filter::By::Applicant(people::snils(1));
+    let mut request =
+        proto::SearchRegionRequest { filter: Some(proto::CaseFilter { by: Some(by) }), ..Default::default() };
+    let mut found = Vec::new();
+    for _ in 0..3 {
+        let page = officer.call(request.clone()).await.unwrap();
+        found.extend(page.cases.into_iter().map(|case| case.case_id));
+        request.page_token = page.next_page_token;
+    }
+    assert_eq!((found, request.page_token), (opened, String::new()));
+}
+
+#[tokio::test]
+async fn a_report_gives_the_topics_and_lengths_of_consultations() {
+    let cluster = Cluster::start(1).await;
+    okno_e2e::queue::wait_level(&cluster).await;
+    for (topic, minutes) in [
+        ("topic-fee", "4"),
+        ("topic-fee", "5"),
+        ("topic-fee", "2"),
+        ("topic-fee", "15"),
+        ("topic-terms", "1"),
+    ] {
+        oknoctl(
+            &cluster,
+            &["queue", "consult", "--office", people::QUIET_OFFICE, "--topic", topic, "--minutes", minutes],
+        );
+    }
+    eventually("the report", SOON, async || {
+        let text = oknoctl(&cluster, &["report", "show", "consultations"]);
+        let row = text.lines().find(|line| line.contains("topic-fee")).unwrap_or_default();
+        let numbers = Vec::from_iter(row.split_whitespace().filter_map(|word| word.parse::<f64>().ok()));
+        if numbers == [4.0, 15.0, 50.0, 25.0] { Ok(()) } else { Err(text) }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn consultations_are_recorded_listed_and_counted() {
     let cluster = Cluster::start(3).await;
     let officer = cluster.officer();
@@ -184,5 +228,46 @@ async fn consultations_are_recorded_listed_and_counted() {
     assert_eq!(
         (reported.services[people::SERVICE].consultations, reported.officers[people::OFFICER].consultations),
         (3, 4)
+    );
+}
+
+#[tokio::test]
+async fn an_incoming_telephone_request_gets_a_due_day_and_a_recorded_answer() {
+    use proto::advance_case_request::Step;
+    let cluster = Cluster::start(1).await;
+    okno_e2e::queue::wait_level(&cluster).await;
+    oknoctl(
+        &cluster,
+        &["catalogue", "load", concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/optional-services")],
+    );
+    let sender =
+        proto::LegalEntity {
+            name: "Учебный архив".into(), inn: "9900000024".into(), ..Default::default()
+        };
+    let (officer, open) = (
+        cluster.officer(),
+        proto::OpenCaseRequest {
+            service: "mfc.incoming-request".into(),
+            applicants: vec![proto::Applicant {
+                kind: Some(proto::applicant::Kind::LegalEntity(sender)),
+                ..Default::default()
+            }],
+            answers_json: r#"{"means":"telephone","caller":"Примеров, 00-01","subject":"Число дел"}"#.into(),
+            ..okno_e2e::desk::open(people::QUIET_OFFICE, 1)
+        },
+    );
+    let id = officer.call(open).await.unwrap().case_id;
+    officer
+        .call(proto::AddDocumentRequest { kind: "request".into(), ..okno_e2e::desk::document(&id, "") })
+        .await
+        .unwrap();
+    officer.step(&id, Step::Accept(Default::default())).await.unwrap();
+    assert!(officer.case(&id).await.unwrap().deadline.is_some());
+    let answer = proto::ReceiveResultStep { reference: "исх. 7".into(), note: String::new() };
+    officer.step(&id, Step::ReceiveResult(answer)).await.unwrap();
+    let case = officer.case(&id).await.unwrap();
+    assert!(
+        case.state() == proto::CaseState::ResultReceived && format!("{case:?}").contains("исх. 7"),
+        "{case:?}"
     );
 }

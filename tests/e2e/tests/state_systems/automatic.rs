@@ -78,12 +78,12 @@ async fn only_a_positive_answer_becomes_a_signed_result_without_an_officer() {
         let case = reaches(&portal, &id, CaseState::ReadyForIssue).await;
         println!("ready after {:?}", began.elapsed());
         assert!(began.elapsed() < Duration::from_secs(10));
-        let text = String::from_utf8(results(&portal, &rig, &id).await.concat()).unwrap();
+        let text = String::from_utf8(results(&officer, &rig, &id).await.concat()).unwrap();
         assert!([number, words, &case.number].iter().all(|part| text.contains(part)), "{text}");
     }
     // The register lacks the first number, and the second has a wrong check digit.
     for (visitor, number, state, words) in [
-        (3, "9999000006", CaseState::Accepted, "не найдены"),
+        (3, "9999000006", CaseState::Accepted, "сведений не найдено"),
         (4, "1020000000003", CaseState::Draft, "ошибка"),
     ] {
         let id = apply(&portal, visitor, number).await;

@@ -39,7 +39,14 @@ async fn a_copy_attests_only_what_a_valid_signature_covers() {
         if let Some(signature) = signature {
             let signature = Some(upload("own.sig", signature).await);
             officer
-                .call(v1::AttachSignatureRequest { meta: None, case_id, document, signs, signature })
+                .call(v1::AttachSignatureRequest {
+                    by_party: false,
+                    meta: None,
+                    case_id,
+                    document,
+                    signs,
+                    signature,
+                })
                 .await
                 .unwrap();
         }

@@ -33,14 +33,14 @@ const SCHEMA: &str = r#"<xs:schema xmlns:xs="http://www.w3.org/2001/XMLSchema" e
 </xs:schema>"#;
 
 /// Runs an `okno-smev` command with the connector's settings and returns its combined output.
-fn command(rig: &Rig, args: &[&str]) -> Result<String, String> {
+pub(super) fn command(rig: &Rig, args: &[&str]) -> Result<String, String> {
     let mut command = bare(&std::path::absolute(sibling("okno-smev")).unwrap());
     let output = command.current_dir(&rig.keys).args(["--config", "smev.toml"]).args(args).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     if output.status.success() { Ok(text) } else { Err(text) }
 }
 
-async fn ended(officer: &Desk, case: &str, number: u32) -> v1::GetAnswerResponse {
+pub(super) async fn ended(officer: &Desk, case: &str, number: u32) -> v1::GetAnswerResponse {
     eventually(&format!("the end of request {number}"), ANSWERED_WITHIN, async || {
         let wanted = v1::GetAnswerRequest { case_id: case.into(), number, ..Default::default() };
         let response = officer.call(wanted).await.map_err(|error| error.to_string())?;
@@ -62,6 +62,8 @@ fn samples() -> Vec<(String, serde_json::Value)> {
         .map(|file| std::fs::read_to_string(file).unwrap().parse::<toml::Table>().unwrap());
     let kinds = modules.flat_map(|module| module["kind"].as_array().unwrap().clone());
     let sent = kinds.filter(|kind| kind["connector"].get("request").is_some());
+    // `browser::signing` sends the kind that an official must sign.
+    let sent = sent.filter(|kind| kind["connector"].get("personal_signature").is_none());
     sent.map(|kind| (kind["code"].as_str().unwrap().to_owned(), json!(kind["connector"]["sample"]))).collect()
 }
 
@@ -69,7 +71,7 @@ fn samples() -> Vec<(String, serde_json::Value)> {
 async fn every_shipped_kind_round_trips_with_its_sample() {
     let (cluster, rig) = Rig::start(1).await;
     let (officer, samples) = (cluster.officer(), samples());
-    assert_eq!(samples.len(), 25);
+    assert_eq!(samples.len(), 29);
     // A test-only request definition also covers the kinds that officers never request.
     let group = |(number, samples): (usize, &[(String, serde_json::Value)])| {
         let requests: Vec<_> = samples

@@ -8,3 +8,4 @@ mod forgeries;
 mod kinds;
 mod signatures;
 mod smev;
+mod transports;

@@ -169,6 +169,7 @@ async fn decision_signatures_are_verified_on_submission_and_again_later() {
     for (holder, due) in [("provider", SignatureCheck::Valid), ("expired", SignatureCheck::Invalid)] {
         let signature = Some(upload(&officer, "page.sig", &sign(&rig, holder, &page).await).await);
         let attach = proto::AttachSignatureRequest {
+            by_party: false,
             meta: None,
             case_id: case.0.clone(),
             document,

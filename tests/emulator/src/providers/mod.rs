@@ -1,6 +1,7 @@
 //! Fictitious data providers. Their answers are derived from the request, so a test knows what to expect.
 
 pub mod egrn;
+pub mod family;
 pub mod fns;
 pub mod gmp;
 pub mod people;
@@ -22,7 +23,9 @@ pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Payload> {
         }
         "urn://x-artefacts-fns-vipul-tosmv-ru/311-14" => only("4.0.6", fns::company(request)),
         "urn://x-artefacts-fns-vipip-tosmv-ru/311-15" => only("4.0.5", fns::trader(request)),
-        _ => people::answer(request).or_else(|| small::answer(request))?,
+        _ => {
+            people::answer(request).or_else(|| family::answer(request)).or_else(|| small::answer(request))?
+        }
     })
 }
 

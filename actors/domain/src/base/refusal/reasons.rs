@@ -390,6 +390,9 @@ reasons! {
     PHONE_CODE_WRONG FailedPrecondition
         "Код не подходит: проверьте его по сообщению"
         "The confirmation code is wrong; details give the guesses that are left";
+    AGREEMENT_BROKEN FailedPrecondition
+        "Соглашение или договор этого не допускает"
+        "The agreement with the authority, or the engaged organisation's contract, does not permit this; details name it";
     SLOT_PAST FailedPrecondition
         "Это время уже прошло"
         "The slot is in the past";

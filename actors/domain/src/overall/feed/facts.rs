@@ -182,6 +182,7 @@ struct CaseProgress<'a> {
     /// The request group that sent the set through a channel, unless it failed. Its request was already
     /// reported as a fact.
     set_sent: Option<u32>,
+    is_complex: bool,
     /// The value of `ready` before each step, by the step's number.
     ready_before: BTreeMap<u32, Option<Date>>,
 }
@@ -306,6 +307,7 @@ impl<'a> CaseProgress<'a> {
         let mut facts = Vec::new();
         match event {
             case::Event::Opened(opened) => self.opening = Some(&opened.opening),
+            case::Event::Complex(_) => self.is_complex = true,
             case::Event::Imported(imported) => {
                 let offset = self.opening.map_or(0, |opening| gathering.offset_minutes(&opening.office));
                 self.due = Some(imported.due.deadlines.ready.date);
@@ -333,7 +335,11 @@ impl<'a> CaseProgress<'a> {
                     if let ExchangeState::Sent { at_ms } = exchange.state
                         && self.sent.insert(exchange.number)
                     {
-                        if exchange.kind == case::handover::SET_KIND {
+                        let is_for_result = update
+                            .asking
+                            .as_ref()
+                            .is_some_and(|group| group.code == case::kinds::RESULT_GROUP);
+                        if exchange.kind == case::handover::SET_KIND || is_for_result {
                             self.set_sent = Some(exchange.asking);
                         }
                         facts.push(
@@ -370,15 +376,18 @@ impl<'a> CaseProgress<'a> {
     fn of_step(&mut self, step: &StepRecord, offset_minutes: i32) -> Vec<Fact> {
         let fact = |what| Fact::new(what, step.stamp.at_ms);
         let today = local_date(step.stamp.at_ms, offset_minutes);
+        // Another centre's result arrives as a message to an existing case, and never opens one.
+        let application =
+            fact("application").with("complex", self.is_complex).with("from_other_centre", false);
         match (&step.step, step.step.kind()) {
-            (_, StepKind::Accept) => vec![fact("application"), fact("service-started")],
+            (_, StepKind::Accept) => vec![application, fact("service-started")],
             (Step::Suspend { reason, .. }, _) => vec![fact("on-hold").with("reason", reason)],
             (_, StepKind::SendToAuthority) if self.set_sent.take().is_none() => {
                 vec![fact("request-sent").with("way", "courier")]
             }
             (_, StepKind::RegisterResult) => {
                 (self.ready, self.outcome) = (Some(today), "result");
-                vec![fact("application"), fact("service-started"), self.end(step, "ready-for-issue", today)]
+                vec![application, fact("service-started"), self.end(step, "ready-for-issue", today)]
             }
             // A result that the authority issues itself is never made ready, so the day of its arrival counts.
             (_, kind @ (StepKind::ReceiveResult | StepKind::ReceiveRefusal)) => {

@@ -45,14 +45,21 @@ pub struct BatchBuilder<'a, J> {
     pub(super) root: &'a Root,
     pub(super) journal: &'a J,
     pub(super) directory: &'a Directory,
+    pub(super) catalogue: &'a crate::catalogue::Catalogue,
     pub(super) batch: Batch,
 }
 
 impl<'a, J: Journal> BatchBuilder<'a, J> {
     /// Starts a batch at the feed's cursor.
-    pub fn new(source: Source, root: &'a Root, journal: &'a J, directory: &'a Directory) -> Self {
+    pub fn new(
+        source: Source,
+        root: &'a Root,
+        journal: &'a J,
+        directory: &'a Directory,
+        catalogue: &'a crate::catalogue::Catalogue,
+    ) -> Self {
         let batch = Batch { after: root.cursor, through: root.cursor, ..Batch::default() };
-        Self { source, root, journal, directory, batch }
+        Self { source, root, journal, directory, catalogue, batch }
     }
 
     /// Returns true if no further entry may be added.

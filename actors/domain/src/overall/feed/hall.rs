@@ -144,7 +144,12 @@ impl Trail {
             .with("channel", if one.ticket.is_some() { "in-person" } else { "" })
     }
 
-    fn follow_move(&mut self, moved: &Moved, time_ms: i64) -> Vec<Fact> {
+    fn follow_move<J: Journal>(
+        &mut self,
+        gathering: &BatchBuilder<'_, J>,
+        moved: &Moved,
+        time_ms: i64,
+    ) -> Vec<Fact> {
         let ticket = &moved.ticket;
         // Use the ticket's own times, since an external queue system reports when things happened there.
         let at_ms = match (moved.what, &ticket.state) {
@@ -163,7 +168,16 @@ impl Trail {
                 Fact::new("ticket-taken", at_ms)
                     .with("purpose", ticket.purpose.name())
                     .with("service", &ticket.service)
-                    .with("booked", ticket.booking.is_some()),
+                    .with("booked", ticket.booking.is_some())
+                    // The ticket of a visitor who came late does not hold the booked time.
+                    .with(
+                        "booked_for",
+                        if ticket.booking.is_some() && ticket.wait_from_ms > at_ms {
+                            gathering.moment(ticket.wait_from_ms, &self.office)
+                        } else {
+                            String::new()
+                        },
+                    ),
                 Fact::new("ticket-issued", at_ms),
             ],
             Move::Called | Move::CalledAgain => vec![at_window("called")],
@@ -207,7 +221,7 @@ pub(super) fn of_queue<J: Journal>(
             }
         };
         let mut trail = before.clone();
-        let mut facts = moved.map(|moved| trail.follow_move(moved, time_ms)).unwrap_or_default();
+        let mut facts = moved.map(|moved| trail.follow_move(gathering, moved, time_ms)).unwrap_or_default();
         facts.extend(consultation.map(|one| trail.consultation(gathering, one)));
         for fact in facts {
             trail.report(gathering, fact, (index, position));

@@ -87,6 +87,13 @@ pub(super) fn add<J: Journal>(
             "office": root.office,
         });
         if std::mem::take(&mut first) {
+            if let Some(target) = gathering
+                .catalogue
+                .service(&root.service)
+                .and_then(|service| service.details.registry_id("target"))
+            {
+                body["target"] = target.into();
+            }
             let office = gathering.directory.office(&root.office);
             body["office_name"] = office.map_or(&root.office, |office| &office.name).as_str().into();
             body["accepted_at"] =

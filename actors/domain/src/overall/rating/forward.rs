@@ -117,6 +117,7 @@ impl Mark {
         let moment = |at_ms: i64| jiff::Timestamp::from_second(at_ms / 1_000).ok().map(|at| at.to_string());
         let (office, service) =
             (rules.offices.get(&given.about.office)?, rules.services.get(&given.about.service)?);
+        let service = service.or_those_of(context.catalogue.service(&given.about.service))?;
         let received_ms = given.about.issued_ms.unwrap_or(given.about.accepted_ms);
         let mut body = json!({
             "foreign_id": self.outside_id(sort),

@@ -317,6 +317,12 @@ fn check_authority(checker: &mut Checker, authority: &Authority) {
     checker.code("code", &authority.code);
     checker.name("name", &authority.name, NAME_MAX);
     checker.name("short", &authority.short, TEXT_MAX);
+    if let Some(agreement) = &authority.agreement {
+        checker.under("agreement".to_owned(), |checker| agreement.check(checker));
+    }
+    if !authority.registry_id.is_empty() {
+        checker.text("registry_id", &authority.registry_id);
+    }
 }
 
 const ZERO_TERM: &str = "Укажите хотя бы один день или оставьте срок пустым";

@@ -79,6 +79,11 @@ pub struct ServiceDetails {
 }
 
 impl ServiceDetails {
+    /// Returns the registry's id of this type: `service`, `procedure` or `target`. It is stored as `type:id`.
+    pub fn registry_id(&self, of: &str) -> Option<&str> {
+        self.registry_ids.iter().find_map(|id| id.strip_prefix(of)?.strip_prefix(':'))
+    }
+
     pub fn result_kinds(&self) -> impl Iterator<Item = &str> {
         self.result_kinds.split(',').map(str::trim).filter(|code| !code.is_empty())
     }

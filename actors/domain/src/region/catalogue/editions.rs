@@ -158,6 +158,9 @@ impl Catalogue {
                 ..inactive().with("office", office)
             });
         }
+        if let Some(agreement) = self.agreement(service) {
+            agreement.contract.expect_covers("Соглашение с ведомством", service, day)?;
+        }
         Ok(service)
     }
 

@@ -67,7 +67,24 @@ impl Load {
             [] if is_plain(service) => level::BASE,
             [] => level::SERVICES,
         };
-        self.services.iter().map(|service| needs(service)).max().unwrap_or(level::BASE)
+        let is_extended = |one: &&Arc<Authority>| one.agreement.is_some() || !one.registry_id.is_empty();
+        let authorities = self.authorities.iter().filter(is_extended).map(|_| level::RULES);
+        self.services.iter().map(|service| needs(service)).chain(authorities).max().unwrap_or(level::BASE)
+    }
+
+    /// Returns the load with the agreements and ids that its authorities omit. A service's file repeats its authority's names only.
+    fn completed(&self, present: &Catalogue) -> Self {
+        let complete = |new: &Arc<Authority>| {
+            let mut new = Authority::clone(new);
+            if let Some(old) = present.authority(&new.code) {
+                new.agreement = new.agreement.or_else(|| old.agreement.clone());
+                if new.registry_id.is_empty() {
+                    new.registry_id.clone_from(&old.registry_id);
+                }
+            }
+            Arc::new(new)
+        };
+        Self { authorities: self.authorities.iter().map(complete).collect(), ..self.clone() }
     }
 
     /// Returns the records as parts, with each kind in the given order and `services` in place of the services.
@@ -316,8 +333,7 @@ impl Catalogue {
 
     /// Returns the open registers in which a result of this service creates an entry.
     pub fn fed_by(&self, service: &str) -> impl Iterator<Item = &Definition> {
-        self.registers()
-            .filter(move |register| !register.closed && register.services.iter().any(|one| one == service))
+        self.registers().filter(move |register| !register.closed && register.is_fed_by(service))
     }
 
     /// Returns the digest of the calendars and office settings with which all open cases were last
@@ -418,7 +434,7 @@ impl Catalogue {
         let today = region_day(context.directory, context.now_ms);
         let editions = self.new_editions(load, expected, context.directory, today)?;
         let kept = u32::try_from(load.services.len() - editions.len()).unwrap_or(u32::MAX);
-        let mut decision = self.put_all(load.parts(editions));
+        let mut decision = self.put_all(load.completed(self).parts(editions));
         if let Reply::Loaded { unchanged, .. } = &mut decision.reply {
             *unchanged += kept;
         }
@@ -428,10 +444,12 @@ impl Catalogue {
     /// Checks that the caller may make this load. A service editor may change only services and add authorities.
     fn authorise_load(&self, load: &Load, context: &Context<'_>) -> Result<(), Refusal> {
         let replaces = |part: Part| match &part {
-            Part::Authority(authority) if self.authority(&authority.code).is_none() => false,
+            Part::Authority(authority) if self.authority(&authority.code).is_none() => {
+                authority.agreement.is_some()
+            }
             part => !self.has(part),
         };
-        if load.parts([]).any(replaces) {
+        if load.completed(self).parts([]).any(replaces) {
             access::administrator(context)
         } else {
             access::service_editor(context)
@@ -514,6 +532,9 @@ impl Entity for Catalogue {
             Command::ClaimProcesses(processes) => self.decide_claim_processes(processes),
             // Registers have their own revisions, so the catalogue's version does not change.
             Command::PutRegister(register) => {
+                if register.is_fed_by(super::register::ALL_SERVICES) {
+                    context.require_level(level::RULES)?;
+                }
                 let part = Part::Register(Arc::new(register.checked(self)?));
                 let events = if self.has(&part) { Vec::new() } else { vec![Event::Put(part)] };
                 Ok(Decision { events, reply: Reply::Nothing, sends: Vec::new(), timers: Vec::new() })
@@ -572,6 +593,11 @@ impl Entity for Catalogue {
         match event {
             Event::Put(Part::Counted(_)) => level::CALENDARS,
             Event::Put(Part::Register(_)) => level::DOCUMENTS,
+            Event::Put(Part::Kinds(module))
+                if module.kinds.iter().flat_map(|kind| &kind.proposals).any(|one| !one.roles.is_empty()) =>
+            {
+                level::RULES
+            }
             Event::Put(Part::Kinds(_)) => level::STATE,
             Event::Put(Part::Notices(rules)) => rules.level(),
             Event::Put(Part::Marks(_)) => level::STATE,

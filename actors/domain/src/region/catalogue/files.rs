@@ -345,11 +345,20 @@ struct AuthorityV1 {
     code: String,
     name: NameV1,
     short: NameV1,
+    agreement: Option<super::agreement::AgreementV1>,
+    #[serde(default)]
+    registry_id: String,
 }
 
 impl From<AuthorityV1> for Authority {
     fn from(authority: AuthorityV1) -> Self {
-        Authority { code: authority.code, name: authority.name.into(), short: authority.short.into() }
+        Authority {
+            code: authority.code,
+            name: authority.name.into(),
+            short: authority.short.into(),
+            agreement: authority.agreement.map(|one| Box::new(one.into())),
+            registry_id: authority.registry_id,
+        }
     }
 }
 

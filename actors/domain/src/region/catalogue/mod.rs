@@ -8,6 +8,7 @@
 //! - [`check`]: validation of a load. [`files`]: the TOML source files. [`entity`]: commands,
 //!   events and state.
 
+pub mod agreement;
 pub mod calendar;
 pub(crate) mod calendar_review;
 pub mod check;

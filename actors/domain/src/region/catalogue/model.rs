@@ -96,6 +96,19 @@ pub struct Authority {
     pub name: Text,
     /// The short name used in speech and print, e.g. "МВД России".
     pub short: Text,
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub agreement: Option<Box<super::agreement::Agreement>>,
+    /// The id in the federal registry of services, or empty.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub registry_id: String,
 }
 
 /// Specifies whether a document must be present when the case is accepted.

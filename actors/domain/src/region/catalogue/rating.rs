@@ -57,10 +57,23 @@ pub struct OfficeIds {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceIds {
+    /// It is empty if the catalogue has both ids.
+    #[serde(default)]
     pub service: String,
     /// The id of the service's procedure. Empty if it has none.
     #[serde(default)]
     pub procedure: String,
+}
+
+impl ServiceIds {
+    /// Returns these ids, or else the service's own. Returns `None` if neither has any.
+    pub fn or_those_of(&self, service: Option<&super::Service>) -> Option<Self> {
+        if !self.service.is_empty() {
+            return Some(self.clone());
+        }
+        let id = |of| Some(service?.details.registry_id(of)?.to_owned());
+        Some(Self { service: id("service")?, procedure: id("procedure").unwrap_or_default() })
+    }
 }
 
 /// A question in the region's own rating system.
@@ -205,7 +218,11 @@ fn errors(file: &FileV1) -> BTreeMap<String, String> {
         );
     }
     for (code, ids) in &file.services {
-        expect(is_id(&ids.service), format!("services.{code}.service"), digits);
+        expect(
+            is_id(&ids.service) || (ids.service.is_empty() && ids.procedure.is_empty()),
+            format!("services.{code}.service"),
+            digits,
+        );
         expect(
             ids.procedure.is_empty() || is_id(&ids.procedure),
             format!("services.{code}.procedure"),

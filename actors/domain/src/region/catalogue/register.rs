@@ -31,6 +31,9 @@ pub const CODE_MAX: usize = 32;
 /// The maximum length of a register's or column's name, in characters. The limit for values follows.
 pub const NAME_MAX: usize = 200;
 
+/// The entry of [`Definition::services`] that stands for every service, also for later ones. It needs feature level 10.
+pub const ALL_SERVICES: &str = "*";
+
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Definition {
     pub code: String,
@@ -40,7 +43,7 @@ pub struct Definition {
     /// If true, the register accepts no new entries.
     pub closed: bool,
     pub columns: Vec<Column>,
-    /// The services whose results each create an entry.
+    /// The services whose results each create an entry, or [`ALL_SERVICES`].
     pub services: Vec<String>,
     /// The definition's revision, from 1. In a command, it is the expected current revision, or 0 to skip
     /// that check.
@@ -88,6 +91,10 @@ impl Definition {
         }
         let same = Self { revision, ..self.clone() };
         Ok(if present == Some(&same) { same } else { Self { revision: revision + 1, ..same } })
+    }
+
+    pub fn is_fed_by(&self, service: &str) -> bool {
+        self.services.iter().any(|own| own == service || own == ALL_SERVICES)
     }
 
     fn check_columns(&self) -> Result<(), Refusal> {
@@ -146,8 +153,10 @@ impl Definition {
                 "one with a source, since results feed the register",
             ));
         }
-        for service in &self.services {
-            if catalogue.service(service).is_none() {
+        let every =
+            catalogue.services().map(|service| &service.code).filter(|_| self.is_fed_by(ALL_SERVICES));
+        for service in self.services.iter().chain(every) {
+            if service != ALL_SERVICES && catalogue.service(service).is_none() {
                 let known = catalogue.services().map(|service| service.code.as_str());
                 return Err(with_known(refuse(SERVICE_UNKNOWN), "service", service, known));
             }

@@ -31,7 +31,7 @@ impl DayKindV1 {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct TermV1 {
+pub(super) struct TermV1 {
     days: u16,
     kind: DayKindV1,
 }

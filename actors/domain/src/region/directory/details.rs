@@ -2,7 +2,10 @@
 
 use super::{Person, Role, check::NAME_MAX};
 use crate::{
-    catalogue::{Catalogue, Service},
+    catalogue::{
+        Catalogue, Service,
+        agreement::{CODES_MAX, Contract},
+    },
     entity::Refusal,
     refusal::{AUTHORITY_UNKNOWN, DEPARTMENT_UNKNOWN, FIELD_INVALID, refuse},
     typed::with_known,
@@ -35,6 +38,13 @@ pub struct OfficeDetails {
         skip_serializing_if = "crate::since::Since::<10>::is_absent"
     )]
     pub successor: String,
+    /// The contract under which an engaged organisation runs the office.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub contract: Option<Contract>,
 }
 
 fn one_point(text: &str) -> Check {
@@ -61,6 +71,7 @@ impl OfficeDetails {
             email: typed::email(typed::optional(&self.email)),
             coordinates: read(&self.coordinates, typed::coordinates),
             successor: self.successor.clone(),
+            contract: self.contract.clone(),
         }
     }
 
@@ -84,6 +95,17 @@ impl OfficeDetails {
             self.phone.len() == 3 && self.phone.parse().is_ok_and(|number: u8| (100..200).contains(&number));
         check("phone", if is_short { "" } else { &self.phone }, validators::phone)?;
         check("email", &self.email, validators::email)?;
+        if let Some(Contract { number, from, until, services }) = &self.contract {
+            check("contract.number", number, |_| Ok(()))?;
+            if from.zip(*until).is_some_and(|(from, until)| until < from) {
+                return Err(refuse(FIELD_INVALID)
+                    .with("office.details.contract.until", "a day not before the first one"));
+            }
+            if services.len() > CODES_MAX {
+                return Err(refuse(FIELD_INVALID)
+                    .with("office.details.contract.services", format!("at most {CODES_MAX}")));
+            }
+        }
         check("coordinates", &self.coordinates, one_point)
     }
 }

@@ -479,6 +479,7 @@ impl Entity for Directory {
             Event::GrantPut(_) | Event::ModeSet { .. } | Event::StartedStrict => level::ACCESS,
             Event::WindowPut(window) if window.scanner.is_some() => level::INTAKE,
             Event::AbsencesPut(_) => level::SERVICES,
+            Event::OfficePut(office) if office.details.contract.is_some() => level::RULES,
             Event::OfficePut(office) if *office.details != OfficeDetails::default() => level::SERVICES,
             Event::PersonPut(person) if person.position != Position::default() => level::SERVICES,
             Event::PersonPut(person) => person.role.level(),

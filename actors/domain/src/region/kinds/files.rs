@@ -73,6 +73,8 @@ struct ProposalV1 {
     #[serde(default)]
     documents: Vec<String>,
     reason: TextV1,
+    #[serde(default)]
+    roles: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -153,6 +155,7 @@ impl From<KindV1> for DataKind {
         let proposals = kind.propose.into_iter().map(|one| Proposal {
             scope: scope(one.services, &one.receivers),
             documents: one.documents,
+            roles: one.roles,
             reason: one.reason.into(),
         });
         Self {

@@ -81,6 +81,13 @@ pub struct Proposal {
     /// proposal applies to every case in `scope`.
     pub documents: Vec<String>,
     pub reason: Text,
+    /// The roles of the parties for whom it is proposed, such as `child`. A service without such a role proposes it for all.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub roles: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

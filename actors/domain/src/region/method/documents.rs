@@ -44,6 +44,8 @@ methods! {
             callers[operator] roles[] outside[] admin[];
         CheckSignature "Просмотр подписей" "Viewing signatures" Reads Person Online []
             callers[operator auditor admin] roles[] outside[] admin[ReadCases];
+        ReadSigned "Проверка подписи заявителя" "Verifying an applicant's signature" Reads Caseless Online [NeedsFiles]
+            callers[operator] roles[] outside[] admin[];
         PutSignatory "Привязка подписи к сотруднику" "Linking a signature to an employee" RightsChanged Nothing Online []
             callers[operator admin] roles[] outside[] admin[ManageAccess];
         GetSignatory "Просмотр подписи сотрудника" "Viewing an employee's signature" Reads Caseless Online []

@@ -28,6 +28,7 @@ impl Account {
         let way =
             if sign_in.with_second_factor { AuthMethod::EsiaWithSecondFactor } else { AuthMethod::Esia };
         let sign_in = SignIn {
+            texted: false,
             record: 0,
             session: sign_in.session.clone(),
             address: sign_in.address.clone(),

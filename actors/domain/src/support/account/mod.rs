@@ -131,7 +131,10 @@ impl Account {
                 recovery_bit(place).is_none_or(|bit| self.root.recovery_used & bit != 0)
             });
         if used_before
-            || (self.root.second_factor && sign_in.code_period.is_none() && sign_in.recovery.is_none())
+            || (self.root.second_factor
+                && sign_in.code_period.is_none()
+                && sign_in.recovery.is_none()
+                && !sign_in.texted)
         {
             return wrong();
         }

@@ -32,6 +32,13 @@ pub struct SignIn {
     /// The digest of the secret that the browser keeps between sessions, or empty if it sent none.
     #[serde(with = "Since::<9>")]
     pub browser: String,
+    /// True if the node has verified a code that it sent by text message.
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub texted: bool,
 }
 
 /// A sign-in through ESIA, whose token a node has verified.

@@ -2,23 +2,28 @@
 //! separate part. They are counted in the statistics and retained as long as the daily statistics.
 
 use super::{
-    Event, Queue, Reply, TicketRef,
+    Event, Queue, Reply, TicketRef, TicketState,
     builder::QueueContext,
     statistics::{self, Consulted},
     types::NOTE_MAX,
 };
 use crate::{
     entity::{Decision, Refusal},
-    refusal::{CONSULTATIONS_LIMIT, SERVICE_UNKNOWN, refuse},
+    level,
+    refusal::{CONSULTATIONS_LIMIT, FIELD_INVALID, SERVICE_UNKNOWN, refuse},
+    typed::with_known,
     validators::expect_line,
 };
 use jiff::civil::Date;
+use okno_application::topics::TOPICS;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// The maximum number of consultations per office and day: over thirty for each of thirty windows. With at
 /// most 93 days retained, it bounds memory to about 25 MB.
 pub const CONSULTATIONS_PER_DAY_MAX: u32 = 1_000;
+/// A longer consultation is treated as a typing error.
+const SECONDS_MAX: u32 = 4 * 3_600;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Consultation {
@@ -35,6 +40,20 @@ pub struct Consultation {
     pub window: String,
     /// The visitor's ticket, if any.
     pub ticket: Option<TicketRef>,
+    #[serde(
+        default,
+        with = "crate::since::Since::<10>",
+        skip_serializing_if = "crate::since::Since::<10>::is_absent"
+    )]
+    pub about: About,
+}
+
+/// A consultation's topic and length. Each may be unknown.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct About {
+    /// The code of one of [`TOPICS`], or empty.
+    pub topic: String,
+    pub seconds: Option<u32>,
 }
 
 impl Consultation {
@@ -60,6 +79,7 @@ pub(super) struct NewConsultation<'a> {
     pub ticket: Option<&'a TicketRef>,
     pub service: &'a str,
     pub note: &'a str,
+    pub about: &'a About,
 }
 
 impl Queue {
@@ -78,8 +98,28 @@ impl Queue {
         if !input.service.is_empty() && at.context.catalogue.service(input.service).is_none() {
             return Err(refuse(SERVICE_UNKNOWN).with("service", input.service));
         }
-        if let Some(ticket) = input.ticket {
-            self.known_ticket(ticket)?;
+        let mut about = input.about.clone();
+        if !about.topic.is_empty() && TOPICS.iter().all(|(code, ..)| *code != about.topic) {
+            return Err(with_known(
+                refuse(FIELD_INVALID),
+                "topic",
+                &about.topic,
+                TOPICS.map(|(code, ..)| code),
+            ));
+        }
+        if about.seconds.is_some_and(|seconds| seconds > SECONDS_MAX) {
+            return Err(refuse(FIELD_INVALID).with("seconds", format!("at most {SECONDS_MAX}")));
+        }
+        if let Some(ticket) = input.ticket
+            && let TicketState::InService { begun_ms, .. } = self.known_ticket(ticket)?.state
+            && level::allows(at.context.level, level::RULES)
+        {
+            // It began with the visit, or when the visit's previous consultation ended.
+            let earlier = self.consultations(at.day).filter(|one| one.ticket.as_ref() == Some(ticket));
+            let began_ms = earlier.map(|one| one.at_ms).fold(begun_ms, i64::max);
+            about.seconds = about.seconds.or(u32::try_from((at.now_ms - began_ms) / 1_000)
+                .ok()
+                .filter(|seconds| *seconds <= SECONDS_MAX));
         }
         let window = self.resolve_window(input.window, at)?;
         let number = self.consultations(at.day).last().map_or(0, |last| last.number) + 1;
@@ -96,6 +136,7 @@ impl Queue {
             officer: self.officer_at(&window, at),
             window,
             ticket: input.ticket.cloned(),
+            about,
         });
         let mut draft = self.draft(at);
         self.ensure_sweep(&mut draft);

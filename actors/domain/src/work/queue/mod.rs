@@ -59,7 +59,7 @@ mod windows;
 
 pub use board::{BOARD_TAIL, BoardEntry, BoardState, BoardUpdate};
 pub use bookings::{BOOKINGS_MAX, Booking, BookingRef, BookingState};
-pub use consultations::{CONSULTATIONS_PER_DAY_MAX, Consultation};
+pub use consultations::{About, CONSULTATIONS_PER_DAY_MAX, Consultation};
 pub use day::DayEnd;
 pub use erase::NotesErased;
 pub use external::{EXTERNAL_EVENTS_PER_DAY_MAX, ExternalEvent, ExternalEventKind, ExternalName, SeenEvent};

@@ -89,8 +89,8 @@ impl Queue {
             Command::CloseDay => self.close_day(at),
             Command::Outside(event) => self.take_external(event, at),
             Command::SetNote { ticket, note } => self.set_note(ticket, note, at),
-            Command::Consult { window, ticket, service, note } => {
-                self.consult(&NewConsultation { window, ticket: ticket.as_ref(), service, note }, at)
+            Command::Consult { window, ticket, service, note, about } => {
+                self.consult(&NewConsultation { window, ticket: ticket.as_ref(), service, note, about }, at)
             }
         }
     }

@@ -163,6 +163,12 @@ pub enum Command {
         /// The code of the service discussed. Empty for another topic.
         service: String,
         note: String,
+        #[serde(
+            default,
+            with = "crate::since::Since::<10>",
+            skip_serializing_if = "crate::since::Since::<10>::is_absent"
+        )]
+        about: super::About,
     },
     ImportBooking(Box<super::bookings::OldBooking>),
     /// A visitor books, moves or cancels on the public pages.
@@ -212,6 +218,7 @@ rows! { Command {
     Self::Outside(_) => completes(&[Method::TellOutsideEvent]),
     Self::SetNote { .. } => completes(&[Method::SetTicketNote]).since(4),
     // The consultation has already been given, and only needs recording.
+    Self::Consult { about, .. } if !about.topic.is_empty() || about.seconds.is_some() => completes(&[Method::RecordConsultation]).since(level::RULES),
     Self::Consult { .. } => completes(&[Method::RecordConsultation]).since(level::NUMBERS),
 } }
 

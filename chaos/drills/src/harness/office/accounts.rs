@@ -116,6 +116,7 @@ pub async fn account_with_factor(cluster: &Cluster, id: &str) -> Account {
     let recovery_codes = (0..10).map(|_| okno_client::new_code(10)).collect();
     let factor = Factor { secret: rand::random(), recovery_codes, last_period: Arc::default() };
     let request = proto::SetSecondFactorRequest {
+        phone: String::new(),
         meta: None,
         password: account.password.clone(),
         secret: factor.secret.to_vec().into(),

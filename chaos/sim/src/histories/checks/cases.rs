@@ -73,9 +73,9 @@ impl World {
                 "a report counts an annulled case",
                 &counts,
             );
-            let is_sane = counts
-                .iter()
-                .all(|(kind, count)| *count == 1 || *count > 1 && ["requested", "answered"].contains(kind));
+            let is_sane = counts.iter().all(|(kind, count)| {
+                *count == 1 || *count > 1 && ["requested", "answered", "procedure-missed"].contains(kind)
+            });
             self.expect(
                 is_sane || self.cluster.has_task(case.id()),
                 Effects,

@@ -47,6 +47,9 @@ struct Record {
     /// The verifiers of the former passwords, newest first. Older releases ignore them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     former: Vec<Verifier>,
+    /// The mobile number that receives codes. It is written from feature level 10 on.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    phone: String,
 }
 
 /// What is needed to recognise a former password.
@@ -102,6 +105,8 @@ pub struct SecondFactor {
     secret: [u8; SECRET_BYTES],
     /// The digests of the recovery codes. A used code's digest is all zeros.
     recovery: [[u8; DIGEST_BYTES]; RECOVERY_CODES],
+    /// The mobile number that receives a code at each sign-in, or empty.
+    pub phone: String,
 }
 
 /// The second-factor code that the user's input matched.
@@ -121,7 +126,9 @@ pub fn seal(password: &str, factor: Option<&SecondFactor>, former: Vec<Verifier>
     let (proof, pad) =
         derive(password, &salt, MEMORY_KIB, PASSES).expect("the constants are within Argon2's bounds");
     let sealed = factor.map(|factor| xor(&pad, &factor.bytes())).unwrap_or_default();
-    let record = Record { form: 1, memory_kib: MEMORY_KIB, passes: PASSES, salt, proof, sealed, former };
+    let phone = factor.map(|factor| factor.phone.clone()).unwrap_or_default();
+    let record =
+        Record { form: 1, memory_kib: MEMORY_KIB, passes: PASSES, salt, proof, sealed, former, phone };
     serde_json::to_vec(&record).expect("numbers and texts")
 }
 
@@ -134,7 +141,8 @@ pub fn open(record: &[u8], password: &str) -> Option<Option<SecondFactor>> {
     if record.sealed.is_empty() {
         Some(None)
     } else {
-        SecondFactor::from_bytes(&xor(&pad, &record.sealed)).map(Some)
+        SecondFactor::from_bytes(&xor(&pad, &record.sealed))
+            .map(|factor| Some(SecondFactor { phone: record.phone, ..factor }))
     }
 }
 
@@ -181,7 +189,7 @@ pub fn is_recovery_code(code: &str) -> bool {
 
 impl SecondFactor {
     pub fn new(secret: [u8; SECRET_BYTES], codes: &[String; RECOVERY_CODES]) -> Self {
-        Self { secret, recovery: std::array::from_fn(|at| digest(&codes[at])) }
+        Self { secret, recovery: std::array::from_fn(|at| digest(&codes[at])), phone: String::new() }
     }
 
     /// Returns the factor without its used recovery codes. `used` has one bit per code.
@@ -220,7 +228,7 @@ impl SecondFactor {
         for (digest, part) in recovery.iter_mut().zip(rest.chunks_exact(DIGEST_BYTES)) {
             digest.copy_from_slice(part);
         }
-        Some(Self { secret: secret.try_into().ok()?, recovery })
+        Some(Self { secret: secret.try_into().ok()?, recovery, phone: String::new() })
     }
 }
 

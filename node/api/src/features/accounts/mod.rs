@@ -7,10 +7,12 @@ mod checks;
 mod common_passwords;
 pub(crate) mod credentials;
 pub mod esia;
+mod text_codes;
 
 use self::{
     authenticator::{Authenticator, Claimant},
     credentials::{CodeMatch, RECOVERY_CODES, SECRET_BYTES, SecondFactor},
+    text_codes::TextCodes,
 };
 use crate::{
     backend::{Backend, WriteRequest},
@@ -189,15 +191,31 @@ async fn sign_in(
     }
     let attempt = auth.attempt(&backend, &context, &target, Claimant::Browser(&browser)).await?;
     let (stored, factor) = attempt.verify(&password).await?;
+    let mut is_texted = false;
     let proof = match factor.filter(|_| stored.account.head().second_factor) {
         None => None,
-        Some(_) if code.trim().is_empty() => return Err(second_factor_needed()),
-        Some(factor) => match factor.check(&code, seconds_now(&backend)) {
-            Some(proof) => Some(proof),
-            None => return Err(attempt.fail().await),
-        },
+        Some(factor) => {
+            let texts = TextCodes {
+                backend: &backend,
+                context: &context,
+                request: &request,
+                person: &id,
+                phone: &factor.phone,
+            };
+            match factor.check(&code, seconds_now(&backend)) {
+                _ if code.trim().is_empty() && factor.phone.is_empty() => return Err(second_factor_needed()),
+                _ if code.trim().is_empty() => return Err(texts.ask().await),
+                Some(proof) => Some(proof),
+                None if texts.is_right(&code).await? => {
+                    is_texted = true;
+                    None
+                }
+                None => return Err(attempt.fail().await),
+            }
+        }
     };
     let sign_in = SignIn {
+        texted: is_texted,
         record: stored.number,
         session,
         address: context.connection.remote.ip().to_string(),
@@ -342,13 +360,24 @@ async fn set_second_factor(
             let russian = "ожидаются десять кодов по десять латинских букв и цифр";
             Failure::field("recovery_codes", russian, "expected ten codes of ten letters and digits")
         })?;
-    let factor = SecondFactor::new(secret, &codes);
-    let Some(CodeMatch::Period(period)) = factor.check(&code, seconds_now(&backend)) else {
-        return Err(Failure::field(
+    let mut factor = SecondFactor::new(secret, &codes);
+    let wrong_code = || {
+        Failure::field(
             "code",
-            "код не подходит: введите тот, что приложение показывает сейчас",
-            "expected the code that the authenticator shows now",
-        ));
+            "код не подходит: введите тот, что приложение показывает сейчас, или код из СМС",
+            "expected the code that the authenticator shows now, or that of the text message",
+        )
+    };
+    let period = match factor.check(&code, seconds_now(&backend)) {
+        _ if !message.phone.trim().is_empty() => {
+            backend.require_level(&context, level::RULES).await?;
+            factor.phone = okno_domain::notice::mobile(&message.phone).ok_or_else(|| {
+                Failure::field("phone", "ожидается номер мобильного телефона", "expected a mobile number")
+            })?;
+            None
+        }
+        Some(CodeMatch::Period(period)) => Some(period),
+        _ => return Err(wrong_code()),
     };
     let (holder, id) = own_account(&context)?;
     let target = target(holder, &id);
@@ -394,6 +423,18 @@ async fn set_second_factor(
             }
         }
     }
+    let texts = TextCodes {
+        backend: &backend.shared(),
+        context: &context,
+        request: &request,
+        person: &id,
+        phone: &factor.phone,
+    };
+    match period {
+        None if code.trim().is_empty() => return Err(texts.ask().await),
+        None if !texts.is_right(&code).await? => return Err(wrong_code()),
+        _ => {}
+    }
     let (password, former) =
         (to_hash(&backend, password), credentials::history(&stored.record, false, auth.history));
     let record = attempt.permit.work(move || credentials::seal(&password, Some(&factor), former)).await?;
@@ -401,7 +442,8 @@ async fn set_second_factor(
         old: stored.number,
         record: Content(record),
         second_factor: true,
-        code_period: Some(period),
+        // Without a period, the change would count as a new password.
+        code_period: period.or(Some(head.code_period)),
         session: own_session(&context),
     };
     let (_, meta) = backend.command_to::<Account>(&context, request, target.clone(), command).await?;

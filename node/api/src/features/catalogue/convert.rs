@@ -61,6 +61,20 @@ pub(super) fn authority(authority: &Authority) -> v1::Authority {
         code: authority.code.clone(),
         name: text(&authority.name),
         short_name: text(&authority.short),
+        registry_id: authority.registry_id.clone(),
+        agreement: authority
+            .agreement
+            .as_ref()
+            .map(|one| &one.contract)
+            .map(|one| {
+                format!(
+                    "№ {} ({} – {})",
+                    one.number,
+                    crate::wire::date_text(one.from),
+                    crate::wire::date_text(one.until)
+                )
+            })
+            .unwrap_or_default(),
     }
 }
 

@@ -60,7 +60,13 @@ pub fn definition_from(definition: &v1::ServiceDefinition, catalogue: &Catalogue
     let authority = wire.authority.as_ref().filter(|_| is_new).and_then(|authority| {
         let (name, short) = (text(authority.name.as_ref()), text(authority.short_name.as_ref()));
         let short = if short.ru.is_empty() { name.clone() } else { short };
-        (!name.ru.is_empty()).then(|| Authority { code: service.authority.clone(), name, short })
+        (!name.ru.is_empty()).then(|| Authority {
+            code: service.authority.clone(),
+            name,
+            short,
+            agreement: None,
+            registry_id: authority.registry_id.trim().to_owned(),
+        })
     });
     Definition { service, form, authority, problems: reader.problems }
 }
@@ -355,7 +361,9 @@ mod tests {
             code: " city.tree ".into(),
             name: name("Разрешение\r\nна  вырубку "),
             authority: Some(v1::Authority {
-                code: "city".into(), name: name("Исполком"), short_name: None
+                code: "city".into(),
+                name: name("Исполком"),
+                ..Default::default()
             }),
             synonyms: vec!["спил".into(), " ".into(), "спил ".into()],
             in_force_from: "31.02.2027".into(),

@@ -5,6 +5,10 @@ use crate::{
     wire::{Converted, plain_name},
 };
 use okno_domain::{
+    catalogue::agreement::Contract,
+    refusal::{SERVICE_UNKNOWN, refuse},
+};
+use okno_domain::{
     directory::{Office, OfficeDetails, Person, Position, Role, Scanner, Window},
     typed,
 };
@@ -48,8 +52,18 @@ pub fn office(office: &Office) -> v1::Office {
 }
 
 fn details_from(details: v1::OfficeDetails) -> OfficeDetails {
-    let v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates } =
-        details;
+    let v1::OfficeDetails {
+        legal_name,
+        inn,
+        kpp,
+        ogrn,
+        legal_address,
+        founder,
+        phone,
+        email,
+        coordinates,
+        contract: _,
+    } = details;
     OfficeDetails {
         legal_name,
         inn,
@@ -61,6 +75,7 @@ fn details_from(details: v1::OfficeDetails) -> OfficeDetails {
         email,
         coordinates,
         successor: String::new(),
+        contract: None,
     }
     .normalised()
 }
@@ -77,8 +92,51 @@ fn details(details: &OfficeDetails) -> v1::OfficeDetails {
         email,
         coordinates,
         successor: _,
+        contract,
     } = details.clone();
-    v1::OfficeDetails { legal_name, inn, kpp, ogrn, legal_address, founder, phone, email, coordinates }
+    let contract = contract.map(|one| v1::Contract {
+        number: one.number,
+        first_day: crate::wire::date_text(one.from),
+        last_day: crate::wire::date_text(one.until),
+        services: one.services.join(", "),
+    });
+    v1::OfficeDetails {
+        legal_name,
+        inn,
+        kpp,
+        ogrn,
+        legal_address,
+        founder,
+        phone,
+        email,
+        coordinates,
+        contract,
+    }
+}
+
+/// Converts an office's contract. An empty one is none.
+pub fn contract_from(
+    contract: v1::Contract,
+    catalogue: &okno_domain::catalogue::Catalogue,
+) -> Converted<Option<Contract>> {
+    let known = || catalogue.services().map(|service| service.code.as_str());
+    let service = |code: &str| {
+        let unknown =
+            || Failure::Refused(typed::with_known(refuse(SERVICE_UNKNOWN), "service", code, known()));
+        typed::resolve(code, known()).map(str::to_owned).ok_or_else(unknown)
+    };
+    let contract = Contract {
+        number: contract.number.trim().to_owned(),
+        from: crate::wire::date_opt("office.details.contract.first_day", &contract.first_day)?,
+        until: crate::wire::date_opt("office.details.contract.last_day", &contract.last_day)?,
+        services: contract
+            .services
+            .split([',', ' '])
+            .filter(|code| !code.is_empty())
+            .map(service)
+            .collect::<Converted<_>>()?,
+    };
+    Ok(Some(contract).filter(|contract| !contract.number.is_empty()))
 }
 
 pub fn window_from(window: Option<v1::Window>) -> Converted<Window> {

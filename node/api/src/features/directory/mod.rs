@@ -205,6 +205,7 @@ async fn put_office(
     let office = message.office.clone().unwrap_or_default().code;
     let keeps_boards = message.office.as_ref().is_some_and(|office| office.boards.is_none());
     let keeps_details = message.office.as_ref().is_some_and(|office| office.details.is_none());
+    let contract = message.office.as_ref().and_then(|office| office.details.as_ref()?.contract.clone());
     let mut put = convert::office_from(message.office)?;
     if !put.boards.is_empty() {
         backend.require_level(&context, level::ACCESS).await?;
@@ -212,16 +213,20 @@ async fn put_office(
     if *put.details != OfficeDetails::default() {
         backend.require_level(&context, level::SERVICES).await?;
     }
-    if keeps_boards || keeps_details {
-        // Released clients know neither the boards nor the details, and must not erase them.
-        backend.read_barrier(&context, None).await?;
-        let old = backend.query.world().directory.office(&office).cloned().unwrap_or_default();
-        if keeps_boards {
-            put.boards = old.boards;
-        }
-        if keeps_details {
-            put.details = old.details;
-        }
+    // Released clients may know neither the boards, nor the details, nor the contract, and must not erase them.
+    backend.read_barrier(&context, None).await?;
+    let world = backend.query.world();
+    let old = world.directory.office(&office).cloned().unwrap_or_default();
+    put.details.contract = contract
+        .map_or(Ok(old.details.contract.clone()), |new| convert::contract_from(new, &world.catalogue))?;
+    if put.details.contract.is_some() {
+        backend.require_level(&context, level::RULES).await?;
+    }
+    if keeps_boards {
+        put.boards = old.boards;
+    }
+    if keeps_details {
+        put.details = old.details;
     }
     let command = Command::PutOffice(put);
     let (meta, version) = backend.directory_command(&context, request, command).await?;

@@ -11,6 +11,7 @@ pub fn guide(guide: &Guide, articles: Vec<Article<'_>>) -> v1::Guide {
             ArticleKind::Scheme => v1::ArticleKind::Scheme,
             ArticleKind::Checklist => v1::ArticleKind::Checklist,
             ArticleKind::Answer => v1::ArticleKind::Answer,
+            ArticleKind::ForApplicants => v1::ArticleKind::ForApplicants,
         };
         let lines = article.lines.into_iter().map(str::to_owned).collect();
         v1::GuideArticle { kind: kind.into(), title: article.title.to_owned(), lines }

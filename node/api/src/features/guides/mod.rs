@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 /// The default and maximum page sizes. They are small because a guide can be 64 KiB.
 const PAGE: (u32, u32) = (20, 50);
+const PUBLISHED_BYTES_MAX: usize = 1 << 20;
 
 /// Returns the guide id for a user-typed service code. An empty code means the general guide.
 fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String, Failure> {
@@ -43,6 +44,32 @@ fn matching_articles<'a>(guide: &'a Guide, search: &Asked, catalogue: &Catalogue
         search.finds([name, article.title].into_iter().chain(article.lines.iter().copied()))
     });
     articles
+}
+
+/// Returns the guides' articles for applicants, as many as fit into one response beside the services.
+pub(crate) fn published(backend: &Backend) -> Result<Vec<v1::Guide>, Failure> {
+    let (mut all, mut after, mut bytes) = (Vec::new(), None, 0);
+    loop {
+        let page = backend
+            .blocking_read(|| backend.query.snapshot()?.guides(after.as_ref(), PAGE.1 as usize, |_| true))?;
+        for (_, guide) in &page.items {
+            let mut articles = guide::articles(&guide.head().text).unwrap_or_default();
+            articles.retain(|article| article.kind == guide::ArticleKind::ForApplicants);
+            bytes += articles
+                .iter()
+                .flat_map(|article| article.lines.iter().chain([&article.title]))
+                .map(|text| text.len())
+                .sum::<usize>();
+            all.extend(
+                (!articles.is_empty() && bytes <= PUBLISHED_BYTES_MAX)
+                    .then(|| convert::guide(guide, articles)),
+            );
+        }
+        after = page.next;
+        if after.is_none() {
+            return Ok(all);
+        }
+    }
 }
 
 /// Registers the handlers of `okno.v1.GuideService`.

@@ -165,7 +165,7 @@ pub fn set_document(
 /// (`docs/administrator/handover.md`). Connectors rely on this format, so keys may only be added.
 pub fn set_body(
     case: &Case,
-    service: &Service,
+    (service, agreement): (&Service, Option<&okno_domain::catalogue::agreement::Agreement>),
     set: &Set,
     (answers, fee): (Option<Answers>, Option<CaseFee>),
     reason: &str,
@@ -179,10 +179,22 @@ pub fn set_body(
             "name": file.name,
         })
     };
+    let (number, mut count) =
+        (case.head().public_number().map(|number| number.to_string()).unwrap_or_default(), 0);
     let documents = set.documents.iter().map(|document| {
         let files = document.files.iter().map(|one| {
             let mut told = file(&one.file);
             told["signatures"] = one.signatures.iter().map(file).collect();
+            count += 1;
+            if let Some(name) = agreement
+                .and_then(|agreement| agreement.file_name(&number, &document.kind, count, one.file.media))
+            {
+                for at in 0..one.signatures.len() {
+                    told["signatures"][at]["name"] =
+                        if at == 0 { format!("{name}.sig") } else { format!("{name}.{}.sig", at + 1) }.into();
+                }
+                told["name"] = name.into();
+            }
             told
         });
         json!({

@@ -191,7 +191,13 @@ pub async fn send(
     let body = RequestBody {
         subject: format!("Комплект документов по делу {number}"),
         key: target.id.clone(),
-        body: Content(convert::set_body(&case, service, &set, application, &reason)),
+        body: Content(convert::set_body(
+            &case,
+            (service, world.catalogue.agreement(service)),
+            &set,
+            application,
+            &reason,
+        )),
     };
     let dispatch = Dispatch {
         code: ask.map_or(code, |ask| ask.code.clone()),

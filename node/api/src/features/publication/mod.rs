@@ -148,6 +148,7 @@ async fn get_publication(
             let active = catalogue.services_on(backend.catalogue_day()).filter(|service| service.active);
             response.services =
                 active.map(|service| catalogue::convert::service(service, &catalogue)).collect();
+            response.guides = super::guides::published(&backend)?;
         }
         PublicationPart::Offices => response.offices = offices(&backend)?,
         PublicationPart::Figures => response.figures = measures(&backend, &message.month).await?,

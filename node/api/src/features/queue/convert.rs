@@ -220,6 +220,8 @@ pub fn consultation(consultation: &Consultation) -> v1::Consultation {
         at: timestamp(consultation.at_ms),
         service: consultation.service.clone(),
         note: consultation.note.clone(),
+        topic: consultation.about.topic.clone(),
+        seconds: consultation.about.seconds,
         officer: consultation.officer.clone(),
         window: consultation.window.clone(),
         ticket: consultation.ticket.as_ref().map(wire::ticket),

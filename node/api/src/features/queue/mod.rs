@@ -325,6 +325,7 @@ async fn record_consultation(
         ticket: message.ticket.map(|ticket| named(Some(ticket))).transpose()?,
         service: message.service,
         note: message.note,
+        about: okno_domain::queue::About { topic: message.topic, seconds: message.seconds },
     };
     match backend.queue_command(&context, request, &message.office, command).await? {
         (Reply::Consultation(consultation), meta) => {

@@ -27,6 +27,8 @@ use std::{cmp::Reverse, sync::Arc};
 const FOUND_MAX: usize = 20;
 /// The number of loaded cases at which a search ends.
 const LOADED_MAX: usize = 400;
+/// The number of one applicant's cases that a search reads.
+const HISTORY_MAX: usize = 10_000;
 /// The number of cases whose spellings of an issuer are compared.
 const ISSUER_CASES_MAX: usize = 50;
 
@@ -81,12 +83,38 @@ pub(crate) fn search(backend: &Backend, filter: &CaseFilter) -> Result<(Vec<Case
     Ok(newest(cases, more))
 }
 
+/// Returns the newest of an applicant's cases before a position, whether there are older ones, and whether the scan was cut.
+fn history(
+    backend: &Backend,
+    filter: &CaseFilter,
+    before: Option<&[u8]>,
+) -> Result<(Vec<Case>, bool, bool), Failure> {
+    backend.blocking_read(|| {
+        let (snapshot, mut found, mut cursor) = (backend.query.snapshot()?, (Vec::new(), false), None);
+        // The index is not ordered by time.
+        for _ in 0..HISTORY_MAX / LOADED_MAX {
+            let page = snapshot.list_cases(filter, cursor.as_ref(), LOADED_MAX)?;
+            let cases = page.cases.into_iter().map(|read| read.value);
+            found.0.extend(cases.filter(|case| before.is_none_or(|before| &position(case)[..] < before)));
+            (found, cursor) = (newest(found.0, found.1), page.next);
+            if cursor.is_none() {
+                break;
+            }
+        }
+        Ok((found.0, found.1, cursor.is_some()))
+    })
+}
+
+/// Returns the key that orders cases by the time of their opening.
+fn position(case: &Case) -> Vec<u8> {
+    let opened = case.head().opened.as_ref().map_or(0, |stamp| stamp.at_ms);
+    [&(opened ^ i64::MIN).to_be_bytes(), case.id().as_bytes()].concat()
+}
+
 /// Keeps the newest of the cases that are not blocked, and says whether there are more.
 pub(crate) fn newest(mut cases: Vec<Case>, more: bool) -> (Vec<Case>, bool) {
     cases.retain(|case| !case.restrictions().is_blocked());
-    cases.sort_by_cached_key(|case| {
-        Reverse((case.head().opened.as_ref().map(|stamp| stamp.at_ms), case.id().to_owned()))
-    });
+    cases.sort_by_cached_key(|case| Reverse(position(case)));
     // The owner and the holder both index a case.
     cases.dedup_by(|one, other| one.id() == other.id());
     let more = more || cases.len() > FOUND_MAX;
@@ -129,7 +157,7 @@ async fn search_region(
     backend.read_barrier(&context, message.read.as_ref()).await?;
     expect_clerk(&backend, &context)?;
     let meta = backend.read_meta();
-    let mut imported = Vec::new();
+    let (mut imported, mut next_page_token) = (Vec::new(), String::new());
     match message.filter.as_mut().and_then(|filter| filter.by.as_mut()) {
         // The conversion requires an office, which the search replaces.
         Some(By::Name(by) | By::Phone(by)) => "all".clone_into(&mut by.office),
@@ -146,14 +174,28 @@ async fn search_region(
         Ok((filter, _)) => {
             let filter = backend.resolve_applicant_filter(filter, message.filter.as_ref())?;
             context.audit.note_search(backend.filter_hashes(&filter));
-            search(&backend, &filter)?
+            if let CaseFilter::Applicant(key) = &filter {
+                let page = backend.page(&context, 0, (1, 1), key, &message.page_token)?;
+                let (cases, older, is_cut) = history(&backend, &filter, page.after.as_deref())?;
+                if let Some(last) = cases.last().filter(|_| older) {
+                    next_page_token = backend.next_page(&context, key, &position(last));
+                }
+                (cases, older || is_cut)
+            } else {
+                search(&backend, &filter)?
+            }
         }
         Err(failure) if imported.is_empty() => return Err(failure),
         Err(_) => Default::default(),
     };
     backend.record_read(&context, "search in all offices")?;
     let (cases, truncated) = newest([found, imported].concat(), more);
-    Ok(v1::SearchRegionResponse { meta, cases: cases.iter().map(summary).collect(), truncated })
+    Ok(v1::SearchRegionResponse {
+        meta,
+        cases: cases.iter().map(summary).collect(),
+        truncated,
+        next_page_token,
+    })
 }
 
 async fn get_region_case(

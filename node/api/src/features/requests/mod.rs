@@ -6,6 +6,7 @@
 
 pub(crate) mod answers;
 pub(crate) mod convert;
+mod official;
 pub(crate) mod payment;
 
 use crate::{
@@ -262,7 +263,10 @@ async fn ask(
         let (kind, fields) = backend.kind_request(filling, input)?;
         let named = |refusal: Refusal| Failure::Refused(refusal.with("request.kind", kind.code.clone()));
         let fields = fields.map_err(|faults| named(faults.refusal()))?;
-        let body = kind.body(&fields);
+        let mut body = kind.body(&fields);
+        if !input.signature.is_empty() {
+            body = backend.signed_by_official(&context, &case, input, body).await?;
+        }
         backend.expect_not_open(&case, (kind, &fields), Some(body.body.0.as_slice()))?;
         all.bodies.push(body);
         all.kinds.push(kind.code.clone());

@@ -234,6 +234,10 @@ async fn attach_signature(
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let target = ScanTarget::of(&message.case_id, message.document)?;
     let signs = file_id("signs", &message.signs)?;
+    if message.by_party {
+        let signature = message.signature.as_ref().map_or("", |named| &named.id);
+        backend.expect_partys_signature(&context, &message.case_id, signs, signature).await?;
+    }
     let (meta, check) = backend
         .submit_signature(&context, request, target, (signs, message.signature.as_ref()), false)
         .await?;

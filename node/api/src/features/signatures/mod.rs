@@ -4,6 +4,8 @@
 //! To accept a signature, the node regenerates the statement, has the signer verify the signature, stores the
 //! statement on a quorum, and records both files in the case.
 
+mod applicants;
+mod attorney;
 pub(crate) mod convert;
 mod originals;
 pub mod signer;
@@ -397,6 +399,7 @@ async fn check(
 /// Registers the handlers of `okno.v1.SignatureService`.
 pub fn routes(routes: &mut Routes) {
     routes.offline().unary(list);
+    routes.online().unary(applicants::read_signed);
     routes
         .online()
         .unary(statement)

@@ -93,6 +93,15 @@ impl Backend {
         self.signer.as_ref()
     }
 
+    pub(crate) fn required_signer(&self) -> Result<&Signer, Failure> {
+        self.signer().ok_or_else(|| {
+            signer_unavailable(
+                "На этом сервере не настроена проверка подписей: сообщите администратору",
+                "this node's settings name no signer",
+            )
+        })
+    }
+
     /// Returns the СНИЛС that a person's own certificates must contain, or an empty string if none was
     /// entered.
     pub fn signatory(&self, person: &str) -> Result<String, Failure> {
@@ -132,12 +141,7 @@ impl Backend {
         signature: &FileRef,
         expected: Expected<'_>,
     ) -> Result<Check, Failure> {
-        let signer = self.signer().ok_or_else(|| {
-            signer_unavailable(
-                "На этом сервере не настроена проверка подписей: сообщите администратору",
-                "this node's settings name no signer",
-            )
-        })?;
+        let signer = self.required_signer()?;
         // Allow for Base64 encoding, which is about a third larger.
         if signature.size > 2 * MAX_SIGNATURE as u64 {
             return Ok(Check::Invalid(Fault::Malformed));
@@ -157,12 +161,29 @@ impl Backend {
         der: &[u8],
         expected: Expected<'_>,
     ) -> Result<Check, Failure> {
+        self.check_of(self.verify_in_time(context, signer, der, &expected).await?, expected.officer)
+    }
+
+    pub(super) async fn verify_in_time(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signer: &Signer,
+        der: &[u8],
+        expected: &Expected<'_>,
+    ) -> Result<Result<Verified, Error>, Failure> {
         let left = context.deadline.saturating_duration_since(Instant::now());
-        let verifying = self.verify(context, signer, der, &expected);
+        let verifying = self.verify(context, signer, der, expected);
         let answer = tokio::time::timeout(left - COMMAND_RESERVE.min(left / 2), verifying).await;
-        let verified = match answer
-            .unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))?
-        {
+        answer.unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))
+    }
+
+    /// Turns the signer's verdict into a check. `officer` is the person who must own the certificate, if any.
+    pub(crate) fn check_of(
+        &self,
+        verdict: Result<Verified, Error>,
+        officer: Option<&str>,
+    ) -> Result<Check, Failure> {
+        let verified = match verdict {
             Ok(verified) => verified,
             Err(error) => {
                 return error.reason().and_then(fault).map(Check::Invalid).ok_or_else(|| {
@@ -174,7 +195,7 @@ impl Backend {
                 });
             }
         };
-        Ok(match expected.officer.map(|person| self.signatory(person)).transpose()? {
+        Ok(match officer.map(|person| self.signatory(person)).transpose()? {
             Some(own) if own.is_empty() => Check::Invalid(Fault::NoSignatory),
             Some(own) if verified.snils.as_ref() != Some(&own) => Check::Invalid(Fault::NotOwn),
             _ => Check::Valid(Box::new(holder(&verified))),

@@ -27,7 +27,7 @@ fn every_shipped_kind_makes_its_sample_and_those_of_our_own_form_are_checked() {
         assert_eq!(printed.contains("not checked"), !kind.bundles_schema(), "{printed}");
         assert_eq!(kind.bundles_schema(), kind.namespace().starts_with("urn://okno/"));
     }
-    assert_eq!(kinds.iter().count(), 28);
+    assert_eq!(kinds.iter().count(), 33);
     let result = kinds.get("mfc.result").unwrap();
     let mut fields = result.sample();
     fields["outcome"] = json!("perhaps");

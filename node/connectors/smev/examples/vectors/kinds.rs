@@ -45,6 +45,9 @@ const VARIANTS: &[(&str, &str)] = &[
     ("mvd.registration", r#"{"document": "birth_certificate", "series": "iv-аб"}"#),
     ("mvd.registration", r#"{"document": "international_passport", "series": "00", "number": "0000001"}"#),
     ("fns.egrul", r#"{"ogrn": "", "inn": "9900000024"}"#),
+    ("zags.birth", r#"{"middle_name": "Пробовна"}"#),
+    ("incomes.by-agents", r#"{"middle_name": "Пробовна", "document": "foreign_passport", "series": ""}"#),
+    ("frgu.services", r#"{"from": "", "authority": "9000000000000000002", "page": 2}"#),
     ("fns.egrip", r#"{"ogrn": "", "inn": "990000000362"}"#),
     (
         "gmp.charges-by-payer",
@@ -61,6 +64,8 @@ struct Example {
 }
 
 const EXAMPLES: &[Example] = &[
+    Example { file: "registries/zags/own-birth-request.xml", kind: "zags.birth", settings: "{}" },
+    Example { file: "registries/frgu/own-request.xml", kind: "frgu.services", settings: "{}" },
     Example { file: "more/snils/by-data-Request0.xml", kind: "snils.by-name", settings: "{}" },
     Example { file: "more/inn/Request0.xml", kind: "inn.by-document", settings: "{}" },
     Example {
@@ -106,6 +111,20 @@ struct Reading {
 }
 
 const READINGS: &[Reading] = &[
+    Reading {
+        file: "registries/incomes/DOHFLNAResponse.xml",
+        kind: "incomes.by-agents",
+        settings: "{}",
+        outcome: Data,
+        shows: &["агентов — 2", "ООО ТЕСТ", "2000.12 руб.", "3000.24 руб.", "5000.11 руб."],
+    },
+    Reading {
+        file: "registries/frgu/own-response.xml",
+        kind: "frgu.services",
+        settings: "{}",
+        outcome: Data,
+        shows: &["с номера 7", "Выдача архивных справок"],
+    },
     Reading {
         file: "more/snils/by-data-Response0.xml",
         kind: "snils.by-name",
@@ -217,7 +236,9 @@ pub fn groups(folder: &Path) -> Result<Vec<(&'static str, Outcomes)>> {
 fn unlisted_answers(folder: &Path) -> Result<Outcomes> {
     let mut unlisted = Outcomes::new();
     for path in files(folder)? {
-        let is_listed = READINGS.iter().any(|reading| path.ends_with(reading.file));
+        // Okno creates no charges and no refunds, so it never gets their answers.
+        let is_listed = READINGS.iter().any(|reading| path.ends_with(reading.file))
+            || path.starts_with(folder.join("registries/gisgmp"));
         if is_listed || path.extension().is_none_or(|ending| ending != "xml") {
             continue;
         }

@@ -4,6 +4,7 @@
 
 mod drafts;
 mod kinds;
+mod registries;
 mod transport;
 mod wrapping;
 
@@ -23,6 +24,7 @@ fn main() -> Result<ExitCode> {
     groups.extend(kinds::groups(&folder)?);
     groups.push(("drafted modules", drafts::outcomes(&folder)));
     groups.extend(wrapping::groups(&folder)?);
+    groups.push(("the adapter and the address register", registries::outcomes(&folder.join("registries"))));
     groups.push(("payment codes", codes(&folder)?));
     let (mut out, mut counts) = (std::io::stdout(), Vec::new());
     for (group, outcomes) in &groups {

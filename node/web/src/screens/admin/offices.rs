@@ -72,7 +72,8 @@ pub fn address(code: &str) -> String {
 fn detail_fields(
     l: Language,
     details: &mut v1::OfficeDetails,
-) -> [(&'static str, &'static str, &'static str, &mut String); 9] {
+) -> [(&'static str, &'static str, &'static str, &mut String); 13] {
+    let contract = details.contract.get_or_insert_default();
     [
         (
             "office.details.phone",
@@ -113,6 +114,30 @@ fn detail_fields(
             &mut details.ogrn,
         ),
         ("office.details.founder", l.t("Учредитель", "Founder"), "", &mut details.founder),
+        (
+            "office.details.contract.number",
+            l.t("Номер договора", "Contract number"),
+            l.t("Только для привлекаемой организации", "Only for an engaged organisation"),
+            &mut contract.number,
+        ),
+        (
+            "office.details.contract.first_day",
+            l.t("Договор действует с", "The contract begins on"),
+            "2027-01-01",
+            &mut contract.first_day,
+        ),
+        (
+            "office.details.contract.last_day",
+            l.t("Договор действует по", "The contract ends on"),
+            "2027-12-31",
+            &mut contract.last_day,
+        ),
+        (
+            "office.details.contract.services",
+            l.t("Услуги по договору", "The contract's services"),
+            l.t("Коды через запятую. Пусто — все", "Codes between commas. Empty: all"),
+            &mut contract.services,
+        ),
     ]
 }
 

@@ -95,12 +95,25 @@ pub struct SearchResults {
     wider: String,
 }
 
+/// The number of responses, of 20 cases each, that an applicant's history in the region shows.
+const HISTORY_PAGES_MAX: usize = 25;
+
 /// Fetches the first cases of a list. A search by name in a large office returns short pages.
 async fn list(signed: &SignedIn, area: Area, by: By) -> PageResult<SearchResults> {
     let filter = Some(v1::CaseFilter { by: Some(by) });
     if area == Area::Region {
-        let found = signed.call(v1::SearchRegionRequest { read: None, filter }).await?;
-        return Ok(SearchResults { cases: found.cases, more: found.truncated, ..SearchResults::default() });
+        let (mut all, mut page_token) = (SearchResults::default(), String::new());
+        for _ in 0..HISTORY_PAGES_MAX {
+            let found = signed
+                .call(v1::SearchRegionRequest { read: None, filter: filter.clone(), page_token })
+                .await?;
+            all.cases.extend(found.cases);
+            (all.more, page_token) = (found.truncated, found.next_page_token);
+            if page_token.is_empty() {
+                break;
+            }
+        }
+        return Ok(all);
     }
     let (mut found, mut page_token) = (SearchResults::default(), String::new());
     for _ in 0..PAGES_MAX {

@@ -32,8 +32,7 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// The details that an answer may offer.
-const DETAILS: &str =
-    "applicant.snils applicant.inn applicant.birth_date applicant.birth_place applicant.address";
+const DETAILS: &str = "applicant.snils applicant.inn applicant.birth_date applicant.birth_place applicant.address applicant.ogrn applicant.kpp";
 
 /// A value of an answer, beside the one that the case has.
 #[derive(Debug, PartialEq, Eq)]

@@ -202,7 +202,7 @@ impl Reader<'_> {
         let short = Some(self.text("authority.short_name")).filter(|short| !short.ru.is_empty());
         let short = short.unwrap_or_else(|| name.clone());
         let code = new_code(&short.ru, '-', |code| known.iter().any(|one| one.code == code));
-        v1::Authority { code, name: Some(name), short_name: Some(short) }
+        v1::Authority { code, name: Some(name), short_name: Some(short), ..Default::default() }
     }
 }
 

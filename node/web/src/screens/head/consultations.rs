@@ -68,7 +68,7 @@ async fn table(signed: &SignedIn, office: &v1::Office, found: &[v1::Consultation
             tbody { @for one in found {
                 tr {
                     td { (one.number) } td { (time::clock(one.at.as_ref(), office.utc_offset_minutes)) }
-                    td { (named(&services, &one.service)) } td { (one.note) } td { (named(&people, &one.officer)) } td { (one.window) }
+                    td { (named(&services, &one.service)) } td { @if let Some((_, ru, en)) = okno_application::topics::TOPICS.iter().find(|topic| topic.0 == one.topic) { (l.t(ru, en)) " " } (one.note) } td { (named(&people, &one.officer)) } td { (one.window) }
                     td { @if let Some(ticket) = &one.ticket { (ticket.number) } }
                 }
             } }

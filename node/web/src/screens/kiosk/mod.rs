@@ -34,6 +34,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/kiosk", get(begin))
         .route("/kiosk/over", get(reset))
         .route("/kiosk/setup", get_post(setup, set_up))
+        .route("/kiosk/questions", get(questions))
         .merge(choose::routes())
         .merge(rating::routes())
         .merge(status::routes())
@@ -129,6 +130,8 @@ async fn begin(device: Device) -> PageResult<Markup> {
     if !hours::is_open(&place.open_days, time::now(place.office.utc_offset_minutes)) {
         return Ok(refusal::closed(l, &place));
     }
+    let has_questions =
+        general_guide(&device).await.articles.iter().any(|one| one.kind() == v1::ArticleKind::ForApplicants);
     let purpose = |purpose: VisitPurpose, picture: &str, more: &str| {
         html! {
             button.tile name="purpose" value=(i32::from(purpose)) { (icon(picture)) (tile(labels::purpose(l, purpose), more)) }
@@ -174,6 +177,7 @@ async fn begin(device: Device) -> PageResult<Markup> {
                         (tile(l.t("Оценить услугу", "Rate a service"), l.t("Понадобится расписка", "You need your receipt")))
                     }
                 }
+                @if has_questions { a.tile.second href="/kiosk/questions" { (icon("question")) (tile(l.t("Частые вопросы", "Frequent questions"), l.t("Ответы без очереди", "Answers without queueing"))) } }
             }
         }))
     };
@@ -217,4 +221,19 @@ async fn set_up(device: Device, Form(setup): Form<Setup>) -> Response {
     let mut response = Redirect::to("/kiosk").into_response();
     device.visit.set_setup_cookie(&mut response, if setup.paper == "no" { "paper=no" } else { "paper=yes" });
     response
+}
+
+/// Returns the general guide, or an empty one if it cannot be read.
+async fn general_guide(device: &Device) -> v1::Guide {
+    device.call(v1::GetGuideRequest::default()).await.ok().and_then(|found| found.guide).unwrap_or_default()
+}
+
+async fn questions(device: Device) -> Markup {
+    let (l, guide) = (device.l, general_guide(&device).await);
+    screen(
+        l,
+        l.t("Нажмите на вопрос", "Tap a question"),
+        "/kiosk",
+        super::registers::guides::for_applicants(l, &[guide], &[""]),
+    )
 }

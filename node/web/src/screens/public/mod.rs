@@ -263,7 +263,10 @@ async fn service(
             .filter(|(name, fact)| name == super::rules::FACT && !fact.is_empty())
             .map(|(_, fact)| fact),
     );
-    Ok(reader.page(services::one(reader.l, &all.content.services, service, office, &chosen), all.fresh_for()))
+    Ok(reader.page(
+        services::one(reader.l, &all.content.services, service, office, &chosen, &all.content.guides),
+        all.fresh_for(),
+    ))
 }
 
 async fn statistics(reader: PublicRequest) -> PageResult {

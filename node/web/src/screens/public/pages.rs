@@ -183,7 +183,7 @@ mod tests {
             last,
             home(l, catalogue, &places),
             services::list(l, catalogue, Filter { query: "справка", ..Filter::default() }, ""),
-            services::one(l, &all, &all[0], "", &[]),
+            services::one(l, &all, &all[0], "", &[], &[]),
             offices::list(l, &places, "9"),
             offices::nearby(l, &places, "Вымышленск", None),
             statistics(l, jiff::civil::date(2026, 12, 1), &vec![row; 201], ""),

@@ -304,6 +304,7 @@ pub fn one(
     service: &v1::Service,
     office: &str,
     chosen: &[String],
+    guides: &[v1::Guide],
 ) -> Markup {
     let (questions, required) =
         (rules::questions(service), rules::requirements(service, &[], chosen, jiff::civil::Date::MIN));
@@ -380,6 +381,7 @@ pub fn one(
                     p { (l.t("Документы может подать представитель. Ему понадобится документ о полномочиях, например доверенность.", "A representative may apply, with proof of authority such as a power of attorney.")) }
                 }
                 @if service.route() != Route::OnTheSpot && required.is_collected_in_person(service.representative) { p { (rules::in_person(l)) } }
+                (crate::screens::registers::guides::for_applicants(l, guides, &[&service.code, ""]))
                 @if let Some(source) = &service.source { p { small { (l.t("Основание: ", "Act: ")) span lang="ru" { (source.act) } } } }
             }
         }
@@ -450,7 +452,7 @@ mod tests {
             ("Фотографии", DocumentNeed::Required),
             ("Доверенность", DocumentNeed::WhenApplies),
         ]);
-        let page = one(L, &[], &service, "", &[]).0;
+        let page = one(L, &[], &service, "", &[], &[]).0;
         for part in [
             "\"checklist\"><li>Фотографии",
             "\"checklist optional\"><li>Доверенность",

@@ -143,6 +143,9 @@ fn form(reception: &Reception, service: &v1::Service, n: usize) -> Markup {
             }
             (lines(""))
             input type="hidden" name="undocumented" value="";
+            @if !reception.signed.visit.is_offline() {
+                p { a #by-certificate href=(format!("{}&party={n}", reception.path("certificate"))) tabindex="-1" { (l.t("Заполнить по электронной подписи или МЧД", "Fill in from an electronic signature or power of attorney")) } }
+            }
             @if parties::may_lack_numbers(service) {
                 label.one { input type="checkbox" name="undocumented" value="1" checked[fields.has("undocumented")]; (l.t("Паспорт утрачен, и заявитель не знает ни одного номера", "The passport is lost, and the applicant knows no number")) }
             }

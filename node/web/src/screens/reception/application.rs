@@ -188,7 +188,9 @@ async fn page(
             p.onward {
                 button data-next { (l.t("Дальше: документы", "Next: documents")) " " kbd { "Ctrl+Enter" } }
                 button.second name="go" value="applicant" { (l.t("Назад", "Back")) }
-                @if lookup::is_needed(draft, form, &answers) {
+                @if lookup::is_company_needed(draft) {
+                    button.second name="go" value="lookup" { (l.t("Запросить сведения по ИНН", "Request the details by the INN")) }
+                } @else if lookup::is_needed(draft, form, &answers) {
                     button.second name="go" value="lookup" { (l.t("Запросить СНИЛС или ИНН", "Request the SNILS or INN")) }
                 }
                 small { (l.t("* — обязательное поле", "* marks a required field")) }

@@ -1,4 +1,4 @@
-//! Lets a clerk request a missing СНИЛС or ИНН before the application is complete. A request needs a case, so the
+//! Lets a clerk request a missing СНИЛС or ИНН, or a company's details, before the application is complete. A request needs a case, so the
 //! reception opens its case as a draft, and later takes over the numbers that an answer has entered there.
 
 use super::{
@@ -14,7 +14,13 @@ use okno_client::v1;
 use serde_json::Value;
 
 /// The first party's fields that a request can fill, each with its name as a source of answers.
-const NUMBERS: [(&str, &str); 2] = [("snils", "applicant.snils"), ("inn", "applicant.inn")];
+const NUMBERS: [(&str, &str); 5] = [
+    ("snils", "applicant.snils"),
+    ("inn", "applicant.inn"),
+    ("ogrn", "applicant.ogrn"),
+    ("kpp", "applicant.kpp"),
+    ("address", "applicant.address"),
+];
 /// The draft's field that is set while the numbers are being requested.
 const REQUESTED: &str = "numbers_requested";
 
@@ -25,9 +31,14 @@ fn is_blank(answer: Option<&Value>) -> bool {
 /// Returns true if the form asks for one of the numbers, and neither the applicant nor the answers have it.
 pub fn is_needed(draft: &Fields, form: &Form, answers: &Answers) -> bool {
     form.fields.iter().any(|field| {
-        NUMBERS.iter().any(|(name, source)| field.fill == *source && !draft.has(name))
+        NUMBERS[..2].iter().any(|(name, source)| field.fill == *source && !draft.has(name))
             && is_blank(answers.get(&field.name))
     })
+}
+
+/// Returns true if the first party is a company whose ОГРН the register can give by its ИНН.
+pub fn is_company_needed(draft: &Fields) -> bool {
+    draft.get("kind") == "legal_entity" && !draft.has("ogrn")
 }
 
 /// Opens the draft case, and leads to its requests.
@@ -55,7 +66,9 @@ pub async fn adopt(reception: &mut Reception, service: &v1::Service, form: &Form
     let gained: Vec<_> =
         NUMBERS.into_iter().filter(|(name, _)| found.has(name) && !draft.has(name)).collect();
     // The clerk may have replaced the applicant since the case was opened.
-    if gained.is_empty() || person(&found) != person(draft) {
+    let is_other_company = draft.get("kind") == "legal_entity"
+        && okno_application::typed::inn_of_entity(draft.get("inn")).as_deref() != Some(found.get("inn"));
+    if gained.is_empty() || is_other_company || person(&found) != person(draft) {
         return Ok(());
     }
     let (mut changes, mut answers) = (Fields::default(), application::typed(draft, service));

@@ -26,6 +26,7 @@ mod addresses;
 pub mod applicant;
 mod application;
 pub mod batch;
+mod certificate;
 mod check;
 pub mod documents;
 pub mod draft;
@@ -73,6 +74,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/reception/parked", get(parking::list))
         .route("/reception/park", post(parking::park))
         .route("/reception/print", post(check::print))
+        .route("/reception/certificate", get(certificate::show))
+        .route("/files/reception/certificate", super::files::upload_route(certificate::read))
         .route("/reception/issuer", post(reader::issuer))
         .route("/reception/documents", get_post(documents::show, documents::next))
         .route("/reception/check", get_post(check::show, accept::accept))

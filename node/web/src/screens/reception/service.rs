@@ -272,10 +272,17 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
                 (l.t("Только ответили на вопрос? ", "Only answered a question? "))
                 button.plain name="consultation" value="" { (l.t("Проконсультировать без услуги", "Advise without a service")) }
             }
+            @if reception.signed.me.feature_level >= TOPICS_LEVEL {
+                @let topics = okno_application::topics::TOPICS.map(|(code, ru, en)| (code, l.t(ru, en)));
+                (crate::ui::parts::choice("topic", l.t("Тема консультации", "Topic of the consultation"), "", [("", "—")].into_iter().chain(topics)))
+            }
         }
     };
     Ok(super::step(&reception, "service", current.as_ref(), content))
 }
+
+/// The feature level from which a consultation has a topic.
+const TOPICS_LEVEL: u32 = 10;
 
 /// `GET /reception/services?q=…`: renders the results while the officer types.
 pub async fn list(signed: SignedIn, Query(query): Query<ServiceQuery>) -> PageResult<Markup> {
@@ -423,6 +430,8 @@ async fn consultation(reception: &Reception, form: &StepForm) -> PageResult {
         ticket: reception.ticket(),
         service: form.fields.get("consultation").to_owned(),
         note: String::new(),
+        topic: form.fields.get("topic").to_owned(),
+        seconds: None,
     };
     let recorded = reception.signed.call(request).await?.consultation;
     let number = recorded.ok_or_else(|| PageError::not_found(reception.l))?.number;

@@ -93,7 +93,7 @@ pub async fn known(signed: &SignedIn, area: Area, name: &str, text: &str) -> Pag
         Area::Office => cases_of(signed, &number).await?.into_iter().rev().collect(),
         Area::Region => {
             let filter = Some(v1::CaseFilter { by: Some(By::Applicant(number.clone())) });
-            signed.call(v1::SearchRegionRequest { read: None, filter }).await?.cases
+            signed.call(v1::SearchRegionRequest { filter, ..Default::default() }).await?.cases
         }
     };
     for summary in newest_first.into_iter().take(VISITS_MAX) {

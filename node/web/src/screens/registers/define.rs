@@ -118,6 +118,7 @@ async fn one(
             fieldset.panel {
                 legend.unseen { (l.t("Услуги", "Services")) }
                 h2 { (l.t("Пополняется результатами услуг", "Fed by the results of")) }
+                label { input type="checkbox" name="services" value="*" checked[register.services.iter().any(|one| one == "*")]; (l.t("Все услуги, в том числе будущие", "All services, also future ones")) }
                 div.boxes { @for service in &listed.codes {
                     label { input type="checkbox" name="services" value=(service) checked[register.services.contains(service)]; (names::named(&services, service)) }
                 } }

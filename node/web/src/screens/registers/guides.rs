@@ -1,7 +1,7 @@
 //! Guides to services: a panel beside the officer's work, a searchable page, and an editor for
 //! administrators.
 
-use super::{ADMIN_ROLES, CASE_ROLES, FormPairs, attach_to_field, next_page_link, search, services::Listed};
+use super::{ADMIN_ROLES, FormPairs, attach_to_field, next_page_link, search, services::Listed};
 use crate::{
     error::PageResult,
     forms,
@@ -21,7 +21,7 @@ use okno_client::v1::{self, ArticleKind};
 use std::{collections::BTreeMap, sync::Arc};
 
 const EDIT: &str = "/admin/guides/text";
-const EXAMPLE: &str = "# Схема: Как идёт услуга\nПриём, передача в орган, выдача.\n\n# Проверить: При приёме\n- Паспорт действителен\n- Заявление подписано\n\n# Вопрос: Сколько ждать?\nДевять рабочих дней.";
+const EXAMPLE: &str = "# Схема: Как идёт услуга\nПриём, передача в орган, выдача.\n\n# Проверить: При приёме\n- Паспорт действителен\n- Заявление подписано\n\n# Вопрос: Сколько ждать?\nДевять рабочих дней.\n\n# Заявителю: Нужна ли запись?\nЭто видно на сайте и в терминале.";
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -70,6 +70,7 @@ fn articles(l: Language, articles: &[v1::GuideArticle], open: impl Fn(ArticleKin
                     span.tag { (match article.kind() {
                         ArticleKind::Scheme => l.t("Схема", "Scheme"),
                         ArticleKind::Checklist => l.t("Проверить", "Check"),
+                        ArticleKind::ForApplicants => l.t("Заявителю", "For applicants"),
                         ArticleKind::Answer | ArticleKind::Unspecified => l.t("Вопрос", "Question"),
                     }) }
                     " " (article.title)
@@ -83,6 +84,18 @@ fn articles(l: Language, articles: &[v1::GuideArticle], open: impl Fn(ArticleKin
     }
 }
 
+/// Renders the articles for applicants, of the guides to these services. An empty code is the general guide.
+pub fn for_applicants(l: Language, guides: &[v1::Guide], services: &[&str]) -> Markup {
+    let own = services.iter().filter_map(|code| guides.iter().find(|guide| guide.service == *code));
+    let found = Vec::from_iter(
+        own.flat_map(|guide| &guide.articles).filter(|one| one.kind() == ArticleKind::ForApplicants),
+    );
+    html! { @if !found.is_empty() { section.guide #answers {
+        h2 { (l.t("Частые вопросы", "Frequent questions")) }
+        @for article in found { details lang="ru" { summary { (article.title) } @for line in &article.lines { p { (line) } } } }
+    } } }
+}
+
 fn name<'a>(l: Language, services: &'a names::Names, service: &'a str) -> &'a str {
     if service.is_empty() {
         l.t("Общие вопросы", "All services")
@@ -92,7 +105,7 @@ fn name<'a>(l: Language, services: &'a names::Names, service: &'a str) -> &'a st
 }
 
 async fn browse(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
+    signed.require_role(&["officer", "head", "call-operator"])?;
     let (l, search_text, service) = (signed.l, query.get("q"), query.get("service"));
     let services = names::service_titles(&signed.visit).await?;
     let (mut found, next) = if service.is_empty() {

@@ -70,6 +70,9 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
     let request = response.request.clone().unwrap_or_default();
     let none = v1::AuthorityAnswer::default();
     let answer = response.answer.as_ref().unwrap_or(&none);
+    if let Some(form) = super::official::form(l, id, request.number, answer) {
+        return form;
+    }
     let summary = if answer.summary.is_empty() { &request.summary } else { &answer.summary };
     let (title, meaning) = match answer.outcome.as_str() {
         "no-data" => (

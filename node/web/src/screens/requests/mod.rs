@@ -12,6 +12,7 @@ mod case;
 mod confirm;
 mod form;
 mod money;
+mod official;
 mod restart;
 mod signed;
 
@@ -49,6 +50,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/answers/{number}", get(answer::show))
         .route("/cases/{id}/answers/{number}/part", get(answer::follow))
         .route("/cases/{id}/answers/{number}/files/{place}", get(answer::file))
+        .route("/cases/{id}/answers/{number}/sign", post(official::send))
         .route("/cases/{id}/answers/{number}/payment", post(money::print))
 }
 

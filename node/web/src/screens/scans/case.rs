@@ -211,7 +211,16 @@ pub async fn store(signed: &SignedIn, case: &str, before: &Scan, after: &Scan) -
     for new in after.signatures.iter().filter(|signature| !before.signatures.contains(signature)) {
         let (signs, signature) = (new.signs.clone(), new.file.as_ref().map(named));
         let case_id = case.to_owned();
-        signed.call(v1::AttachSignatureRequest { meta: None, case_id, document, signs, signature }).await?;
+        signed
+            .call(v1::AttachSignatureRequest {
+                by_party: false,
+                meta: None,
+                case_id,
+                document,
+                signs,
+                signature,
+            })
+            .await?;
     }
     Ok(())
 }

@@ -99,6 +99,18 @@ pub struct OfficeArgs {
     /// The body that founded the legal entity
     #[arg(long)]
     founder: Option<String>,
+    /// Number of the contract, if an engaged organisation runs the office; empty removes the contract
+    #[arg(long)]
+    contract: Option<String>,
+    /// First day of the contract
+    #[arg(long)]
+    contract_from: Option<String>,
+    /// Last day of the contract
+    #[arg(long)]
+    contract_until: Option<String>,
+    /// Codes of the contract's services between commas; empty permits all
+    #[arg(long)]
+    contract_services: Option<String>,
     #[command(flatten)]
     seen: SeenArgs,
 }
@@ -112,7 +124,12 @@ impl OfficeArgs {
         }
         let mut office = before.unwrap_or_else(|| Office { code: self.code.clone(), ..Office::default() });
         let details = office.details.get_or_insert_default();
+        let contract = details.contract.get_or_insert_default();
         for (given, field) in [
+            (&self.contract, &mut contract.number),
+            (&self.contract_from, &mut contract.first_day),
+            (&self.contract_until, &mut contract.last_day),
+            (&self.contract_services, &mut contract.services),
             (&self.name, &mut office.name),
             (&self.address, &mut office.address),
             (&self.region, &mut office.region),
@@ -129,6 +146,9 @@ impl OfficeArgs {
             if let Some(given) = given {
                 field.clone_from(given);
             }
+        }
+        if contract.number.is_empty() && self.contract.is_none() && *contract != Default::default() {
+            return Err(Failure::Usage("--contract is missing: give the contract's number".to_owned()));
         }
         // The zone and the offset depend on each other, so setting either one resets the other.
         if self.time_zone.is_some() || self.utc_offset.is_some() {
@@ -332,6 +352,18 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
                     ("kpp", details.kpp),
                     ("ogrn", details.ogrn),
                     ("founder", details.founder),
+                    (
+                        "contract",
+                        details
+                            .contract
+                            .map(|one| {
+                                format!(
+                                    "{} from {} until {} {}",
+                                    one.number, one.first_day, one.last_day, one.services
+                                )
+                            })
+                            .unwrap_or_default(),
+                    ),
                 ]);
                 format!("{text}\n\n{}", windows(&r.windows))
             });

@@ -87,8 +87,19 @@ pub async fn run(session: &Session, command: RegionCommand) -> Result<(), Failur
 }
 
 async fn search(session: &Session, by: Option<By>) -> Result<v1::SearchRegionResponse, Failure> {
-    let request = v1::SearchRegionRequest { read: session.read(), filter: Some(v1::CaseFilter { by }) };
-    session.call(request).await
+    let mut request = v1::SearchRegionRequest {
+        read: session.read(),
+        filter: Some(v1::CaseFilter { by }),
+        page_token: String::new(),
+    };
+    let mut found = session.call(request.clone()).await?;
+    while !found.next_page_token.is_empty() {
+        request.page_token = found.next_page_token;
+        let earlier = found.cases;
+        found = session.call(request.clone()).await?;
+        found.cases.splice(..0, earlier);
+    }
+    Ok(found)
 }
 
 /// Returns the id of the case with this id or number, in whichever office.

@@ -122,8 +122,9 @@ pub async fn run(session: &Session, command: ScanCommand) -> Result<(), Failure>
         }
         ScanCommand::Sign(SignArgs { place: DocumentRef { case, document }, signs, signature }) => {
             let (case_id, signature) = (cases::resolve_case_id(session, case).await?, Some(signature));
-            let response =
-                session.call(AttachSignatureRequest { meta, case_id, document, signs, signature }).await?;
+            let response = session
+                .call(AttachSignatureRequest { by_party: false, meta, case_id, document, signs, signature })
+                .await?;
             output::print(session.format, &response, |r| {
                 format!("attached; the signature is {}", check_label(r.check()))
             });

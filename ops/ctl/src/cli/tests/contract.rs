@@ -132,6 +132,7 @@ const LINES: &[(&str, &str)] = &[
     ("SignatureService/SignStatement", "call SignatureService/SignStatement"),
     ("SignatureService/AskSigned", "call SignatureService/AskSigned"),
     ("SignatureService/CheckSignature", "call SignatureService/CheckSignature"),
+    ("SignatureService/ReadSigned", "call SignatureService/ReadSigned"),
     ("SignatureService/PutSignatory", "signature owner p --snils 1"),
     ("SignatureService/GetSignatory", "signature owner p"),
     ("ReportService/ListReports", "report list"),

@@ -29,7 +29,7 @@ impl Case {
             register.columns.iter().map(|column| case.column_value(column, result, context)).collect()
         };
         let may_have_entry = |register: &&Definition| {
-            register.services.contains(&self.root.service)
+            register.is_fed_by(&self.root.service)
                 || self
                     .recorded_copies()
                     .any(|own| own.kind == Kind::Entry && *own == self.entry_in(register))

@@ -509,7 +509,12 @@ impl Case {
             refuse(ASK_UNKNOWN).with("ask", dispatch.code.clone()).with("known", known.join(", "))
         })?;
         self.expect_satisfied_but(Some(&ask.code), context)?;
-        let set = self.set(self.term_context(context.catalogue, context.directory)?.service, Medium::Channel);
+        let service = self.term_context(context.catalogue, context.directory)?.service;
+        let set = self.set(service, Medium::Channel);
+        if let Some(agreement) = context.catalogue.agreement(service) {
+            let mut files = set.documents.iter().flat_map(|document| &document.files);
+            files.try_for_each(|one| agreement.expect_file(&one.file, !one.signatures.is_empty()))?;
+        }
         let reason = incomplete_reason(&set.gaps, &dispatch.reason)?;
         if set.documents != dispatch.documents {
             return Err(refuse(SET_CHANGED));

@@ -49,6 +49,12 @@ impl<'a> FillContext<'a> {
             && Self { applicant, ..*self }.source_value(detail).is_none()
     }
 
+    /// Returns true if the applicant at this index has one of the roles, or if nobody in the case has.
+    fn has_role(&self, applicant: usize, roles: &[String]) -> bool {
+        let has = |one: &Applicant| roles.iter().any(|role| role == one.role());
+        self.case.applicants().nth(applicant).is_some_and(has) || !self.case.applicants().any(has)
+    }
+
     fn value_of(&self, fill: &str) -> Option<String> {
         if let Some(what) = fill.strip_prefix("applicant.") {
             return of_applicant(self.case.applicants().nth(self.applicant)?, what);
@@ -88,7 +94,9 @@ impl<'a> FillContext<'a> {
         let (case, service) = (self.case, &self.case.head().service);
         let wanted: Vec<_> = wanted(case, self.catalogue).collect();
         let mut offers = Vec::new();
-        for (module, kind) in self.catalogue.data_kinds().filter(|(_, kind)| kind.desk) {
+        for (module, kind) in
+            self.catalogue.data_kinds().filter(|(_, kind)| case.may_request(kind, self.catalogue))
+        {
             let personal = kind.fields.iter().any(|field| field.fill.starts_with("applicant."));
             let receivers = case.applicants().map(Applicant::receiver_kind).enumerate();
             let suited = receivers.filter(|(_, receiver)| kind.scope.holds(service, *receiver));
@@ -96,6 +104,7 @@ impl<'a> FillContext<'a> {
                 .map(|(applicant, receiver)| {
                     let holds = |one: &&Proposal| {
                         one.scope.holds(service, receiver)
+                            && self.has_role(applicant, &one.roles)
                             && (one.documents.is_empty()
                                 || wanted.iter().any(|document| one.documents.contains(&document.code))
                                 || one.documents.iter().any(|detail| self.lacks(applicant, detail)))

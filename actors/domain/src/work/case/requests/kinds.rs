@@ -32,6 +32,12 @@ pub struct KindsRequest {
 }
 
 impl Case {
+    /// Returns true if officers request this kind, and the agreement with the case's authority permits it.
+    pub(crate) fn may_request(&self, kind: &DataKind, catalogue: &Catalogue) -> bool {
+        let agreement = self.service(catalogue).and_then(|service| catalogue.agreement(service));
+        kind.desk && agreement.is_none_or(|one| one.kinds.is_empty() || one.kinds.contains(&kind.code))
+    }
+
     /// Returns the data kind with this code, if an officer may request it for this case.
     pub fn requestable<'a>(
         &self,
@@ -39,7 +45,7 @@ impl Case {
         catalogue: &'a Catalogue,
     ) -> Result<(&'a KindsModule, &'a DataKind), Refusal> {
         let suits = |(_, kind): &(&KindsModule, &DataKind)| {
-            kind.desk
+            self.may_request(kind, catalogue)
                 && self.applicants().any(|one| kind.scope.holds(&self.root.service, one.receiver_kind()))
         };
         catalogue.data_kind(code).filter(suits).ok_or_else(|| {

@@ -59,8 +59,10 @@ impl TermContext<'_> {
     /// Returns the last day for passing on a case that was accepted or returned on `start`.
     pub fn transfer_day(&self, start: Date) -> Result<Option<Date>, CatalogueError> {
         let details = &self.service.details;
-        let term =
-            details.transfer.filter(|_| matches!(details.route, Route::Authority | Route::IssuedByAuthority));
+        let term = details
+            .transfer
+            .or_else(|| self.catalogue.agreement(self.service)?.transfer)
+            .filter(|_| matches!(details.route, Route::Authority | Route::IssuedByAuthority));
         term.map(|term| self.last_day(&term, start)).transpose()
     }
 

@@ -1,0 +1,176 @@
+//! Reads and checks a machine-readable power of attorney (МЧД) in the format EMCHD_1.
+
+use crate::failure::Failure;
+use jiff::civil::Date;
+use okno_domain::typed::digits;
+use okno_proto::v1::{self, SignedPerson};
+use roxmltree::Node;
+
+const NAMESPACE: &str = "urn://x-artefacts/EMCHD_1";
+
+fn wrong(russian: &str, english: &str) -> Failure {
+    Failure::field("power_of_attorney", russian, english)
+}
+
+fn all<'a, 'i>(node: Node<'a, 'i>, path: &str) -> Vec<Node<'a, 'i>> {
+    path.split('/').fold(vec![node], |found, name| {
+        found.iter().flat_map(Node::children).filter(|child| child.has_tag_name((NAMESPACE, name))).collect()
+    })
+}
+
+fn attribute(node: Option<&Node<'_, '_>>, name: &str) -> String {
+    okno_domain::typed::line(node.and_then(|node| node.attribute(name)).unwrap_or_default())
+}
+
+fn person(node: Node<'_, '_>) -> SignedPerson {
+    let [last_name, first_name, middle_name] =
+        ["Фамилия", "Имя", "Отчество"].map(|name| attribute(all(node, "СведФЛ/ФИО").first(), name));
+    let [snils, inn, ogrnip] = ["СНИЛС", "ИННФЛ", "ОГРНИП"].map(|name| digits(&attribute(Some(&node), name)));
+    SignedPerson {
+        name: Some(v1::PersonName { last_name, first_name, middle_name }),
+        snils,
+        inn,
+        ogrnip,
+        ..Default::default()
+    }
+}
+
+/// Returns the people who may sign for the principal alone.
+fn principals(node: Node<'_, '_>) -> Vec<SignedPerson> {
+    let heads =
+        all(node, "РосОргДовер/ЛицоБезДов").into_iter().filter(|head| head.attribute("ПолнЮЛ") == Some("1"));
+    let heads = heads.flat_map(|head| all(head, "СвФЛ")).map(|head| {
+        let [organisation, organisation_inn, ogrn, kpp] = ["НаимОрг", "ИННЮЛ", "ОГРН", "КПП"]
+            .map(|name| attribute(all(node, "РосОргДовер/СвРосОрг").first(), name));
+        SignedPerson { organisation, organisation_inn, ogrn, kpp, ..person(head) }
+    });
+    let is_company = |head: &SignedPerson| !head.organisation_inn.is_empty();
+    heads
+        .filter(is_company)
+        .chain([all(node, "ИПДовер"), all(node, "ФЛДовер")].concat().into_iter().map(person))
+        .collect()
+}
+
+/// `signer` is the holder of the certificate whose signature of the file is valid.
+pub(super) fn read(
+    bytes: &[u8],
+    signer: &SignedPerson,
+    today: Date,
+) -> Result<v1::ReadSignedResponse, Failure> {
+    let unreadable = || {
+        wrong(
+            "это не машиночитаемая доверенность формата EMCHD_1",
+            "expected a power of attorney in the format EMCHD_1",
+        )
+    };
+    let text = okno_settings::decode_text(bytes).map_err(|_| unreadable())?;
+    let document = roxmltree::Document::parse(&text).map_err(|_| unreadable())?;
+    if !all(document.root(), "Доверенность/Документ/Передов").is_empty() {
+        return Err(wrong(
+            "передоверие проверяет специалист, по всей цепочке доверенностей",
+            "a delegated power of attorney must be checked by hand",
+        ));
+    }
+    let [root] = all(document.root(), "Доверенность/Документ/Довер")[..] else {
+        return Err(unreadable());
+    };
+    let [number, issued_on, valid_until] =
+        ["НомДовер", "ДатаВыдДовер", "СрокДейст"].map(|name| attribute(all(root, "СвДов").first(), name));
+    let (Ok(from), Ok(until), false) =
+        (issued_on.parse::<Date>(), valid_until.parse::<Date>(), number.is_empty())
+    else {
+        return Err(unreadable());
+    };
+    if !(from..=until).contains(&today) {
+        let russian = format!(
+            "доверенность действует с {} по {}",
+            from.strftime("%d.%m.%Y"),
+            until.strftime("%d.%m.%Y")
+        );
+        return Err(wrong(&russian, &format!("it is valid from {from} until {until}")));
+    }
+    let ([principal], false) =
+        (&all(root, "СвДоверит/Доверит")[..], attribute(all(root, "СвПолн").first(), "ПрСовмПолн") == "2")
+    else {
+        return Err(wrong(
+            "доверенность с несколькими доверителями или совместными полномочиями проверяет специалист",
+            "several principals or joint powers must be checked by hand",
+        ));
+    };
+    // Anybody can call themselves a head in a file, so the certificate must name the organisation too.
+    let has_signed = |one: &SignedPerson| {
+        !one.snils.is_empty()
+            && one.snils == signer.snils
+            && (one.organisation_inn.is_empty() || one.organisation_inn == signer.organisation_inn)
+    };
+    let principal = principals(*principal).into_iter().find(has_signed);
+    let principal = principal.ok_or_else(|| {
+        wrong(
+            "доверенность подписал не доверитель и не его руководитель",
+            "neither the principal nor its head has signed it",
+        )
+    })?;
+    let texts =
+        |path| all(root, path).into_iter().filter_map(|node| node.text()).map(okno_domain::typed::line);
+    let codes = all(root, "СвПолн/МашПолн").into_iter().map(|power| {
+        let limits = if all(power, "ОгрСвПолн").is_empty() {
+            ""
+        } else {
+            " (с ограничениями: см. файл)"
+        };
+        attribute(Some(&power), "НаимПолн") + limits
+    });
+    Ok(v1::ReadSignedResponse {
+        signer: Some(principal),
+        power_of_attorney: Some(v1::PowerOfAttorney {
+            number,
+            issued_on,
+            valid_until,
+            certified_by: "МЧД, отзыв не проверен".to_owned(),
+        }),
+        representatives: [all(root, "СвУпПред/Пред/СведФизЛ"), all(root, "СвУпПред/Пред/СведИП")]
+            .concat()
+            .into_iter()
+            .map(person)
+            .collect(),
+        powers: texts("СвПолн/ТекстПолн").chain(codes).collect(),
+        registry: texts("СвДов/СведСист").collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_head_with_the_organisations_certificate_gives_a_power_that_is_in_force() {
+        let xml = r#"<Доверенность xmlns="urn://x-artefacts/EMCHD_1"><Документ><Довер>
+            <СвДов НомДовер="7" ДатаВыдДовер="2026-12-01" СрокДейст="2026-12-31"/><СвДоверит><Доверит><РосОргДовер>
+            <СвРосОрг НаимОрг="ООО Пример" ИННЮЛ="9900000024"/><ЛицоБезДов ПолнЮЛ="1"><СвФЛ СНИЛС="112-233-445 95"/></ЛицоБезДов>
+            </РосОргДовер></Доверит></СвДоверит><СвПолн ПрСовмПолн="1"/></Довер></Документ></Доверенность>"#;
+        let is_taken = |xml: &str, snils: &str, inn: &str, day: &str| {
+            let signer =
+                SignedPerson { snils: snils.into(), organisation_inn: inn.into(), ..Default::default() };
+            read(xml.as_bytes(), &signer, day.parse().unwrap()).is_ok()
+        };
+        let (head, company, day) = ("11223344595", "9900000024", "2026-12-31");
+        assert!(is_taken(xml, head, company, day));
+        for (snils, inn, day) in [
+            ("12345678964", company, day),
+            (head, "", day),
+            (head, company, "2027-01-01"),
+            (head, company, "2026-11-30"),
+        ] {
+            assert!(!is_taken(xml, snils, inn, day), "{snils} {inn} {day}");
+        }
+        for (from, to) in [
+            ("ПолнЮЛ=\"1", "ПолнЮЛ=\"2"),
+            ("ПрСовмПолн=\"1", "ПрСовмПолн=\"2"),
+            (" ИННЮЛ=", " Иное="),
+            ("EMCHD_1", "other"),
+            ("</Доверенность>", ""),
+        ] {
+            assert!(!is_taken(&xml.replace(from, to), head, company, day), "{to}");
+        }
+    }
+}

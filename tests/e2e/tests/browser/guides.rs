@@ -1,0 +1,48 @@
+//! The shipped guides reach the call centre, and only their articles for applicants reach the public (R-C15).
+
+use super::home;
+use okno_client::v1;
+use okno_e2e::{accounts, browser::Browser, cluster::Cluster, queue};
+
+#[tokio::test]
+async fn applicants_and_the_call_centre_read_the_shipped_guides() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/guides"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+    {
+        let service = file.file_stem().unwrap().to_str().unwrap().replace("general", "");
+        let put = v1::PutGuideRequest {
+            service,
+            text: std::fs::read_to_string(file).unwrap(),
+            ..Default::default()
+        };
+        cluster.admin().call(put).await.unwrap();
+    }
+    let (b, home) = (Browser::open().await, home(&cluster, 1));
+    b.go(&format!("{home}/public/services/mvd.passport")).await;
+    let shown = b.text("#answers").await;
+    assert!(shown.contains("Когда меняют паспорт?") && shown.contains("Что взять с собой?"), "{shown}");
+    assert!(!shown.contains("Звонят") && !shown.contains("При приёме"), "{shown}");
+    b.is_accessible().await;
+
+    let person = v1::OfficePerson {
+        person_id: "calls".into(),
+        name: "Примерова".into(),
+        role: "call-operator".into(),
+        ..Default::default()
+    };
+    cluster.admin().call(v1::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
+    accounts::open(&cluster, "calls").await;
+    b.sign_in(&home, "calls").await;
+    b.menu("/guides").await;
+    b.see("main", "Звонят узнать о чужом деле").await;
+
+    let kiosk = Browser::open().await;
+    kiosk.enrol(&cluster, &home, "kiosk", "hall-tikhaya").await;
+    kiosk.click("a[href='/kiosk/questions']").await;
+    kiosk.click("#answers summary").await;
+    kiosk.see("#answers", "Паспорт и документы из списка услуги").await;
+    assert!(!kiosk.text("main").await.contains("Звонят"));
+}

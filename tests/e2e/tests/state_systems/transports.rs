@@ -1,0 +1,153 @@
+//! Other ways to the state's systems: the adapter, a reserve route and a folder; the registries; and the acceptance command.
+
+use super::kinds::{command, ended};
+use okno_client::v1;
+use okno_e2e::{channel, desk::Desk, members::oknoctl, rig::Rig};
+use serde_json::json;
+
+async fn ask(officer: &Desk, case: &str, kind: &str, values: &[(&str, &str)]) -> u32 {
+    let values = values.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
+    let requests = vec![v1::KindRequest { kind: kind.into(), values, ..Default::default() }];
+    officer
+        .call(v1::AskKindsRequest { case_id: case.into(), requests, ..Default::default() })
+        .await
+        .unwrap()
+        .requests[0]
+}
+
+async fn answer(officer: &Desk, case: &str, number: u32) -> String {
+    format!("{:?}", ended(officer, case, number).await.answer.unwrap())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_adapter_carries_requests_without_a_signer_and_a_lost_answer_is_found_again() {
+    let (cluster, mut rig) = Rig::start(1).await;
+    let officer = cluster.officer();
+    let case = channel::accepted_case(&officer, 1).await.unwrap();
+    rig.kill_connector();
+    rig.kill_signer();
+    rig.settings.remove("signer");
+    rig.settings.insert("adapter".into(), toml::toml! { system = "MFC00" }.into());
+    rig.set("smev", "url", format!("http://{}/adapter/ws", rig.http));
+    rig.start_connector();
+    let lost = ask(&officer, &case, "zags.birth", &[("first_name", "5555")]).await;
+    let birth =
+        ask(&officer, &case, "zags.birth", &[("first_name", "Ребёнок"), ("birth_date", "02.01.2020")]).await;
+    let text = answer(&officer, &case, birth).await;
+    assert!(text.contains("Посетителев Ребёнок") && text.contains("02.01.2020"), "{text}");
+    let absent = ask(&officer, &case, "zags.marriage", &[("last_name", "Неизвестнова")]).await;
+    assert!(answer(&officer, &case, absent).await.contains("no-data"));
+    rig.kill_connector();
+    rig.start_connector();
+    assert!(answer(&officer, &case, lost).await.contains("Посетителев 5555"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_reserve_route_takes_over_and_a_kind_can_go_into_a_folder() {
+    let (cluster, mut rig) = Rig::start(1).await;
+    let (officer, folder) = (cluster.officer(), cluster.scratch().join("export"));
+    let case = channel::accepted_case(&officer, 1).await.unwrap();
+    // The main route accepts connections and never answers.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    std::fs::create_dir(&folder).unwrap();
+    rig.kill_connector();
+    rig.set("smev", "reserve_url", rig.settings["smev"]["url"].clone());
+    rig.set("smev", "url", format!("http://{}/ws", silent.local_addr().unwrap()));
+    rig.set("smev", "answer_ms", 2_000);
+    rig.set(
+        "smev",
+        "folders",
+        toml::Table::from_iter([("zags.birth".to_owned(), folder.to_str().unwrap().into())]),
+    );
+    rig.start_connector();
+    let person = [("last_name", "Образцов"), ("first_name", "Пример"), ("birth_date", "02.01.1940")];
+    let death = ask(&officer, &case, "zags.death", &person).await;
+    assert!(answer(&officer, &case, death).await.contains("\"03.2025\""));
+    let birth = ask(&officer, &case, "zags.birth", &person).await;
+    assert!(answer(&officer, &case, birth).await.contains("Записано в файл"));
+    let files = Vec::from_iter(
+        std::fs::read_dir(&folder)
+            .unwrap()
+            .map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap()),
+    );
+    assert!(
+        matches!(&files[..], [xml] if xml.starts_with("<ROGDINFRequest") && xml.contains("1940-01-02")),
+        "{files:?}"
+    );
+    assert_eq!(rig.received().await.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_acceptance_command_tries_every_kind_as_a_test_and_reports_what_failed() {
+    let (mut cluster, mut rig) = Rig::start(1).await;
+    rig.kill_connector();
+    cluster.kill_all();
+    let url = rig.settings["smev"]["url"].as_str().unwrap().to_owned();
+    let run = |url: &str, more: &str| {
+        command(&rig, &Vec::from_iter(["acceptance", "--url", url].into_iter().chain(more.split(' '))))
+    };
+    let protocol =
+        |folder: &str| std::fs::read_to_string(rig.keys.join(folder).join("protocol.txt")).unwrap();
+    assert!(run(&url, "--into none").unwrap_err().contains("working address"));
+    let test = format!("{url}?test");
+    assert!(run(&test, "--into first").unwrap_err().contains("29 of 30"), "{}", protocol("first"));
+    assert!(protocol("first").contains("НЕ ПРОЙДЕНО. Нужна подпись сотрудника"));
+    run(&test, "--into second --official-key officer")
+        .unwrap_or_else(|text| panic!("{text}{}", protocol("second")));
+    assert_eq!(protocol("second").matches("Итог: пройдено").count(), 30);
+    let received = rig.received().await;
+    assert!(received.len() == 59 && received.iter().all(|one| one["test"] == json!(true)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_registrys_saved_answer_becomes_a_closed_service_that_a_later_answer_changes() {
+    let (cluster, mut rig) = Rig::start(1).await;
+    rig.kill_connector();
+    drop(command(
+        &rig,
+        &["acceptance", "--url", &format!("http://{}/smev/ws?test", rig.http), "--into", "saved"],
+    ));
+    let saved = std::fs::read_to_string(rig.keys.join("saved/frgu.services.response")).unwrap();
+    let import = async |text: &str| {
+        let file = cluster.scratch().join("answer.xml");
+        std::fs::write(&file, text).unwrap();
+        oknoctl(&cluster, &["catalogue", "import", file.to_str().unwrap()]).await
+    };
+    let service = async || {
+        let wanted = v1::GetServiceRequest { code: "frgu-9900000000000000004".into(), ..Default::default() };
+        cluster.admin().call(wanted).await.map(|found| found.service.unwrap())
+    };
+    let end = saved.find("</psPassport>").unwrap();
+    for (text, words) in
+        [(&saved[..end], "ends halfway"), (&saved.replace("psPassport>", "other>"), "has no service")]
+    {
+        let output = import(text).await;
+        assert!(output.code != 0 && output.error.contains(words), "{output:?}");
+    }
+    assert!(service().await.is_err());
+    import(&saved).await.done();
+    let first = service().await.unwrap();
+    assert_eq!(
+        first.registry_ids,
+        ["service:9900000000000000001", "procedure:9900000000000000003", "target:9900000000000000004"]
+    );
+    assert_eq!(
+        (first.active, first.execution),
+        (false, Some(v1::Term { days: 15, kind: v1::DayKind::Working.into() }))
+    );
+    import(
+        &saved
+            .replace(">15<", ">10<")
+            .replace("о стаже", "о зарплате")
+            .replace("Учебный архив", "Новый архив"),
+    )
+    .await
+    .done();
+    let second = service().await.unwrap();
+    assert_eq!(
+        (second.execution.unwrap().days, second.name.unwrap().ru),
+        (10, "Учебная справка о зарплате".into())
+    );
+    assert_eq!(second.authority, first.authority);
+    assert_eq!(second.authority.unwrap().registry_id, "9900000000000000002");
+}
