@@ -43,11 +43,14 @@ pub fn outcomes(folder: &Path) -> Outcomes {
 fn addresses(archive: &Path) -> Result<()> {
     let (folder, mut printed) = (tempfile::tempdir()?, Vec::new());
     let setup = Setup { addresses: Some(folder.path().to_owned()), ..Setup::default() };
-    let find = cli::Addresses::Find { text: vec!["байконур гагарина 13".to_owned()] };
+    let find = cli::Addresses::Find { text: vec!["байконур гагарина 5".to_owned()] };
     for command in [cli::Addresses::Import { archive: archive.to_owned(), region: 99 }, find] {
         cli::Command::Addresses(command).run(&setup, &mut printed)?;
     }
     let text = String::from_utf8(printed)?;
-    ensure!(["48", "550", "Data", "Гагарина", "468320"].iter().all(|words| text.contains(words)), "{text}");
+    ensure!(
+        ["48 places", "550 houses", "4abf7720-fa42", "468325"].iter().all(|words| text.contains(words)),
+        "{text}"
+    );
     Ok(())
 }
