@@ -269,6 +269,9 @@ pub(crate) fn load_key(files: &KeyFiles) -> Result<Key> {
     let mut issuers = certificates_in(&files.certificate)?;
     let certificate = issuers.remove(0);
     if let Some(token) = &files.pkcs11 {
+        let is_public =
+            std::fs::metadata(&token.pin_file).is_ok_and(|file| file.permissions().mode() & 0o007 != 0);
+        ensure!(!is_public, "everybody on this machine may read {}: chmod 600 it", token.pin_file.display());
         return Ok(Key { secret: Secret::Token(token.clone(), Mutex::default()), certificate, issuers });
     } else if !files.command.is_empty() {
         return Ok(Key {

@@ -83,9 +83,15 @@ impl Key {
         };
         let made = made.map_err(|error| failure(format!("{error:#}")))?;
         // Tools differ in byte order.
+        let length = made.len();
         let orders = [made.clone(), made.into_iter().rev().collect()];
         let fitting = orders.into_iter().find(|one| gost::verify(&self.certificate, &digest, one).is_ok());
-        fitting.ok_or_else(|| failure("its signature does not fit the certificate"))
+        fitting.ok_or_else(|| {
+            failure(format!(
+                "its signature does not fit the certificate: it has {length} bytes, of {} expected",
+                2 * digest.len()
+            ))
+        })
     }
 }
 
@@ -157,6 +163,7 @@ impl Token {
         let pin = okno_settings::read_text(&self.pin_file, 1_024)
             .with_context(|| format!("cannot read {}", self.pin_file.display()))?;
         let pin = pin.trim_end_matches(['\r', '\n']);
+        ensure!(!pin.is_empty(), "`pin_file` is empty");
         let (mark, wrong) = (
             openssl::sha::sha256(format!("{}\0{pin}", self.token).as_bytes()),
             "the PIN is wrong, and is not tried again: correct `pin_file`",

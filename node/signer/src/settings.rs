@@ -141,6 +141,14 @@ impl Settings {
                 "key `{name}`: expected one of `key`, `command` and `pkcs11`"
             );
         }
+        for program in settings
+            .keys
+            .values_mut()
+            .filter_map(|files| files.command.first_mut())
+            .filter(|program| program.contains('/'))
+        {
+            *program = folder.join(&*program).display().to_string();
+        }
         let keys = settings.keys.values_mut().flat_map(|files| {
             [
                 files.pkcs11.as_mut().map_or(&mut files.key, |token| &mut token.pin_file),

@@ -17,13 +17,13 @@ const FAMILY: &str = "urn://x-artifacts-rgu/ps-passport-package-light/";
 
 /// Returns the text of a file that names the registry's answer, and is no spreadsheet.
 pub(crate) fn text_of(bytes: &[u8]) -> Option<String> {
-    let text = okno_settings::decode_text(bytes).ok().filter(|text| text.contains(ROOT))?;
+    let text = okno_settings::decode_text(bytes).ok().filter(|text| text.contains(FAMILY))?;
     let first = text.trim_start().lines().next()?;
     if !first.starts_with("--") {
         return first.starts_with('<').then_some(text);
     }
     // СМЭВ answers with a MIME message, whose parts begin with headers.
-    let part = text.split(first).find(|part| part.contains(ROOT))?;
+    let part = text.split(first).find(|part| part.contains(FAMILY))?;
     Some(part[part.find("\n<")?..].to_owned())
 }
 
@@ -54,6 +54,12 @@ pub(crate) fn read(file: &str, xml: &str, notes: &mut Notes) -> Result<Vec<Entry
             && node.tag_name().namespace().is_some_and(|own| own.starts_with(FAMILY))
     };
     let root = document.descendants().find(is_root);
+    if root.is_none() {
+        return Err(Message::new(
+            "это не ответ реестра, а другое сообщение, например запрос",
+            "this is not the registry's answer, but another message, such as the request",
+        ));
+    }
     let passports = root.map(|root| all(root, "psPassportsPackage/psPassport")).unwrap_or_default();
     let (Some(root), [_, ..]) = (root, &passports[..]) else {
         return Err(Message::new(

@@ -216,8 +216,13 @@ fn a_service_is_offered_only_from_its_day_and_in_its_offices() {
         service.details.offices = vec!["north".into()];
     });
     region.run(&Command::Publish(publication(service, &Form::default(), Some(Expected::Absent)))).unwrap();
-    let refusal =
-        |office, day| region.catalogue.offered("city.new", office, date(day)).err().map(|one| one.text_ru);
+    let refusal = |office, day| {
+        region
+            .catalogue
+            .offered("city.new", (&Default::default(), office), date(day))
+            .err()
+            .map(|one| one.text_ru)
+    };
     assert_eq!(refusal("north", "2027-03-09").as_deref(), Some("Приём по этой услуге начнётся 10.03.2027"));
     assert_eq!(refusal("south", "2027-03-10").as_deref(), Some("Этот офис не оказывает эту услугу"));
     assert_eq!(refusal("north", "2027-03-10"), None);

@@ -22,17 +22,26 @@ use okno_domain::{
 fn at_level_10() -> World {
     let mut world = world_with("", |_| {});
     world.level = okno_domain::level::RULES;
+    let other =
+        catalogue::Service { code: "other".into(), ..world.catalogue.service("paper").unwrap().clone() };
+    let mut load = Load::default();
+    load.add_service(other, &Default::default());
+    world.by(ADMIN, |world| world.load(catalogue::Command::Load(load))).unwrap();
     world
 }
 
 fn load(world: &mut World, agreement: Option<Agreement>) {
+    try_load(world, agreement).unwrap();
+}
+
+fn try_load(world: &mut World, agreement: Option<Agreement>) -> Result<(), okno_domain::entity::Refusal> {
     let service = world.catalogue.service("paper").unwrap();
     let authority = Authority {
         agreement: agreement.map(Box::new),
         ..world.catalogue.authority(&service.authority).unwrap().clone()
     };
     let load = Load { authorities: vec![authority.into()], ..Load::default() };
-    world.by(ADMIN, |world| world.load(catalogue::Command::Load(load))).unwrap();
+    world.by(ADMIN, |world| world.load(catalogue::Command::Load(load)))
 }
 
 fn opening(world: &mut World) -> String {
@@ -69,6 +78,8 @@ fn a_case_needs_the_agreement_and_the_offices_contract_to_cover_its_service_toda
         let mut office = world.directory.state.office("tikhaya").unwrap().clone();
         office.details.contract = Some(contract);
         world.by(ADMIN, |world| world.directory(&directory::Command::PutOffice(office))).unwrap();
+        let offered = world.catalogue.offered("paper", (&world.directory.state, "tikhaya"), date(2026, 3, 2));
+        assert_eq!(offered.is_ok(), words == "opened", "tickets and bookings follow the contract");
         assert!(opening(&mut world).ends_with(words), "{words}");
     }
 }
@@ -135,4 +146,23 @@ fn a_rating_takes_the_registrys_ids_from_the_catalogue() {
     service.details.registry_ids = vec!["target:3".into(), "procedure:2".into(), "service:1".into()];
     let ids = rules.services["paper"].or_those_of(Some(&service)).unwrap();
     assert_eq!([ids.service, ids.procedure], ["1", "2"]);
+}
+
+#[test]
+fn a_typo_in_an_agreement_is_refused() {
+    let contract = |service: &str| Contract {
+        number: "7".into(),
+        services: vec![service.into()],
+        ..Contract::default()
+    };
+    for (service, file_names, key) in [
+        ("papre", "", "services"),
+        ("paper", "{number}", "file_names"),
+        ("paper", "{nomer}{n}", "file_names"),
+    ] {
+        let agreement =
+            Agreement { contract: contract(service), file_names: file_names.into(), ..Agreement::default() };
+        let refusal = try_load(&mut at_level_10(), Some(agreement)).unwrap_err();
+        assert!(refusal.details.contains_key(&format!("authority[0].agreement.{key}")), "{refusal:?}");
+    }
 }

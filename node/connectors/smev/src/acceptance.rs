@@ -15,6 +15,8 @@ use jiff::Timestamp;
 use okno_client::{state::Extras, v1::AnswerEffect};
 use okno_data_kinds::{Kind, MessageInfo};
 use std::{
+    collections::BTreeSet,
+    net::ToSocketAddrs as _,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
@@ -34,6 +36,26 @@ pub struct Options {
     /// How long to wait for the answers
     #[arg(long, default_value_t = 600)]
     pub wait_seconds: u64,
+}
+
+impl Options {
+    /// Returns true if `--url` names this address, however it spells the host or ends the path.
+    pub fn names(&self, other: &str) -> bool {
+        let (Ok(own), Ok(other)) = (self.url.parse::<http::Uri>(), other.parse::<http::Uri>()) else {
+            return false;
+        };
+        let places = |url: &http::Uri| {
+            let (host, port) = (
+                url.host().unwrap_or_default(),
+                url.port_u16().unwrap_or(if url.scheme_str() == Some("https") { 443 } else { 80 }),
+            );
+            let resolved =
+                (host, port).to_socket_addrs().into_iter().flatten().map(|address| address.to_string());
+            BTreeSet::from_iter(resolved.chain([format!("{}:{port}", host.to_lowercase())]))
+        };
+        own.path().trim_end_matches('/') == other.path().trim_end_matches('/')
+            && !places(&own).is_disjoint(&places(&other))
+    }
 }
 
 /// One kind's part of the protocol.
@@ -73,17 +95,18 @@ impl Connector {
         ensure!(!folder.exists(), "{} exists already", folder.display());
         let (certificate, kinds) = (self.signer.certificate(&self.key).await?, self.kinds.current());
         std::fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
-        let (began, mut trials) = (Timestamp::now(), Vec::new());
+        let (began, mut trials, mut unofficial) = (Timestamp::now(), Vec::new(), 0);
         for kind in
             kinds.iter().filter(|kind| kind.can_request() && !self.smev.folders.contains_key(kind.code()))
         {
             let about =
                 MessageInfo { id: ids::fresh(Timestamp::now(), true), now: Timestamp::now(), test: true };
             let schema = match kind.has_schema() {
-                Ok(true) if kind.bundles_schema() => "схема из модуля",
+                Ok(true) if kind.bundles_schema() => "НЕ ГОСУДАРСТВЕННЫЙ формат: схема из модуля",
                 Ok(true) => "схема установлена",
                 _ => "схема НЕ УСТАНОВЛЕНА",
             };
+            unofficial += usize::from(kind.bundles_schema() || !kind.has_schema().unwrap_or(false));
             let lines = vec![
                 format!("Формат: {} ({schema})", kind.namespace()),
                 format!("Идентификатор сообщения: {}", about.id),
@@ -119,13 +142,21 @@ impl Connector {
             .filter(|trial| trial.passed.is_none())
             .for_each(|trial| trial.end(false, &format!("Ответ не пришёл. {problem}")));
         let passed = trials.iter().filter(|trial| trial.passed == Some(true)).count();
+        let failed = Vec::from_iter(
+            trials.iter().filter(|trial| trial.passed != Some(true)).map(|trial| trial.kind.as_str()),
+        );
+        let holder = okno_pki::subject_attributes(&certificate);
+        let [name, ogrn] = ["2.5.4.3", "1.2.643.100.1"].map(|oid| holder.get(oid).map_or("", String::as_str));
         let mut text = format!(
-            "ПРОТОКОЛ проверки видов сведений\n\nНачало: {began:.0}\nАдрес: {}\nПрограмма: okno-smev {}\nСертификат системы, SHA-256: {}\n\
-             Пройдено: {passed} из {}. Все запросы помечены как тестовые. Входящие запросы не проверялись.\n",
+            "ПРОТОКОЛ проверки видов сведений\n\nУчастник: {name}, ОГРН {ogrn}\nНачало: {began:.0}\nОкончание: {:.0}\nАдрес: {}\nПрограмма: okno-smev {}\n\
+             Сертификат системы, SHA-256: {}\nПройдено: {passed} из {}. Не пройдены: {}\nНе проверено по государственной схеме: {unofficial}\n\
+             Все запросы помечены как тестовые. Входящие запросы не проверялись.\n",
+            Timestamp::now(),
             options.url,
             env!("CARGO_PKG_VERSION"),
             fingerprint(&certificate),
-            trials.len()
+            trials.len(),
+            if failed.is_empty() { "нет".to_owned() } else { failed.join(", ") }
         );
         trials
             .iter()
@@ -173,7 +204,13 @@ impl Connector {
         };
         let (id, by) = match self.verify(signed, || ()).await? {
             Authenticity::Genuine(verified) => (signed.id(), verified.name),
-            Authenticity::Undecided { why, .. } | Authenticity::Forged(why) => return Err(why.into()),
+            Authenticity::Undecided { why, .. } | Authenticity::Forged(why) => {
+                if trial.passed.is_none() {
+                    trial.keep(folder, ("Ответ", "response"), &reply.body)?;
+                    trial.end(false, &format!("Подпись ответа не принята: {}", why.0));
+                }
+                return Ok(false);
+            }
         };
         match self.interpret(
             VerifiedMessage { reply: &reply, parts: &parts, signed, id: &id, by: &by },

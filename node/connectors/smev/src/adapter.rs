@@ -108,12 +108,14 @@ impl Connector {
         let mut doubted = Some(Timestamp::now() - RECOVERY);
         loop {
             let (now, period) = (Timestamp::now(), doubted.map(|from| (from, from + RECOVERY_STEP)));
-            match self.ask_adapter(adapter, period).await {
+            let outcome = self.ask_adapter(adapter, period).await;
+            self.adapter_fault
+                .send_replace(outcome.as_ref().err().map(|why| format!("the adapter fails: {why}")));
+            match outcome {
                 Ok(_) if period.is_some() => doubted = period.map(|(_, to)| to).filter(|to| *to < now),
                 Ok(true) => {}
                 Ok(false) => tokio::time::sleep(Duration::from_millis(self.smev.poll_ms)).await,
-                Err(why) => {
-                    tracing::warn!(%why, "a poll of the adapter failed");
+                Err(_) => {
                     doubted = doubted.or(Some(now - RECOVERY));
                     tokio::time::sleep(Duration::from_millis(self.smev.poll_ms)).await;
                 }

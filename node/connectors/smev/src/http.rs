@@ -84,7 +84,10 @@ impl Http {
                 smev.reserve_url.as_ref().unwrap_or(&smev.url),
                 smev.reserve_proxy.as_ref().or(smev.proxy.as_ref()),
             );
-            routes.push(route(smev, url, proxy.map(String::as_str)).context("the reserve route")?);
+            routes.push(
+                route(smev, url, proxy.map(String::as_str))
+                    .context("smev.reserve_url or smev.reserve_proxy, checked as the main route")?,
+            );
         }
         Ok(Self {
             routes,

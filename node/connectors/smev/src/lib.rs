@@ -67,6 +67,8 @@ pub struct Connector {
     http: http::Http,
     /// The result of the latest check of this host, which heartbeats carry to the node.
     problem: watch::Sender<Option<String>>,
+    /// Why the latest poll of the adapter failed.
+    adapter_fault: watch::Sender<Option<String>>,
 }
 
 /// A temporary failure; the operation may succeed later. The message is in Russian, for users, and includes
@@ -101,13 +103,19 @@ fn heavy<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
 impl Connector {
     /// Reads the modules. Needs a runtime with several threads.
     pub fn new(client: Client, channel: &str, own: settings::SmevSettings) -> anyhow::Result<Self> {
+        let kinds = LiveKinds::open(&own.kinds)?;
+        for (kind, folder) in &own.smev.folders {
+            // A misspelt kind would be sent instead.
+            anyhow::ensure!(kinds.get(kind).is_some(), "smev.folders: there is no kind {kind}");
+            anyhow::ensure!(folder.is_dir(), "smev.folders: {} is not a folder", folder.display());
+        }
         Ok(Self {
             notes: Notes::new(client.clone(), channel.to_owned()),
             client,
             channel: channel.to_owned(),
             signer: Signer::new(own.signer.socket),
             key: own.signer.key,
-            kinds: LiveKinds::open(&own.kinds)?,
+            kinds,
             http: http::Http::new(&own.smev)?,
             pins: if own.adapter.is_some() {
                 pins::Pins::default()
@@ -118,6 +126,7 @@ impl Connector {
             ftp: own.ftp,
             adapter: own.adapter,
             problem: watch::Sender::new(None),
+            adapter_fault: watch::Sender::new(None),
         })
     }
 
@@ -127,7 +136,7 @@ impl Connector {
         self.kinds.check_schemas()?;
         self.kinds.current().check_settings()?;
         if let Some(adapter) = &self.adapter {
-            return Ok(format!("the adapter's system {}", adapter.system));
+            return Ok(format!("the adapter's system {}; the adapter was not called", adapter.system));
         }
         let probe = b"okno-smev --check";
         let certificate = self.signer.certificate(&self.key).await?;

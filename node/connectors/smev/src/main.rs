@@ -50,7 +50,7 @@ fn start(Arguments { config, check, modules, command }: Arguments) -> Result<()>
     if let Some(Command::Acceptance(options)) = &command {
         let smev = &mut own.smev;
         ensure!(own.adapter.is_none(), "the adapter has its own test mode: use settings without [adapter]");
-        let is_in_use = smev.url == options.url || smev.reserve_url.as_ref() == Some(&options.url);
+        let is_in_use = smev.reserve_url.iter().chain([&smev.url]).any(|url| options.names(url));
         ensure!(
             smev.test || !is_in_use,
             "--url is the working address of these settings: name the test environment"

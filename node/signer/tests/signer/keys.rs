@@ -68,6 +68,12 @@ fn a_token_is_opened_with_its_pin_and_a_wrong_pin_is_tried_once() {
             key("c", "absent", "system")
         ),
     );
+    trial.write("pin", b"1234");
+    assert!(
+        run("chmod", "644 pin").0
+            && run(env!("CARGO_BIN_EXE_okno-signer"), "--config signer.toml --check").1.contains("chmod 600")
+    );
+    assert!(run("chmod", "600 pin").0);
     let check = |pin: &str| {
         trial.write("pin", pin.as_bytes());
         let (passed, text) = run(env!("CARGO_BIN_EXE_okno-signer"), "--config signer.toml --check");

@@ -94,7 +94,9 @@ pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Forma
         return Err(Failure::Usage("--cases: at most as many as --visitors".to_owned()));
     }
     let listed = officer.call(v1::ListServicesRequest { page_size: 200, ..Default::default() }).await?;
-    let services: Vec<_> = listed.response.services.into_iter().filter(super::is_for_citizens).collect();
+    // The day passes every case to an authority, which an automatic service has no step for.
+    let suits = |one: &v1::Service| super::is_for_citizens(one) && one.route() != v1::Route::Automatic;
+    let services: Vec<_> = listed.response.services.into_iter().filter(suits).collect();
     if services.is_empty() {
         return Err(Failure::Usage("the catalogue has no service for citizens: load it first".to_owned()));
     }

@@ -357,7 +357,7 @@ async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_att
         <СвПолн ПрСовмПолн="1"><ТекстПолн>Подавать заявления</ТекстПолн></СвПолн></Довер></Документ></Доверенность>"#,
         today.yesterday().unwrap()
     );
-    for (holder, words) in [("officer", "подписал не доверитель"), ("colleague", "Подавать заявления")]
+    for (holder, words) in [("officer", "подписал не доверитель"), ("colleague", "№ 7-7")]
     {
         b.go(&page).await;
         super::scans::choose(&b, "#power", &file("power.xml", xml.as_bytes())).await;
@@ -370,6 +370,7 @@ async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_att
         b.click("#attorney button.second").await;
         b.see("main", words).await;
     }
+    b.see("#powers", "Подавать заявления").await;
     b.click("main a.button").await;
     b.see("[name=rep_last_name]", "").await;
     assert_eq!([b.value("rep_last_name").await, b.value("rep_poa_number").await], ["Образцова", "7-7"]);

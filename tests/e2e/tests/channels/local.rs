@@ -107,19 +107,36 @@ async fn countersign(head: &str, request: &[u8], answer: &[u8]) -> Option<String
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_request_is_signed_and_only_its_authoritys_signed_answer_counts() {
-    let (_cluster, rig) = okno_e2e::rig::Rig::start(1).await;
-    let (_, signed) = SIGNER.get_or_init(|| (Signer::new(rig.socket()), AtomicUsize::new(0)));
-    let base = format!(
-        "[connector]\nchannel = '{CHANNEL}'\n[signing]\nsocket = '{}'\nkey = 'system'\nanswers_from = '1000000000000'\n",
-        rig.socket().display()
-    );
+    let mut rig = None;
     let world = World::start_with(&Policy::default(), async |cluster| {
-        drop(prepare_from(cluster, 1, "egrn-1", &base).await)
+        let socket = rig.insert(okno_e2e::rig::Rig::prepare(cluster, &[]).await).socket();
+        let base = format!(
+            "[connector]\nchannel = '{CHANNEL}'\n[signing]\nsocket = '{}'\nkey = 'system'\nanswers_from = '1000000000000'\n",
+            socket.display()
+        );
+        SIGNER.set((Signer::new(socket), AtomicUsize::new(0))).unwrap();
+        prepare_from(cluster, 1, "egrn-1", &base).await;
     })
     .await;
     let (case, _) = world.case_with_request("extract").await;
     world.ended(&case, "answered").await;
-    assert_eq!(signed.load(Ordering::SeqCst), 4);
+    assert_eq!(SIGNER.get().unwrap().1.load(Ordering::SeqCst), 4);
+    let file = world.cluster.scratch().join("https.toml");
+    for (key, passes) in [("system", true), ("expired", false), ("nobody", false)] {
+        let copy = file.with_file_name("check.toml");
+        std::fs::write(
+            &copy,
+            std::fs::read_to_string(&file).unwrap().replace("\"system\"", &format!("'{key}'")),
+        )
+        .unwrap();
+        let output = std::process::Command::new(sibling("okno-https"))
+            .arg("--check")
+            .arg("--config")
+            .arg(copy)
+            .output()
+            .unwrap();
+        assert_eq!(output.status.success(), passes, "{output:?}");
+    }
 }
 
 /// Writes the connector's file and names it in a node's settings.

@@ -315,7 +315,7 @@ async fn guides(cluster: &Cluster) {
     let put = |text: &str, more: &[&str]| {
         oknoctl(cluster, "guide put", &[&[saved(cluster, text).as_str()], more].concat())
     };
-    assert!(put(manual, &["--service", people::SERVICE]).unwrap().contains("articles: 3"));
+    assert!(put(manual, &["--service", people::SERVICE]).unwrap().contains("articles: 4"));
     put("# Вопрос: Где платить пошлины?\nВ банке.", &[]).unwrap();
     let stderr = put("# Вопрос: Где?\nТут.\n# Заметка\nТам.", &[]).unwrap_err();
     assert!(stderr.contains("line 3"), "{stderr}");

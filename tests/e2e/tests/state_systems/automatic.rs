@@ -136,7 +136,7 @@ async fn an_automatic_service_completes_once_although_the_leader_dies_at_each_st
 async fn a_case_goes_to_rosreestr_as_its_statement_and_the_signed_extract_is_the_result() {
     let (cluster, rig) = Rig::start(1).await;
     let officer = cluster.officer();
-    for (visitor, number) in [(1, "50:00:0000000:1"), (2, "50:00:0000000:9999")] {
+    for (visitor, number) in [(1, "50:00:0000000:1"), (2, "50:00:0000000:9999"), (3, "50:00:0000000:3")] {
         let answers_json = format!(r#"{{"extract":"main","cadastral_number":"{number}"}}"#);
         let open = v1::OpenCaseRequest {
             service: "rosreestr.extract".into(),
@@ -145,11 +145,13 @@ async fn a_case_goes_to_rosreestr_as_its_statement_and_the_signed_extract_is_the
         };
         let id = officer.call(open).await.unwrap().case_id;
         officer.step(&id, Step::Accept(Default::default())).await.unwrap();
-        let request = v1::KindRequest {
+        let mut request = v1::KindRequest {
             kind: "egrn.extract".into(),
             values: [("object".into(), "flat".into())].into(),
             ..Default::default()
         };
+        // The third number is mistyped in the request.
+        request.values.extend((visitor == 3).then(|| ("cadastral_number".into(), "50:00:0000000:8".into())));
         let ask = v1::AskKindsRequest { case_id: id.clone(), requests: vec![request], ..Default::default() };
         assert_eq!(officer.call(ask).await.unwrap().state, "at-authority");
         if visitor == 1 {
@@ -158,7 +160,11 @@ async fn a_case_goes_to_rosreestr_as_its_statement_and_the_signed_extract_is_the
             assert!(String::from_utf8(text).unwrap().contains(number) && archive.starts_with(b"PK"));
             officer.step(&id, Step::MakeReady(Default::default())).await.unwrap();
         } else {
-            assert!(stopped(&officer, &id).await.contains("Объект не найден"));
+            assert!(stopped(&officer, &id).await.contains(if visitor == 2 {
+                "Объект не найден"
+            } else {
+                "расходится с заявлением"
+            }));
             assert_eq!(officer.case(&id).await.unwrap().state(), CaseState::AtAuthority);
         }
     }

@@ -328,8 +328,8 @@ async fn a_case_queries_registers_accounts_addresses_and_other_centres() {
 
     // A region adds a module of its own, and the shipped ones stay as they are.
     let before = work.proposed().await;
-    let module = "format = 1\n[module]\ncode = 'zags'\ntitle = { ru = 'ЗАГС', en = 'Registry' }\nchannel = 'smev'\n\
-        [[kind]]\ncode = 'zags.birth'\ntitle = { ru = 'Рождение', en = 'Birth' }\n\
+    let module = "format = 1\n[module]\ncode = 'archive'\ntitle = { ru = 'Архив', en = 'Archive' }\nchannel = 'smev'\n\
+        [[kind]]\ncode = 'archive.birth'\ntitle = { ru = 'Рождение', en = 'Birth' }\n\
         [[kind.propose]]\nreason = { ru = 'Нужно всегда', en = 'Always' }";
     let file = cluster.scratch().join("module.toml");
     let install = |text: &str| {
@@ -337,8 +337,10 @@ async fn a_case_queries_registers_accounts_addresses_and_other_centres() {
         oknoctl(&cluster, &format!("channel install {}", file.display()))
     };
     assert!(install(&module.replace("'smev'", "'smew'")).unwrap_err().contains("CHANNEL_UNKNOWN"));
-    assert!(install(&module.replace("zags.birth", "fns.egrul")).unwrap_err().contains("of the module fns"));
-    assert!(install(module).unwrap().contains("zags: 1 kinds of data are installed"));
+    assert!(
+        install(&module.replace("archive.birth", "fns.egrul")).unwrap_err().contains("of the module fns")
+    );
+    assert!(install(module).unwrap().contains("archive: 1 kinds of data are installed"));
     let (own, shipped): (Vec<_>, Vec<_>) =
         work.proposed().await.into_iter().partition(|one| one.reason == "Always");
     assert_eq!((own.len(), shipped), (1, before));

@@ -40,6 +40,15 @@ async fn the_adapter_carries_requests_without_a_signer_and_a_lost_answer_is_foun
     rig.kill_connector();
     rig.start_connector();
     assert!(answer(&officer, &case, lost).await.contains("Посетителев 5555"));
+    rig.kill_connector();
+    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    rig.set("smev", "url", format!("http://{closed}/ws"));
+    rig.start_connector();
+    okno_e2e::eventually("the problem", okno_e2e::rig::ANSWERED_WITHIN, async || {
+        let shown = rig.log("okno-smev");
+        if shown.contains("the adapter fails") { Ok(()) } else { Err(shown) }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -59,6 +68,15 @@ async fn the_reserve_route_takes_over_and_a_kind_can_go_into_a_folder() {
         "folders",
         toml::Table::from_iter([("zags.birth".to_owned(), folder.to_str().unwrap().into())]),
     );
+    let mistyped = |rig: &Rig, kind: &str, folder: &std::path::Path| {
+        let mut settings = rig.settings.clone();
+        settings["smev"]["folders"] =
+            toml::Table::from_iter([(kind.to_owned(), folder.to_str().unwrap().into())]).into();
+        std::fs::write(rig.keys.join("smev.toml"), settings.to_string()).unwrap();
+        command(rig, &["--check"]).unwrap_err()
+    };
+    assert!(mistyped(&rig, "zags.births", &folder).contains("there is no kind zags.births"));
+    assert!(mistyped(&rig, "zags.birth", &folder.join("absent")).contains("is not a folder"));
     rig.start_connector();
     let person = [("last_name", "Образцов"), ("first_name", "Пример"), ("birth_date", "02.01.1940")];
     let death = ask(&officer, &case, "zags.death", &person).await;
@@ -88,8 +106,10 @@ async fn the_acceptance_command_tries_every_kind_as_a_test_and_reports_what_fail
     };
     let protocol =
         |folder: &str| std::fs::read_to_string(rig.keys.join(folder).join("protocol.txt")).unwrap();
-    assert!(run(&url, "--into none").unwrap_err().contains("working address"));
-    let test = format!("{url}?test");
+    for spelling in [url.clone(), format!("{url}/?test"), url.replace("127.0.0.1", "localhost")] {
+        assert!(run(&spelling, "--into none").unwrap_err().contains("working address"), "{spelling}");
+    }
+    let test = format!("{url}/test");
     assert!(run(&test, "--into first").unwrap_err().contains("29 of 30"), "{}", protocol("first"));
     assert!(protocol("first").contains("НЕ ПРОЙДЕНО. Нужна подпись сотрудника"));
     run(&test, "--into second --official-key officer")
@@ -97,6 +117,15 @@ async fn the_acceptance_command_tries_every_kind_as_a_test_and_reports_what_fail
     assert_eq!(protocol("second").matches("Итог: пройдено").count(), 30);
     let received = rig.received().await;
     assert!(received.len() == 59 && received.iter().all(|one| one["test"] == json!(true)));
+    rig.order(json!({"do": "lie", "lie": "changed-body", "truth": "never", "matching": "vipul"})).await;
+    assert!(run(&test, "--into third --official-key officer").is_err());
+    let text = protocol("third");
+    assert!(
+        ["Не пройдены: fns.egrul\n", "Подпись ответа не принята", "fns.egrul.response"]
+            .iter()
+            .all(|words| text.contains(words)),
+        "{text}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -118,9 +147,14 @@ async fn the_registrys_saved_answer_becomes_a_closed_service_that_a_later_answer
         cluster.admin().call(wanted).await.map(|found| found.service.unwrap())
     };
     let end = saved.find("</psPassport>").unwrap();
-    for (text, words) in
-        [(&saved[..end], "ends halfway"), (&saved.replace("psPassport>", "other>"), "has no service")]
-    {
+    for (text, words) in [
+        (&saved[..end], "ends halfway"),
+        (
+            &std::fs::read_to_string(rig.keys.join("saved/frgu.services.request.xml")).unwrap(),
+            "such as the request",
+        ),
+        (&saved.replace("psPassport>", "other>"), "has no service"),
+    ] {
         let output = import(text).await;
         assert!(output.code != 0 && output.error.contains(words), "{output:?}");
     }

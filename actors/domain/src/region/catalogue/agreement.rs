@@ -66,6 +66,15 @@ pub struct Agreement {
 }
 
 impl Agreement {
+    /// Refuses a data kind that the cases of the authority's services may not request.
+    pub fn expect_kind(&self, code: &str) -> Result<(), Refusal> {
+        if self.kinds.is_empty() || self.kinds.iter().any(|kind| kind == code) {
+            return Ok(());
+        }
+        let russian = format!("Соглашение с ведомством № {} не включает этот запрос", self.contract.number);
+        Err(self.contract.refusal(&russian, "does not include this request"))
+    }
+
     /// Returns the name of a set's `n`th file, if the agreement prescribes one.
     pub fn file_name(&self, number: &str, document: &str, n: usize, media: Media) -> Option<String> {
         let name = self
@@ -97,9 +106,12 @@ impl Agreement {
         Err(self.contract.refusal(&russian, &format!("allows {en}")).with("file", file.name.clone()))
     }
 
-    pub(super) fn check(&self, checker: &mut Checker) {
+    pub(super) fn check(&self, checker: &mut Checker, is_service: impl Fn(&str) -> bool) {
         let Contract { number, from, until, services } = &self.contract;
         checker.text("number", number);
+        for code in services.iter().filter(|code| !is_service(code)) {
+            checker.fault("services", "Такой услуги нет в каталоге", "the code of a service", code);
+        }
         if from.zip(*until).is_some_and(|(from, until)| until < from) {
             checker.fault(
                 "until",
@@ -123,7 +135,7 @@ impl Agreement {
             name.len() <= 100 && name.chars().all(|one| one.is_alphanumeric() || "-_. ".contains(one))
         };
         if self
-            .file_name("", "", 1, Media::Pdf)
+            .file_name("1", "a", 1, Media::Pdf)
             .is_some_and(|name| !is_plain(name) || !self.file_names.contains("{n}"))
         {
             checker.fault(

@@ -266,7 +266,15 @@ pub(super) fn faults(load: &Load, present: &Catalogue) -> Vec<Fault> {
         return checker.faults;
     }
     for (n, authority) in load.authorities.iter().enumerate() {
-        checker.under(format!("authority[{n}]"), |checker| check_authority(checker, authority));
+        checker.under(format!("authority[{n}]"), |checker| {
+            check_authority(checker, authority);
+            let is_service = |code: &str| {
+                present.service(code).is_some() || load.services.iter().any(|one| one.code == code)
+            };
+            if let Some(agreement) = &authority.agreement {
+                checker.under("agreement".to_owned(), |checker| agreement.check(checker, is_service));
+            }
+        });
     }
     for (n, service) in load.services.iter().enumerate() {
         checker.under(format!("service[{n}]"), |checker| {
@@ -317,9 +325,6 @@ fn check_authority(checker: &mut Checker, authority: &Authority) {
     checker.code("code", &authority.code);
     checker.name("name", &authority.name, NAME_MAX);
     checker.name("short", &authority.short, TEXT_MAX);
-    if let Some(agreement) = &authority.agreement {
-        checker.under("agreement".to_owned(), |checker| agreement.check(checker));
-    }
     if !authority.registry_id.is_empty() {
         checker.text("registry_id", &authority.registry_id);
     }

@@ -137,7 +137,12 @@ impl Catalogue {
     }
 
     /// Returns the edition under which `office` takes new applications on `day`, or refuses if it takes none.
-    pub fn offered(&self, code: &str, office: &str, day: Date) -> Result<&Service, Refusal> {
+    pub fn offered(
+        &self,
+        code: &str,
+        (directory, office): (&crate::directory::Directory, &str),
+        day: Date,
+    ) -> Result<&Service, Refusal> {
         let latest = self.service(code).ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", code))?;
         let inactive = || refuse(SERVICE_INACTIVE).with("service", code);
         let Some(service) = self.service_on(code, day) else {
@@ -157,6 +162,9 @@ impl Catalogue {
                 text_en: "This office does not offer this service".to_owned(),
                 ..inactive().with("office", office)
             });
+        }
+        if let Some(contract) = directory.office(office).and_then(|office| office.details.contract.as_ref()) {
+            contract.expect_covers("Договор с привлекаемой организацией", service, day)?;
         }
         if let Some(agreement) = self.agreement(service) {
             agreement.contract.expect_covers("Соглашение с ведомством", service, day)?;

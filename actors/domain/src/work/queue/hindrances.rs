@@ -64,7 +64,7 @@ impl Queue {
             return Some(Hindrance::Closed);
         }
         let offered = booking.service.is_empty()
-            || at.context.catalogue.offered(&booking.service, &self.id, day).is_ok();
+            || at.context.catalogue.offered(&booking.service, (at.context.directory, &self.id), day).is_ok();
         if booking.purpose == Purpose::Apply && !offered {
             return Some(Hindrance::ServiceEnded);
         }

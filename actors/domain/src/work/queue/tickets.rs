@@ -197,7 +197,7 @@ impl Queue {
     ) -> Result<char, Refusal> {
         if !service.is_empty() {
             if purpose == Purpose::Apply {
-                at.context.catalogue.offered(service, &self.id, day)?;
+                at.context.catalogue.offered(service, (at.context.directory, &self.id), day)?;
             } else if at.context.catalogue.service(service).is_none() {
                 return Err(refuse(SERVICE_UNKNOWN).with("service", service));
             }

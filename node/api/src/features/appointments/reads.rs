@@ -69,7 +69,7 @@ pub(super) async fn list_offices(
     let mut matching = world.directory.open_offices().filter(|one| {
         let text = plain(&format!("{} {}", one.name, one.address));
         words.split_whitespace().all(|word| text.contains(word))
-            && world.catalogue.offered(service, &one.code, today).is_ok()
+            && world.catalogue.offered(service, (&world.directory, &one.code), today).is_ok()
     });
     let mut offices = Vec::new();
     for one in matching.by_ref().take(OFFICES_MAX) {
@@ -104,8 +104,10 @@ pub(super) async fn list_times(
     let answer = |queue: &Queue, hall: &Context<'_>| {
         let open = if level_low { !case_number.is_empty() } else { queue.takes_guests(hall) };
         let free = |day, most| queue.free_slots_for((purpose, service.as_str()), day, most, hall);
-        let offered =
-            |day| purpose != Purpose::Apply || hall.catalogue.offered(&service, &office, day).is_ok();
+        let offered = |day| {
+            purpose != Purpose::Apply
+                || hall.catalogue.offered(&service, (hall.directory, &office), day).is_ok()
+        };
         let days: Vec<_> =
             bookable.into_iter().filter(|day| open && offered(*day) && !free(*day, 1).is_empty()).collect();
         let day = wanted.filter(|day| days.contains(day)).or(days.first().copied());

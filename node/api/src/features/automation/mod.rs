@@ -104,7 +104,7 @@ impl Worker {
         let Some(task) = case.task(&self.backend.query.world().catalogue) else { return Ok(()) };
         let group = task.group();
         let command = match task {
-            Task::Accept => self.request(&case).map(Command::Accept),
+            Task::Accept => self.with_filling(&case, |filling| self.request(filling)).map(Command::Accept),
             Task::Finish(exchange) => {
                 self.result(&case, exchange).await.map(|files| Command::Finish { group, files })
             }
@@ -129,35 +129,56 @@ impl Worker {
         })
     }
 
-    /// Returns the request of the first of the service's result kinds that the application fills in completely.
-    fn request(&self, case: &Case) -> Result<KindsRequest, Halt> {
-        self.signer()?;
+    fn with_filling<T>(
+        &self,
+        case: &Case,
+        read: impl FnOnce(&FillContext<'_>) -> Result<T, Halt>,
+    ) -> Result<T, Halt> {
         let (world, answers) = (self.backend.query.world(), self.backend.flat_answers(case)?);
-        let (catalogue, directory, now_ms) =
-            (&*world.catalogue, &*world.directory, self.backend.platform.now_ms());
-        let filling = FillContext {
+        read(&FillContext {
             case,
             case_id: case.id(),
             applicant: 0,
             officer: "",
             officer_snils: "",
-            now_ms,
-            catalogue,
-            directory,
+            now_ms: self.backend.platform.now_ms(),
+            catalogue: &world.catalogue,
+            directory: &world.directory,
             answers: &answers,
-        };
+        })
+    }
+
+    /// Halts if an officer has asked about something else than the application names.
+    fn expect_own_subject(&self, case: &Case, exchange: &case::Exchange) -> Result<(), Halt> {
+        let body = self.backend.body_bytes(&exchange.body)?.unwrap_or_default();
+        self.with_filling(case, |filling| {
+            let kind = filling.catalogue.data_kind(&exchange.kind);
+            match kind.and_then(|(_, kind)| kind.differs_from_application(&body, filling)) {
+                Some(label) => {
+                    Err(Halt::Officer(format!("Запрос расходится с заявлением в поле «{}»", label.ru)))
+                }
+                None => Ok(()),
+            }
+        })
+    }
+
+    /// Returns the request of the first of the service's result kinds that the application fills in completely.
+    fn request(&self, filling: &FillContext<'_>) -> Result<KindsRequest, Halt> {
+        self.signer()?;
+        let (case, catalogue) = (filling.case, filling.catalogue);
         let codes = case.service(catalogue).into_iter().flat_map(|service| service.details.result_kinds());
         let kinds = Vec::from_iter(codes.filter_map(|code| case.requestable(code, catalogue).ok()));
         let ready =
-            kinds.iter().find_map(|(_, kind)| Some((kind, kind.request(&BTreeMap::new(), &filling).ok()?)));
+            kinds.iter().find_map(|(_, kind)| Some((kind, kind.request(&BTreeMap::new(), filling).ok()?)));
         let (kind, fields) = ready.ok_or_else(|| {
             Halt::Officer(
-                if kinds.is_empty() {
-                    "Модуль запроса не установлен: сообщите администратору"
-                } else {
-                    "Сведений заявления не хватает для запроса, или в них ошибка"
-                }
-                .to_owned(),
+                match kinds.first().and_then(|(_, kind)| kind.request(&BTreeMap::new(), filling).err()) {
+                    None => "Модуль запроса не установлен: сообщите администратору".to_owned(),
+                    Some(errors) => format!(
+                        "Сведений заявления не хватает для запроса, или в них ошибка. {}",
+                        errors.refusal().text_ru
+                    ),
+                },
             )
         })?;
         Ok(KindsRequest {

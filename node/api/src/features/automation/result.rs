@@ -82,6 +82,7 @@ impl Worker {
         {
             return Err(failed());
         }
+        self.expect_own_subject(case, exchange)?;
         let (world, office) = (self.backend.query.world(), case.head().office.as_str());
         let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();
         let mut text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Результат>\n".to_owned();

@@ -9,7 +9,13 @@ use roxmltree::Node;
 const NAMESPACE: &str = "urn://x-artefacts/EMCHD_1";
 
 fn wrong(russian: &str, english: &str) -> Failure {
-    Failure::field("power_of_attorney", russian, english)
+    let refusal =
+        okno_domain::refusal::refuse(okno_domain::refusal::FIELD_INVALID).with("power_of_attorney", english);
+    Failure::Refused(okno_domain::entity::Refusal {
+        text_ru: format!("Доверенность не принята: {russian}"),
+        text_en: format!("The power of attorney is refused: {english}"),
+        ..refusal
+    })
 }
 
 fn all<'a, 'i>(node: Node<'a, 'i>, path: &str) -> Vec<Node<'a, 'i>> {
@@ -82,11 +88,8 @@ pub(super) fn read(
         return Err(unreadable());
     };
     if !(from..=until).contains(&today) {
-        let russian = format!(
-            "доверенность действует с {} по {}",
-            from.strftime("%d.%m.%Y"),
-            until.strftime("%d.%m.%Y")
-        );
+        let russian =
+            format!("она действует с {} по {}", from.strftime("%d.%m.%Y"), until.strftime("%d.%m.%Y"));
         return Err(wrong(&russian, &format!("it is valid from {from} until {until}")));
     }
     let ([principal], false) =
@@ -106,8 +109,8 @@ pub(super) fn read(
     let principal = principals(*principal).into_iter().find(has_signed);
     let principal = principal.ok_or_else(|| {
         wrong(
-            "доверенность подписал не доверитель и не его руководитель",
-            "neither the principal nor its head has signed it",
+            "её подписал не доверитель. За организацию подписывает руководитель, сертификатом с её ИНН",
+            "the principal has not signed it. A company's head needs a certificate with its ИНН",
         )
     })?;
     let texts =

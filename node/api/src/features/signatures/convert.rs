@@ -166,6 +166,9 @@ impl NamedCase<'_> {
     }
 
     pub fn person(&self, stamp: &Stamp) -> String {
+        if stamp.by.kind == "node" {
+            return "Система".to_owned();
+        }
         sheets::act(self.directory, &self.case.head().office, stamp).officer
     }
 

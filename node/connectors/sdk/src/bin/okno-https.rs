@@ -41,6 +41,9 @@ fn start(arguments: &Arguments) -> Result<()> {
     if let Some((cert, key)) = service.own.clone() {
         program::look_over(&TlsFiles { ca: service.ca.clone(), cert, key }, arguments.check)?;
     }
+    if let Some(signing) = signing.as_ref().filter(|_| arguments.check) {
+        tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(signing.check())?;
+    }
     let software = concat!("okno-https ", env!("CARGO_PKG_VERSION"));
     let plain = HttpsConnector::with_proxy(service, proxy)?.with_case_ids(case_ids).with_signing(signing);
     let Some(sets) = sets else { return attachment.serve(software, plain, arguments.check) };

@@ -119,7 +119,8 @@ impl Exchange {
         let body = body.collect(self.service.answer_bytes_max).await.map_err(Fault::of)?;
         // A gateway cannot sign its errors, and they end no request.
         if let Some(signing) = self.signing.as_ref().filter(|_| !super::is_retried(head.status)) {
-            signing.verify(id, &body, head.headers.get(signing::HEADER)).await?;
+            let verified = signing.verify(id, &body, head.headers.get(signing::HEADER)).await;
+            verified.map_err(|why| Fault::Broken(format!("HTTP {}, and {why}", head.status.as_u16())))?;
         }
         let retry_after = retry_after(head.headers.get(header::RETRY_AFTER));
         Ok(Answer { status: head.status, retry_after, body })

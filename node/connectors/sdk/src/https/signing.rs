@@ -25,6 +25,19 @@ pub struct Signing {
 }
 
 impl Signing {
+    /// Makes and verifies one signature, and checks the form of `answers_from`.
+    pub async fn check(&self) -> anyhow::Result<()> {
+        let is_ogrn =
+            |text: &String| matches!(text.len(), 13 | 15) && text.bytes().all(|byte| byte.is_ascii_digit());
+        anyhow::ensure!(
+            self.answers_from.as_ref().is_none_or(is_ogrn),
+            "signing.answers_from: expected 13 or 15 digits"
+        );
+        let (signer, probe) = (Signer::new(&self.socket), b"okno-https --check");
+        signer.verify_cms(probe, &signer.sign_cms(&self.key, probe).await?).await?;
+        Ok(())
+    }
+
     pub(super) async fn sign(&self, id: &str, body: &[u8]) -> Result<HeaderValue, Fault> {
         let signature = Signer::new(&self.socket).sign_cms(&self.key, &signed(id, body)).await;
         let signature = signature.map_err(|error| Fault::Request(error.to_string()))?;
@@ -39,14 +52,17 @@ impl Signing {
         id: &str,
         body: &[u8],
         header: Option<&HeaderValue>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), String> {
         let Some(ogrn) = &self.answers_from else { return Ok(()) };
         let signature = header.and_then(|header| BASE64_STANDARD.decode(header).ok());
-        let signature = signature.ok_or_else(|| Fault::Broken("it has no signature".into()))?;
+        let signature = signature.ok_or_else(|| "it has no signature in base64".to_owned())?;
         match Signer::new(&self.socket).verify_cms(&signed(id, body), &signature).await {
             Ok(holder) if holder.ogrn.as_ref() == Some(ogrn) => Ok(()),
-            Ok(_) => Err(Fault::Broken(format!("its signer's ОГРН is not {ogrn}"))),
-            Err(error) => Err(Fault::Broken(format!("its signature is not verified: {error}"))),
+            Ok(holder) => Err(format!(
+                "its signer's ОГРН is {}, not {ogrn}",
+                holder.ogrn.as_deref().unwrap_or("absent")
+            )),
+            Err(error) => Err(format!("its signature is not verified: {error}")),
         }
     }
 }

@@ -159,7 +159,21 @@ pub async fn read(form: UploadForm) -> PageResult {
     } else if own == signer.snils {
         fields = named(&signer).under(REPRESENTATIVE);
     }
-    fields.retain(|_, text| !text.is_empty());
+    if !super::service::is_eligible(&super::service::chosen(&reception).await?, super::people::kind(&fields))
+        && fields.has("kind")
+    {
+        let russian =
+            "Этой услугой такой заявитель пользоваться не может. Для организации нужен сертификат с её ИНН";
+        return Err(PageError::new(
+            l,
+            l.t(
+                russian,
+                "This service is not for such an applicant. A company needs a certificate with its ИНН",
+            ),
+        ));
+    }
+    // A name replaces the whole name, so that no other person's patronymic stays.
+    fields.retain(|name, text| !text.is_empty() || name.ends_with("middle_name"));
     // A passport that was typed for one person must not stay beside another's name.
     if ["snils", "inn"]
         .iter()
@@ -176,16 +190,15 @@ pub async fn read(form: UploadForm) -> PageResult {
     let mut changes = fields.under(&parties::prefix(n));
     changes.merge(Fields::from_iter(CHALLENGE.map(|name| (name, ""))));
     reception.save(&base, &turn, changes).await?;
-    if found.power_of_attorney.is_none() {
-        return Ok(reception.redirect_to_party(n));
-    }
+    let Some(power) = &found.power_of_attorney else { return Ok(reception.redirect_to_party(n)) };
     let title = l.t(
         "Доверенность прочитана, подпись верна",
         "The power of attorney is read, and its signature is valid",
     );
     let content = html! {
         h1 { (title) }
-        (note(l, false, &format!("{} {}", l.t("Отзыв не проверен. Проверьте его по номеру в реестре:", "Its revocation is not checked. Check its number in the registry:"), found.registry)))
+        p #power { "№ " (power.number) ", " (time::day(&power.issued_on)) " – " (time::day(&power.valid_until)) }
+        (note(l, false, l.t("Отзыв не проверен. Проверьте его по этому номеру в реестре доверенностей ФНС.", "Its revocation is not checked. Check this number in the tax service's registry.")))
         h2 { (l.t("Полномочия", "Powers")) }
         ul #powers lang="ru" { @for power in &found.powers { li { (power) } } }
         p { a.button href=(reception.party_path(n)) { (l.t("Дальше", "Next")) } }

@@ -65,8 +65,8 @@ pub enum RegisterCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum GuideCommand {
-    /// Replace a guide with a text file, in which each article starts with "# Схема: …", "# Проверить: …" or
-    /// "# Вопрос: …"
+    /// Replace a guide with a text file, in which each article starts with "# Схема: …", "# Проверить: …",
+    /// "# Вопрос: …" or "# Заявителю: …"
     Put {
         file: PathBuf,
         /// Code of the service; omit it for the guide that applies to all services

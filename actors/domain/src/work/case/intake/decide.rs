@@ -48,12 +48,7 @@ impl Case {
             with_known(refuse(SERVICE_UNKNOWN), "service", service, services)
         })?;
         let today = check::today(office, context);
-        let known = context.catalogue.offered(service, office, today)?;
-        if let Some(contract) =
-            context.directory.office(office).and_then(|office| office.details.contract.as_ref())
-        {
-            contract.expect_covers("Договор с привлекаемой организацией", known, today)?;
-        }
+        let known = context.catalogue.offered(service, (context.directory, office), today)?;
         expect_len("note", &details.note, check::LINE_MAX)?;
         expect_len("batch", &details.batch, limits::CODE_MAX)?;
         if let Some(ticket) = ticket

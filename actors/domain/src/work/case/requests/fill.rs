@@ -196,6 +196,21 @@ fn no_snils() -> Text {
 }
 
 impl DataKind {
+    /// Returns the label of a field in which a request's body differs from what the application says.
+    pub fn differs_from_application(&self, body: &[u8], filling: &FillContext<'_>) -> Option<&Text> {
+        let (sent, filled) =
+            (serde_json::from_slice::<Value>(body).unwrap_or_default(), self.filled(filling));
+        let is_answered = |fill: &str| {
+            fill.split(',')
+                .any(|one| one.trim().starts_with("answers.") && filling.source_value(one).is_some())
+        };
+        let mut answered = self.fields.iter().filter(|field| is_answered(&field.fill));
+        let differing = answered.find(|field| {
+            sent.get(&field.name).map(|value| field.holds.written(value)).as_ref() != filled.get(&field.name)
+        });
+        differing.map(|field| &field.label)
+    }
+
     /// Prepares an earlier request for resending by the current officer, replacing the original sender's
     /// СНИЛС with theirs.
     pub fn for_resend(

@@ -35,7 +35,7 @@ impl Case {
     /// Returns true if officers request this kind, and the agreement with the case's authority permits it.
     pub(crate) fn may_request(&self, kind: &DataKind, catalogue: &Catalogue) -> bool {
         let agreement = self.service(catalogue).and_then(|service| catalogue.agreement(service));
-        kind.desk && agreement.is_none_or(|one| one.kinds.is_empty() || one.kinds.contains(&kind.code))
+        kind.desk && agreement.is_none_or(|one| one.expect_kind(&kind.code).is_ok())
     }
 
     /// Returns the data kind with this code, if an officer may request it for this case.
@@ -48,6 +48,9 @@ impl Case {
             self.may_request(kind, catalogue)
                 && self.applicants().any(|one| kind.scope.holds(&self.root.service, one.receiver_kind()))
         };
+        if let Some(agreement) = self.service(catalogue).and_then(|service| catalogue.agreement(service)) {
+            catalogue.data_kind(code).map_or(Ok(()), |_| agreement.expect_kind(code))?;
+        }
         catalogue.data_kind(code).filter(suits).ok_or_else(|| {
             let known: Vec<_> =
                 catalogue.data_kinds().filter(suits).map(|(_, kind)| kind.code.as_str()).collect();
