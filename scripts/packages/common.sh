@@ -72,6 +72,7 @@ check_node() {
     expect_mode /etc/okno/tls "750 root:okno"
     expect_mode /etc/okno/tls/files.key "640 root:okno"
     [ "$(wc -c <"$root/etc/okno/tls/files.key")" = 64 ] || fail "files.key has the wrong size"
+    inside sha256sum --check --quiet /usr/share/okno/programs.sha256 || fail "the programs differ from their list"
     doc=/usr/share/doc/okno
     for page in okno oknoctl okno-serve okno-https okno-notify okno-smev; do expect_files /usr/share/man/man1/$page.1.gz; done
     expect_files /usr/share/bash-completion/completions/oknoctl "$2/_okno" /usr/share/fish/vendor_completions.d/okno.fish \

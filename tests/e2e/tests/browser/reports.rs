@@ -105,6 +105,13 @@ async fn work(cluster: &Cluster, today: Date) {
         .await
         .expect("signed in"),
     ];
+    let consultation = proto::RecordConsultationRequest {
+        office: office.into(),
+        topic: "topic-fee".into(),
+        seconds: Some(90),
+        ..Default::default()
+    };
+    officers[0].call(consultation).await.expect("a consultation");
     let services =
         SERVICES.into_iter().flat_map(|(service, cases)| (0..cases).map(move |place| (service, place)));
     for (visitor, (service, place)) in (0..).zip(services) {
