@@ -190,7 +190,7 @@ async fn work(cluster: &Cluster, today: Date) {
 /// Drills down from a chart's bar to a table row, a measure and a case.
 async fn down_to_a_case(browser: &Browser, home: &str) {
     browser.go(&format!("{home}/head/reports/cases")).await;
-    browser.see("table.report tfoot", "Всего\t17\t8\t0\t1\t").await;
+    browser.see("table.report tfoot", "Всего\t17\t8\t1\t1\t").await;
     browser.click(".lying li a").await;
     browser.see(".filters", "Услуга").await;
     browser.see("table.report tbody", "Липова Вера Примеровна\t5\t").await;
