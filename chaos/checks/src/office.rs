@@ -186,6 +186,8 @@ pub struct Ledger {
     fenced: BTreeSet<u64>,
     impatient: bool,
     clock_wrong: bool,
+    /// The ticket that each request has issued or finished in the cluster.
+    stored: BTreeMap<RequestId, String>,
     /// The marks of the tickets that the cluster has moved back from a day that had not begun.
     redated: BTreeSet<String>,
     facts: Counts,
@@ -239,6 +241,10 @@ impl Ledger {
         self.facts.offline += u64::from(offline.is_some());
         self.facts.crossed += u64::from(request.crossed());
         self.facts.tickets_offline += u64::from(offline.is_some() && request.trace == Trace::Ticket);
+        // A repeated request may get its response only after the cluster has stored the ticket.
+        if let Some(ticket) = self.stored.remove(&id) {
+            self.stored_ticket(id, &ticket);
+        }
     }
 
     /// Checks the marks that the office server has for a case at the moment when it responds to a request on
@@ -311,6 +317,7 @@ impl Ledger {
     /// Records the ticket that a request has issued or finished in the cluster. If the office's clock gave it a later day,
     /// the request now refers to this ticket.
     pub fn stored_ticket(&mut self, id: RequestId, ticket: &str) {
+        self.stored.insert(id, ticket.to_owned());
         let Some(request) = self.requests.get_mut(&id) else { return };
         let stored = if request.trace == Trace::Visit { ended_mark(ticket) } else { ticket.to_owned() };
         let number = |mark: &str| mark.split_once(' ').map(|(_day, number)| number.to_owned());
