@@ -172,17 +172,7 @@ impl Connector {
                 glimpse: Default::default(),
                 oversized: None,
             };
-            let text = answer.summary.clone();
-            let kept = self.to_body(answer, Some(&own), &[]).await?;
-            let note = v1::AnswerCame {
-                outside_id,
-                answer_id,
-                effect: effect.into(),
-                text,
-                body: Some(kept.body),
-                files: kept.files,
-            };
-            self.notes.say(Said::Answer(note)).await?;
+            self.record_answer((outside_id, answer_id), effect, answer, &own).await?;
         }
         Ok(!messages.is_empty())
     }

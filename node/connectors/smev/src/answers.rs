@@ -71,8 +71,20 @@ impl Connector {
             self.park(&format!("{UNREADABLE_PREFIX}{answer_id}"), UNREADABLE, answer.clone(), incoming.reply)
                 .await?;
         }
+        self.record_answer((outside_id, answer_id), effect, answer, incoming.reply).await?;
+        Ok(Ok(()))
+    }
+
+    /// Stores an answer with the reply that carried it, and tells the channel.
+    pub(crate) async fn record_answer(
+        &self,
+        (outside_id, answer_id): (String, String),
+        effect: Effect,
+        answer: Answer,
+        reply: &crate::http::Reply,
+    ) -> Result<(), Transient> {
         let text = answer.summary.clone();
-        let kept = self.to_body(answer, Some(incoming.reply), &[]).await?;
+        let kept = self.to_body(answer, Some(reply), &[]).await?;
         let note = v1::AnswerCame {
             outside_id,
             answer_id,
@@ -82,7 +94,7 @@ impl Connector {
             files: kept.files,
         };
         self.notes.say(Said::Answer(note)).await?;
-        Ok(Ok(()))
+        Ok(())
     }
 
     /// Records an answer that was unreadable at first. Its request has ended, so the case gets it as an inbound
