@@ -190,6 +190,8 @@ pub struct Ledger {
     stored: BTreeMap<RequestId, String>,
     /// The marks of the tickets that the cluster has moved back from a day that had not begun.
     redated: BTreeSet<String>,
+    /// The tickets that the sync has issued or finished for requests that the cluster had executed already.
+    repeated: Vec<(Trace, String)>,
     facts: Counts,
     breaches: Breaches,
 }
@@ -327,6 +329,11 @@ impl Ledger {
         }
     }
 
+    /// Records a ticket like [`Self::stored_ticket`] for a commit that names no request, because an earlier commit does.
+    pub fn stored_again(&mut self, trace: Trace, ticket: String) {
+        self.repeated.push((trace, ticket));
+    }
+
     /// Records that a conflict task was opened for a request's journal entry. `applies` is true if the request
     /// is in force nevertheless.
     pub fn task(&mut self, id: Option<RequestId>, applies: bool) {
@@ -418,6 +425,15 @@ impl Ledger {
 
     /// Runs the final checks, after all faults have ended and every office server has synced.
     pub fn finish(&mut self, held: &FinalState) {
+        for (trace, ticket) in std::mem::take(&mut self.repeated) {
+            let crossed =
+                self.requests.iter().filter(|(_, request)| request.trace == trace && request.crossed());
+            crossed
+                .map(|(id, _)| *id)
+                .collect::<Vec<_>>()
+                .into_iter()
+                .for_each(|id| self.stored_ticket(id, &ticket));
+        }
         let mut found = Breaches::default();
         self.check_effects(held, &mut found);
         self.in_order(&mut found);
@@ -539,7 +555,8 @@ impl Ledger {
         // and by the cluster does, if the office's ticket is not in force or is of another day, because the
         // cluster's own ticket then remains.
         let unknown = |(id, request): &(&RequestId, &Request)| {
-            let other_day = unowned.iter().any(|held| !request.mark.starts_with(&held.day));
+            let other_day = self.redated.contains(&request.mark)
+                || unowned.iter().any(|held| !request.mark.starts_with(&held.day));
             let stays = request.crossed() && (other_day || self.tasks.get(id) == Some(&false));
             request.trace == Trace::Ticket && (Self::is_in_doubt(request) || self.is_void(request) || stays)
         };

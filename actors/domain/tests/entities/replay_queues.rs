@@ -371,6 +371,20 @@ fn a_misdated_ticket_opens_a_task_if_its_number_still_waits_in_the_cluster() {
 }
 
 #[test]
+fn a_misdated_ticket_of_a_repeated_request_is_not_taken_for_an_earlier_visitors() {
+    let mut apart = Partition::of(hall(false));
+    let [first, second] = [(); 2].map(|()| take(&mut apart.cluster));
+    serve(&mut apart.cluster);
+    apart.office.now_ms += 3 * DAY_MS;
+    take(&mut apart.office);
+    let mut entry = apart.journal().pop().unwrap();
+    entry.at_ms = apart.cluster.now_ms;
+    apart.cluster.replay(OFFICE, &entry, true);
+    let states = [first, second].map(|name| queue(&apart.cluster).ticket(&name).unwrap().state.name());
+    assert_eq!(states, ["waiting", "waiting"]);
+}
+
+#[test]
 fn a_visit_that_syncs_after_its_day_has_closed_counts_as_served() {
     for late_ms in [13 * HOUR_MS, 3 * DAY_MS] {
         let mut world = hall(false);

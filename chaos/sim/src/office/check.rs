@@ -133,10 +133,9 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
     };
     let (kind, records, mut markers) = (this.kind, commit.events.as_slice(), Vec::new());
     let request = commit.origin.as_ref().and_then(|origin| origin.request.as_ref());
-    let stored = |ledger: &mut Ledger, moved: &queue::Moved| {
-        if let Some(request) = request {
-            ledger.stored_ticket(request.key.id.as_u128(), &ticket_marker(&moved.ticket.ticket));
-        }
+    let stored = |ledger: &mut Ledger, trace, moved: &queue::Moved| match request {
+        Some(request) => ledger.stored_ticket(request.key.id.as_u128(), &ticket_marker(&moved.ticket.ticket)),
+        None => ledger.stored_again(trace, ticket_marker(&moved.ticket.ticket)),
     };
     match kind {
         Kind::Case => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
@@ -147,12 +146,12 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
         })),
         Kind::Queue => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             queue::Event::Moved(moved) if moved.what == Move::Taken => {
-                stored(ledger, &moved);
+                stored(ledger, Trace::Ticket, &moved);
                 Some(ticket_marker(&moved.ticket.ticket))
             }
             queue::Event::Moved(moved) if matches!(moved.what, Move::Finished | Move::DayOver) => {
                 if moved.what == Move::Finished {
-                    stored(ledger, &moved);
+                    stored(ledger, Trace::Visit, &moved);
                     ledger.served(&ticket_marker(&moved.ticket.ticket));
                 }
                 Some(ended_mark(&ticket_marker(&moved.ticket.ticket)))

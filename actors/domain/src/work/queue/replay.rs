@@ -156,8 +156,9 @@ impl Replayer<'_> {
             moved.what != Move::CaseLinked && level::allows(self.draft.at.context.level, level::PARTIES);
         if moved.what == Move::Taken {
             expect(self.is_day(synced.ticket.day) && synced.state == TicketState::Waiting, "ticket")?;
-            let earlier = queue.ticket(&synced.ticket).filter(|_| synced.ticket != moved.ticket.ticket);
-            self.take_ticket(synced);
+            let redated = synced.ticket != moved.ticket.ticket;
+            let earlier = queue.ticket(&synced.ticket).filter(|_| redated);
+            self.take_ticket(synced, redated);
             // The office's false day began its numbers again. That matters only if the earlier holder is still here.
             if let Some(earlier) = earlier {
                 self.warning = (!earlier.state.is_final()).then(|| name_twice(earlier));
@@ -234,8 +235,11 @@ impl Replayer<'_> {
 
     /// Replays the issue of a ticket. Any ticket of the same name in the cluster was issued after the
     /// replica's last update, so its reply never reached the hall and the office's ticket takes the name.
-    fn take_ticket(&mut self, synced: &Ticket) {
+    /// That does not hold for a `redated` ticket: today's tickets with its number or a later one belong to other
+    /// visitors, so only a booking can identify one as the same visit.
+    fn take_ticket(&mut self, synced: &Ticket, redated: bool) {
         let queue = self.draft.queue;
+        let same_visit = |one: &Ticket, other| same_visit(one, other) && (!redated || one.booking.is_some());
         let own = queue.ticket(&synced.ticket);
         let again =
             |own: &Ticket| own.taken_ms.abs_diff(synced.taken_ms) <= RETRY_MS && same_progress(own, synced);
