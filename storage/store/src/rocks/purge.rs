@@ -30,7 +30,9 @@ pub(super) fn run(shared: &Shared) -> Result<(), StorageError> {
     let mut options = CompactOptions::default();
     // Ordinary compactions must go on, or writes would stall.
     options.set_exclusive_manual_compaction(false);
-    options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
+    // `ForceOptimized` would spare the tables that the purge has just written, but RocksDB 11 then also skips the old ones
+    // behind them.
+    options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
     for cf in Cf::ALL {
         shared.db.flush_cf(shared.family(cf)).map_err(engine_error)?;
     }
@@ -126,4 +128,27 @@ fn replace_manifest(shared: &Shared, options: &CompactOptions) -> Result<(), Sto
         }
     }
     Err(StorageError::Engine("the database did not start a new MANIFEST".to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{
+        engine::{Cf, Engine},
+        rocks::{RocksEngine, RocksOptions},
+    };
+
+    #[test]
+    fn a_purge_also_rewrites_the_tables_behind_one_that_has_changed() {
+        let folder = tempfile::tempdir().unwrap();
+        let engine = RocksEngine::open(folder.path(), &RocksOptions::default()).unwrap();
+        let (db, journal) = (&engine.0.db, engine.0.family(Cf::Journal));
+        for key in ["a", "b", "c"] {
+            db.put_cf(journal, key, "row").unwrap();
+            // A table that overlaps no other moves to the last level as it is.
+            db.compact_range_cf(journal, None::<&[u8]>, None::<&[u8]>);
+        }
+        assert_eq!(db.live_files().unwrap().len(), 3);
+        db.put_cf(journal, "b", "redacted").unwrap();
+        engine.purge().unwrap();
+    }
 }
