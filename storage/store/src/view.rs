@@ -32,6 +32,20 @@ pub(crate) fn chain_at(read: &dyn Read, index: u64) -> Result<Option<[u8; 32]>, 
     row.map(|bytes| Ok(rows::parse_journal(index, &bytes)?.chain)).transpose()
 }
 
+/// Lists the families that a digest covers.
+fn digested() -> impl Iterator<Item = Cf> {
+    Cf::ALL.into_iter().filter(|cf| *cf != Cf::Log)
+}
+
+fn digest_of_families<E>(digests: impl Iterator<Item = Result<[u8; 32], E>>) -> Result<[u8; 32], E> {
+    let mut all = Sha256::new();
+    for (cf, digest) in digested().zip(digests) {
+        all.update([cf as u8]);
+        all.update(digest?);
+    }
+    Ok(all.finalize().into())
+}
+
 /// A consistent point-in-time view of the applied state. It pins engine resources, so hold it briefly.
 pub struct StateView {
     read: Arc<dyn Read>,
@@ -45,6 +59,12 @@ impl StateView {
 
     pub fn position(&self) -> Result<AppliedPosition, StorageError> {
         self.shared.genesis.position(&*self.read)
+    }
+
+    /// Returns the index and time of [`StateView::position`], with one read instead of two.
+    pub fn applied(&self) -> Result<(u64, i64), StorageError> {
+        let mark = self.read.get(Cf::Meta, keys::MARK)?.map(|row| rows::parse_mark(&row)).transpose()?;
+        Ok(mark.map_or((0, 0), |rows::MarkV1(index, _, _, time_ms)| (index, time_ms)))
     }
 
     pub fn entity(&self, key: &EntityKey) -> Result<Option<StoredEntity>, StorageError> {
@@ -363,7 +383,7 @@ impl StateView {
     ///
     /// Each column family is hashed separately, over the length and bytes of every key and value in key
     /// order. The results are then hashed in family order, so families can be digested in parallel
-    /// ([`StateView::digest_of`]).
+    /// ([`StateView::parallel_digest`]).
     pub fn digest(&self) -> Result<[u8; 32], StorageError> {
         self.digest_with(&mut |_| Ok(()))
     }
@@ -374,17 +394,24 @@ impl StateView {
         &self,
         on_row: &mut dyn FnMut(usize) -> Result<(), E>,
     ) -> Result<[u8; 32], E> {
-        let mut all = Sha256::new();
-        for cf in Cf::ALL.into_iter().filter(|cf| *cf != Cf::Log) {
-            all.update([cf as u8]);
-            all.update(self.digest_family(cf, on_row)?);
-        }
-        Ok(all.finalize().into())
+        let families = digested().map(|cf| self.digest_family(cf, on_row));
+        digest_of_families(families)
     }
 
-    /// Computes the digest of one column family's replicated rows.
-    pub fn digest_of(&self, cf: Cf) -> Result<[u8; 32], StorageError> {
-        self.digest_family(cf, &mut |_| Ok(()))
+    /// Computes the digest like [`StateView::digest_with`], with a thread for each family.
+    pub fn parallel_digest<E: From<StorageError> + Send>(
+        &self,
+        on_row: &(dyn Fn(usize) -> Result<(), E> + Sync),
+    ) -> Result<[u8; 32], E> {
+        std::thread::scope(|scope| {
+            let start = |cf| scope.spawn(move || self.digest_family(cf, &mut |bytes| on_row(bytes)));
+            let threads: Vec<_> = digested().map(start).collect();
+            digest_of_families(
+                threads
+                    .into_iter()
+                    .map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))),
+            )
+        })
     }
 
     fn digest_family<E: From<StorageError>>(

@@ -317,7 +317,8 @@ pub fn fetch(
     {
         let mut raw = HashingReader { from: file, hash: &mut read, bytes: &mut read_bytes };
         let copied = match sealed {
-            None => copy(&mut raw, &mut content, progress),
+            // The stored bytes are the content, so one hash serves for both.
+            None => copy(&mut raw.from, &mut content, progress),
             Some(identities) => copy(identities.open(&named, true, &mut raw)?, &mut content, progress),
         };
         match copied {
@@ -329,7 +330,7 @@ pub fn fetch(
         // Also hash any bytes that follow the end of the ciphertext.
         io::copy(&mut raw, &mut io::sink()).map_err(BackupError::io(&location))?;
     }
-    let form = (size, sum(read));
+    let form = (size, sum(if sealed.is_some() { read } else { content.hash.clone() }));
     if form.1 != entry.stored_sha256 && !forms.contains(&form) {
         return Err(damaged("does not match its SHA-256 as stored".into()));
     }

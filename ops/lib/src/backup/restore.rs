@@ -22,7 +22,9 @@ use super::{
     objects::{Progress, StoredForms, fetch},
     target::{Folder, Target, names, remove, rename_durably, sync_folder},
     throttle::Throttle,
-    verify::{assemble, check_against_manifest, check_software, low_memory_options, no_genesis},
+    verify::{
+        assemble, check_against_manifest, check_software, digest_beside, low_memory_options, no_genesis,
+    },
 };
 use crate::volume;
 use okno_storage::{
@@ -273,7 +275,7 @@ fn prepare(
             other => other,
         })?;
     }
-    check_against_manifest(work, manifest, observer)?;
+    let mut digest = check_against_manifest(work, manifest, observer)?;
     let engine = RocksEngine::open(work, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mut state = StateStore::open(shared, no_genesis())?;
@@ -281,9 +283,11 @@ fn prepare(
     let end = Archive::end_of(plan.folder, manifest.generation)?;
     let reached = replay(plan, manifest, &mut state, observer)?;
     observer.step("digest")?;
-    observer.progress(Phase::Digest, 0, 0);
     let AppliedPosition { index, term, chain, time_ms, .. } = state.position().clone();
-    let (digest, level) = (state.reader().view().digest()?, state.reader().level());
+    if index != manifest.index {
+        digest = digest_beside(&state.reader().view(), observer, || Ok(()))?;
+    }
+    let level = state.reader().level();
     let mut blobs = 0;
     let in_bucket = referenced::for_each(&state.reader().view(), |_| blobs += 1)?;
     drop(state);

@@ -18,11 +18,22 @@ use okno_storage::{
     rocks::{RocksEngine, RocksOptions, StorageSection},
     state::{AppliedPosition, Genesis, StateReader, StateStore, StateView},
 };
-use std::{fs, path::Path, sync::Arc};
+use std::{
+    fs,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc,
+    },
+    time::Duration,
+};
 use uuid::Uuid;
 
 /// The number of journal rows read at a time.
 const ROWS: usize = 2_000;
+/// The interval at which a running digest asks whether it is cancelled.
+const CANCELLED_WITHIN: Duration = Duration::from_secs(1);
 
 /// Returns RocksDB options with small caches. A snapshot is read only once, so large caches would just take
 /// memory from a node on the same host.
@@ -160,12 +171,12 @@ pub(super) fn check_software(
 }
 
 /// Opens a snapshot and checks it against the manifest: its cluster, position, feature level, digest and hash
-/// chain.
+/// chain. Returns the digest.
 pub fn check_against_manifest(
     path: &Path,
     manifest: &Manifest,
     observer: &dyn Observer,
-) -> Result<(), BackupError> {
+) -> Result<[u8; 32], BackupError> {
     let snapshot = DbSnapshot::open(path)?;
     let location = format!("backup {}", manifest.id);
     let check = |what: &str, found: String, expected: String| {
@@ -183,18 +194,42 @@ pub fn check_against_manifest(
     check("term", snapshot.mark.term.to_string(), manifest.term.to_string())?;
     check("chain", hex::encode(snapshot.mark.chain), manifest.chain.clone())?;
     check("level", snapshot.level.to_string(), manifest.level.to_string())?;
-    observer.step("digest")?;
-    observer.progress(Phase::Digest, 0, 0);
-    let progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Digest, done: 0, total: 0 };
-    // This reads every row and checks its block, also if the manifest has no digest to compare.
-    let digest = hex::encode(snapshot.digest(progress)?);
-    if !manifest.digest.is_empty() {
-        check("digest", digest, manifest.digest.clone())?;
-    }
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
         genesis.ok_or_else(|| BackupError::damaged(&location, "has no beginning of the hash chain"))?;
-    snapshot.check_chain(genesis, observer)
+    observer.step("digest")?;
+    // The digest reads every row and checks its block, also if the manifest has none to compare.
+    let digest = digest_beside(&snapshot.view(), observer, || snapshot.check_chain(genesis, observer))?;
+    if !manifest.digest.is_empty() {
+        check("digest", hex::encode(digest), manifest.digest.clone())?;
+    }
+    Ok(digest)
+}
+
+/// Computes the digest of all rows on other threads, while this one does `work`. Only this thread calls the observer.
+pub(super) fn digest_beside(
+    view: &StateView,
+    observer: &dyn Observer,
+    work: impl FnOnce() -> Result<(), BackupError>,
+) -> Result<[u8; 32], BackupError> {
+    let (abandoned, (sender, result)) = (AtomicBool::new(false), mpsc::channel());
+    let go_on = |_| if abandoned.load(Ordering::Relaxed) { Err(BackupError::Stopped) } else { Ok(()) };
+    std::thread::scope(|scope| {
+        scope.spawn(move || sender.send(view.parallel_digest(&go_on)));
+        let digest = work().and_then(|()| {
+            observer.progress(Phase::Digest, 0, 0);
+            loop {
+                match result.recv_timeout(CANCELLED_WITHIN) {
+                    Ok(digest) => return digest,
+                    Err(mpsc::RecvTimeoutError::Timeout) => observer.step("rows")?,
+                    // The scope passes the panic on.
+                    Err(mpsc::RecvTimeoutError::Disconnected) => return Err(BackupError::Stopped),
+                }
+            }
+        });
+        abandoned.store(true, Ordering::Relaxed);
+        digest
+    })
 }
 
 /// The result of a successful verification.
