@@ -1,5 +1,5 @@
 //! Priority at admission (ADR 0029). Interactive commands are never delayed. Background work shares one budget, a rate
-//! that falls when interactive commands become slower than they are without it.
+//! that falls when interactive commands become noticeably slower than they are without it.
 //!
 //! The log cannot reorder, so work waits before it reaches its shard. The messages that admitted work causes are not
 //! delayed again.

@@ -25,8 +25,8 @@ use std::{
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The least time for each erasure. It allows 400 a second, or 100,000 in about four minutes.
 const ERASURE_INTERVAL: Duration = Duration::from_micros(2_500);
-/// The number of concurrent erasures. It is small, so that an officer's command waits behind only a few.
-const CONCURRENCY: usize = 8;
+/// The number of concurrent erasures. They share an fsync, and an officer's command waits behind only these.
+const CONCURRENCY: usize = 16;
 /// The number of erasures between two pauses, which is also the number that one audit record names.
 const BATCH: usize = 50;
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
