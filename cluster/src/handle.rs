@@ -75,7 +75,7 @@ impl ClusterHandle {
         let (id, answer) = self.hub.await_call();
         // The driver responds by the deadline even if the caller is gone, so the slot is always released.
         let request = ReadRequest { id: ReadId::Call(id), deadline_ms: self.hub.ms_of(deadline) };
-        self.hub.push(Event::Read(request));
+        self.hub.push_read(Event::Read(request)).await;
         match tokio::time::timeout_at(deadline.into(), answer).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(ReadError::Closed),

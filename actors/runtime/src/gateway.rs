@@ -260,7 +260,7 @@ impl Gateway {
 
     async fn submit(&self, work: &Arc<Work>, attempt: u32, deadline: Instant) -> Answer {
         self.0.counters.local.fetch_add(1, Ordering::Relaxed);
-        let Ok(receiver) = self.0.inboxes.call(Arc::clone(work), attempt) else {
+        let Ok(receiver) = self.0.inboxes.call(Arc::clone(work), attempt).await else {
             return Answer::NotApplied(Cause::Overloaded);
         };
         match timeout_at(deadline.into(), receiver).await {

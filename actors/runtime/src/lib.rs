@@ -11,7 +11,7 @@
 //! - `courier`, `timers`: the cores of message delivery and of the timer scanner. `depth`: limits on message
 //!   backlogs.
 //! - `intake`: admission control. `budget`: the pace of background work. `fatal`: fatal errors.
-//! - `world`: the applied catalogue and directory.
+//! - `world`: the applied catalogue and directory. `announcements`: what readers hear of applied slices.
 //! - `attendance`: workstation presence. `channels`: delivery leases and attached connectors.
 //! - `office`: an office server's replica, journal and link, and the cluster's side of that link.
 //! - `shell`: actix actors and tasks around the cores; the only module that imports actix.
@@ -27,6 +27,7 @@
     reason = "replicated and simulated code visits things in an order that a seed repeats"
 )]
 
+mod announcements;
 pub mod attempts;
 pub mod attendance;
 pub mod budget;

@@ -2,6 +2,7 @@
 //! and queries.
 
 use crate::{
+    announcements::Announcements,
     budget::{Budget, BudgetMetrics},
     call::Answer,
     cell::{CellEnv, CommitCounter, Generation},
@@ -44,7 +45,7 @@ use std::{
     },
     time::Duration,
 };
-use tokio::sync::{broadcast, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 /// The callback for fatal errors. Corrupt data closes the node; any other error ends the process, and the
@@ -174,7 +175,7 @@ impl Runtime {
         let system_client = SystemClient { inboxes: inboxes.clone(), principal: node.clone(), clock };
         let (courier_events, courier_queue) = mpsc::unbounded_channel();
         let (scanner_events, scanner_queue) = mpsc::unbounded_channel();
-        let (watchers, _) = broadcast::channel(WATCH_SLICES);
+        let watchers = Announcements::new(WATCH_SLICES, reader.applied().0);
         let (budget, loaders) = (Arc::new(Budget::default()), Arc::new(Loaders::default()));
 
         let shards = Shards::start(ShardsStart {
@@ -436,7 +437,7 @@ pub fn slice_changes(slice: &AppliedSlice, leading: bool, worlds: &Worlds) -> Sl
 struct Listener {
     proposer: Arc<dyn Proposer>,
     worlds: Arc<Worlds>,
-    watchers: broadcast::Sender<Arc<AppliedSlice>>,
+    watchers: Arc<Announcements>,
     courier: Feed<courier::Event>,
     scanner: Feed<timers::Event>,
 }
@@ -456,8 +457,7 @@ impl ApplyListener for Listener {
             let _closed = self.courier.events.send(courier::Event::QuarantineChanged);
             let _closed = self.scanner.events.send(timers::Event::QuarantineChanged);
         }
-        // Having no watchers is not an error.
-        let _nobody = self.watchers.send(Arc::clone(slice));
+        self.watchers.send(slice);
     }
 
     fn installed(&self, index: u64) {
@@ -465,7 +465,7 @@ impl ApplyListener for Listener {
         // snapshots, and they scan storage when they start.
         self.worlds.require(index);
         let slice = AppliedSlice { first: index, last: index, ..AppliedSlice::default() };
-        let _nobody = self.watchers.send(Arc::new(slice));
+        self.watchers.send(&Arc::new(slice));
     }
 }
 

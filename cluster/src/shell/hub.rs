@@ -98,6 +98,7 @@ pub struct Hub {
     pub own: NodeId,
     pub settings: ClusterSettings,
     pub inbox: Inbox,
+    reads: super::gather::Gather<Event>,
     pub apply: ApplySignal,
     pub table: Mutex<Table>,
     pub slots: Slots,
@@ -174,6 +175,7 @@ impl Hub {
             own: parts.own,
             settings: parts.settings,
             inbox: Inbox::default(),
+            reads: Default::default(),
             apply: ApplySignal::default(),
             table: Mutex::new(Table::new(applied)),
             slots: Slots::default(),
@@ -325,6 +327,12 @@ impl Hub {
         if let Err(event) = self.inbox.push(event) {
             self.reject_event(event);
         }
+    }
+
+    /// Queues a caller's read together with those that arrive beside it, so that they share a ReadIndex.
+    pub async fn push_read(&self, read: Event) {
+        let pass = |reads| self.inbox.push_all(reads).into_iter().for_each(|read| self.reject_event(read));
+        self.reads.add(read, self.slots.reads.load(Relaxed), pass).await;
     }
 
     /// Modifies the waiter table, and ends apply's pause if anyone is waiting afterwards.

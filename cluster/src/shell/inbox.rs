@@ -36,6 +36,11 @@ impl Inbox {
         self.change(true, |mail| mail.push(event))
     }
 
+    /// Queues events with one wake-up, and returns those that are refused because the raft thread has ended.
+    pub fn push_all(&self, events: Vec<Event>) -> Vec<Event> {
+        self.change(true, |mail| events.into_iter().filter_map(|event| mail.push(event).err()).collect())
+    }
+
     /// Queues raft messages from a peer. Returns false if they were dropped because the inbox is full or
     /// closed.
     pub fn messages(&self, from: u64, messages: Vec<Message>) -> bool {

@@ -15,6 +15,7 @@ pub mod apply_signal;
 pub mod apply_thread;
 pub mod digests;
 pub mod fatal;
+pub mod gather;
 pub mod hub;
 pub mod inbox;
 pub mod inlet;

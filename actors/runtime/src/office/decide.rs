@@ -437,7 +437,7 @@ impl Office {
             self.save(Batch::default(), Sync::Yes)?;
         }
         for slice in self.unpublished.drain(..) {
-            let _nobody = self.watchers.send(slice);
+            self.watchers.broadcast(&slice);
         }
         Ok(())
     }

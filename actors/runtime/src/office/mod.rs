@@ -40,6 +40,7 @@ pub use wire::{
 };
 
 use crate::{
+    announcements::Announcements,
     cell::{Cell, CellEnv},
     query::Query,
     world::Worlds,
@@ -65,7 +66,6 @@ use std::{
         atomic::{AtomicU64, Ordering},
     },
 };
-use tokio::sync::broadcast;
 
 /// The entity kinds whose offline decisions are synced to the cluster.
 const SYNCED_KINDS: [Kind; 4] = [Kind::Case, Kind::Queue, Kind::Draft, Kind::Account];
@@ -110,7 +110,7 @@ pub struct Office {
     messages: VecDeque<Message>,
     /// Slices that are applied but not yet synced to disk.
     unpublished: Vec<Arc<AppliedSlice>>,
-    watchers: broadcast::Sender<Arc<AppliedSlice>>,
+    watchers: Arc<Announcements>,
     /// The cluster's time when this process last purged the store.
     purged_ms: Option<i64>,
 }
@@ -166,7 +166,7 @@ impl Office {
             purged_ms: None,
             messages: VecDeque::new(),
             unpublished: Vec::new(),
-            watchers: broadcast::channel(WATCH_SLICES).0,
+            watchers: Announcements::new(WATCH_SLICES, 0),
         };
         match opened.saved.phase {
             Phase::Linked => {}

@@ -20,6 +20,7 @@ pub(crate) mod transfers;
 pub mod work_lists;
 
 use crate::{
+    announcements::Announcements,
     codec::{self, RecordKind},
     load::{LoadedState, load_partial, load_state, unreadable},
     query::cursors::is_personal,
@@ -183,15 +184,11 @@ pub struct EntityInfo {
 pub struct Query {
     reader: StateReader,
     worlds: Arc<Worlds>,
-    watchers: broadcast::Sender<Arc<AppliedSlice>>,
+    watchers: Arc<Announcements>,
 }
 
 impl Query {
-    pub(crate) fn new(
-        reader: StateReader,
-        worlds: Arc<Worlds>,
-        watchers: broadcast::Sender<Arc<AppliedSlice>>,
-    ) -> Self {
+    pub(crate) fn new(reader: StateReader, worlds: Arc<Worlds>, watchers: Arc<Announcements>) -> Self {
         Self { reader, worlds, watchers }
     }
 
@@ -211,11 +208,26 @@ impl Query {
     /// Subscribes to the slices applied on this node. A receiver that lags catches up with
     /// [`Query::changes`].
     pub fn subscribe(&self) -> broadcast::Receiver<Arc<AppliedSlice>> {
-        self.watchers.subscribe()
+        self.watchers.all.subscribe()
+    }
+
+    /// Subscribes like [`Query::subscribe`], but is not woken by slices that hold only commits of cases.
+    pub fn subscribe_beside_cases(&self) -> broadcast::Receiver<Arc<AppliedSlice>> {
+        self.watchers.beside_cases.subscribe()
+    }
+
+    /// Returns the index up to which slices have been sent to the subscribers.
+    pub fn announced(&self) -> u64 {
+        self.watchers.index()
     }
 
     /// Returns the applied catalogue and directory.
     pub fn world(&self) -> Arc<World> {
+        // A caller can see an applied index before the apply thread has announced what changed up to it.
+        let applied = self.applied().0;
+        if (1..applied).contains(&self.announced()) {
+            self.worlds.require(applied);
+        }
         self.worlds.last()
     }
 
@@ -246,6 +258,11 @@ impl Query {
         let this = EntityRef { kind: Kind::Account, id: id.to_owned() };
         let loaded = load_partial::<Account>(&self.reader.latest(), &this, |_| Vec::new())?;
         Ok(loaded.is_some_and(|(account, _)| account.head().closed))
+    }
+
+    /// Answers like [`Query::is_account_closed`] as of [`Query::applied`], and mostly from memory.
+    pub fn was_account_closed(&self, id: &str) -> Result<bool, StorageError> {
+        self.watchers.is_closed(id, self.applied().0, || self.is_account_closed(id))
     }
 
     pub fn case(&self, id: &str) -> Result<Option<Read<Case>>, StorageError> {
@@ -351,8 +368,8 @@ pub struct Snapshot {
 
 impl Snapshot {
     pub fn of(view: StateView) -> Result<Self, StorageError> {
-        let mark = view.position()?;
-        Ok(Self { view, applied_index: mark.index, time_ms: mark.time_ms })
+        let (applied_index, time_ms) = view.applied()?;
+        Ok(Self { view, applied_index, time_ms })
     }
 
     /// Reads a stored payload and verifies its SHA-256 against both the row and the reference (R-I2). Returns

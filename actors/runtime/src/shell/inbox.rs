@@ -8,7 +8,10 @@
 use super::loaders::FinishedLoad;
 use crate::{call::Answer, shard::Input};
 use futures::{Stream, task::AtomicWaker};
-use okno_cluster::api::{ShardNotice, ShardPort};
+use okno_cluster::{
+    api::{ShardNotice, ShardPort},
+    shell::gather::Gather,
+};
 use parking_lot::Mutex;
 use std::{
     pin::Pin,
@@ -54,6 +57,7 @@ impl Drop for CallerSlot {
 /// A shard's queue of inputs.
 pub struct Inbox {
     queue: Mutex<Vec<Input<Caller>>>,
+    calls: Gather<Input<Caller>>,
     loaded: Mutex<Vec<FinishedLoad>>,
     waker: AtomicWaker,
     closed: AtomicBool,
@@ -69,6 +73,7 @@ impl Inbox {
     pub fn new(callers_max: usize) -> Arc<Self> {
         Arc::new(Self {
             queue: Mutex::new(Vec::new()),
+            calls: Gather::default(),
             loaded: Mutex::new(Vec::new()),
             waker: AtomicWaker::new(),
             closed: AtomicBool::new(false),
@@ -80,14 +85,19 @@ impl Inbox {
     }
 
     pub fn push(&self, input: Input<Caller>) {
+        self.push_all([input]);
+    }
+
+    fn push_all(&self, inputs: impl IntoIterator<Item = Input<Caller>>) {
         if self.closed.load(Ordering::Acquire) {
             // The shard has stopped. Dropping the input notifies its caller, if any.
             return;
         }
         let first = {
             let mut queue = self.queue.lock();
-            queue.push(input);
-            queue.len() == 1
+            let first = queue.is_empty();
+            queue.extend(inputs);
+            first
         };
         if first {
             self.waker.wake();
@@ -175,14 +185,18 @@ impl Inboxes {
     }
 
     /// Submits a call to its entity's shard and returns the receiver for the response.
-    pub fn call(
+    pub async fn call(
         &self,
         work: Arc<crate::work::Work>,
         attempt: u32,
     ) -> Result<oneshot::Receiver<Answer>, NoRoom> {
         let inbox = self.of(work.entity());
         let (handle, receiver) = inbox.caller().ok_or(NoRoom)?;
-        inbox.push(Input::Call { work, attempt, handle });
+        let in_flight = inbox.callers.load(Ordering::Relaxed);
+        inbox
+            .calls
+            .add(Input::Call { work, attempt, handle }, in_flight, |calls| inbox.push_all(calls))
+            .await;
         Ok(receiver)
     }
 

@@ -3,6 +3,7 @@
 
 mod access_samples;
 mod allocations;
+mod announcements;
 mod application_samples;
 mod async_reply_samples;
 mod bench;

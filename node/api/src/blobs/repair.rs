@@ -177,17 +177,27 @@ impl BlobStore {
     }
 }
 
+/// The interval at which commits without files are counted as followed.
+const FOLLOW_INTERVAL: Duration = Duration::from_millis(100);
+
 pub async fn run(backend: &Arc<NodeBackend>) {
     tokio::join!(follow(backend), compare(backend), fetch_wanted(backend));
 }
 
 async fn follow(backend: &NodeBackend) {
     let lacking = &backend.files.missing;
-    let mut slices = backend.query.subscribe();
+    let mut slices = backend.query.subscribe_beside_cases();
     lacking.state.lock().followed = backend.query.applied().0;
     lacking.gap();
     loop {
-        let slice = match slices.recv().await {
+        let announced = backend.query.announced();
+        let Ok(received) = tokio::time::timeout(FOLLOW_INTERVAL, slices.recv()).await else {
+            // Only cases have changed up to that index.
+            let mut state = lacking.state.lock();
+            state.followed = state.followed.max(announced);
+            continue;
+        };
+        let slice = match received {
             Ok(slice) => slice,
             Err(RecvError::Lagged(_)) => {
                 lacking.gap();

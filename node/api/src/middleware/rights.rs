@@ -33,12 +33,20 @@ fn unreadable(error: StorageError) -> Failure {
     Failure::Internal { detail: "the store cannot be read".into() }
 }
 
-/// Refuses a person who is not in the directory or whose account is closed. It reads one row.
+/// Refuses a person who is not in the directory or whose account is closed.
 pub fn expect_employed(query: &Query, id: &str) -> Result<(), Failure> {
+    check_person(query, id, Query::was_account_closed)
+}
+
+fn check_person(
+    query: &Query,
+    id: &str,
+    is_closed: fn(&Query, &str) -> Result<bool, StorageError>,
+) -> Result<(), Failure> {
     if query.world().directory.person(id).is_none() {
         return Err(Failure::Refused(refuse(PERSON_UNKNOWN).with("person", id)));
     }
-    let closed = query.is_account_closed(&account_id(Holder::Operator, id));
+    let closed = is_closed(query, &account_id(Holder::Operator, id));
     if closed.map_err(unreadable)? { Err(Failure::Refused(refuse(ACCOUNT_CLOSED))) } else { Ok(()) }
 }
 
@@ -117,9 +125,11 @@ impl StreamRights {
         if self.holder == Some(Holder::Operator) {
             // A stream may have read a commit that the cached directory does not have yet.
             query.snapshot().and_then(|view| query.world_of(&view)).map_err(unreadable)?;
-            expect_employed(query, &self.caller.id).map_err(|failure| match (&failure, &self.session) {
-                (Failure::Refused(_), Some(_)) => session_over(),
-                _ => failure,
+            check_person(query, &self.caller.id, Query::is_account_closed).map_err(|failure| {
+                match (&failure, &self.session) {
+                    (Failure::Refused(_), Some(_)) => session_over(),
+                    _ => failure,
+                }
             })?;
         }
         let (world, mut checked) = (query.world(), self.checked.lock());

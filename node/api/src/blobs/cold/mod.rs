@@ -349,7 +349,7 @@ async fn check(backend: &Arc<NodeBackend>) {
 
 /// Follows the commits of files, to track the cache and to notice erasures.
 async fn follow(backend: &Arc<NodeBackend>) {
-    let (cold, mut slices) = (&backend.files.cold, backend.query.subscribe());
+    let (cold, mut slices) = (&backend.files.cold, backend.query.subscribe_beside_cases());
     let missed = || {
         cold.cache.lock().incomplete = true;
         cold.sweep_due.store(true, Relaxed);

@@ -371,7 +371,7 @@ impl Dispatcher {
 /// Runs until the node stops. Wakes waiting callers when commits are applied, and periodically reports the
 /// attached sessions to the leader.
 pub async fn follow(backend: Arc<NodeBackend>) {
-    let mut slices = backend.query.subscribe();
+    let mut slices = backend.query.subscribe_beside_cases();
     let mut report = tokio::time::interval(REPORT_INTERVAL);
     report.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut reported_some = false;
