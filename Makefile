@@ -20,6 +20,9 @@ endif
 # Programs that are shipped or measured contain both libraries, compiled from their sources.
 ROCKSDB_SOURCE_BUILD := $(CACHE)/rocksdb/$(ROCKSDB_VERSION)
 FROM_SOURCE := env -u JEMALLOC_OVERRIDE RUSTFLAGS="$(OWN_RUSTFLAGS)" ROCKSDB_LIB_DIR="$(ROCKSDB_SOURCE_BUILD)" ROCKSDB_STATIC=1
+# Builds in the profile `dist` keep bitcode, from which `okno` is optimised as a whole.
+WITH_BITCODE := $(FROM_SOURCE) RUSTFLAGS="$(strip $(OWN_RUSTFLAGS) -Cembed-bitcode=yes)"
+OPTIMISED := $(WITH_BITCODE) RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-dist.sh
 BIN := $(CARGO_TARGET_DIR)/debug
 DIST := $(CARGO_TARGET_DIR)/dist
 TOOLS := $(CACHE)/tools
@@ -124,10 +127,10 @@ build: setup ## build every program in the development profile
 	cargo build $(WORKSPACE) --bins $(TEST_FEATURES)
 
 dist: setup-source ## build the programs that are shipped and measured, optimised
-	$(FROM_SOURCE) cargo build --locked --profile dist $(SHIPPED) --bins
+	$(OPTIMISED) cargo build --locked --profile dist $(SHIPPED) --bins
 
-dist-node: setup-source ## build only an optimised `okno`, incrementally, for tuning
-	$(FROM_SOURCE) CARGO_INCREMENTAL=1 CARGO_PROFILE_DIST_CODEGEN_UNITS=16 cargo build --locked --profile dist $(SHIPPED) --bin okno
+dist-node: setup-source ## build only an optimised `okno`, incrementally and without link-time optimisation, for tuning
+	$(WITH_BITCODE) CARGO_INCREMENTAL=1 CARGO_PROFILE_DIST_CODEGEN_UNITS=16 cargo build --locked --profile dist $(SHIPPED) --bin okno
 
 run: setup ## start three nodes on loopback, run a demo that kills the leader, and serve the pages
 	cargo build $(WORKSPACE) --bin okno --bin okno-signer --bin okno-state --bin okno-smev $(TEST_FEATURES)
@@ -229,9 +232,10 @@ prove: setup-drills build ## all fault tests: every mutant, 20,000 seeds, every 
 	OKNO_RECOVERY_SEEDS=0..2000 cargo test $(call only,okno-ops) --lib every_claimed_moment
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
 
-bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 8 minutes
+bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 64 and 256 clients; 20 minutes
 	@sh scripts/setup.sh bench
-	python3 scripts/bench.py $(DIST) versus
+	sh scripts/etcd.sh $(TOOLS)/etcd-3.5
+	python3 scripts/bench.py --etcd etcd --etcd $(TOOLS)/etcd-3.5/etcd $(DIST) versus
 
 bench-growth: dist-measure ## measure writes, memory and background work with 100,000 and 1,000,000 cases on disk
 	$(DIST)/measure archive
@@ -241,24 +245,24 @@ bench-day: dist ## replay a large region's day in 15 minutes
 	python3 scripts/bench.py $(DIST) day
 
 dist-measure: setup-source setup-test ## build the shipped programs and the measurement tools, optimised
-	$(FROM_SOURCE) cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next
+	$(OPTIMISED) cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next
 
 measure-operations: dist-measure ## measure maintenance, backups and restores: 30 minutes on an idle host
 	sh scripts/measure-operations.sh $(DIST)
 
 measure-standby: dist-measure ## measure the loss of a site with 1,000,000 cases
-	$(DIST)/measure-standby
+	$(DIST)/measure standby
 
 measure-bucket: dist-measure ## measure opening scans and replacing a member with 2 GB in SeaweedFS
 	@sh scripts/setup.sh extended
-	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(DIST)/measure-bucket
+	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(DIST)/measure bucket
 
 measure-queues: dist-measure ## measure queues, boards, channels and timers: 40 minutes on an idle host
 	sh scripts/measure-queues-channels.sh $(DIST)
 
 .PHONY: measure-lists
 measure-lists: setup-source ## measure filtered lists over 1,000,000 cases: 3 minutes
-	$(FROM_SOURCE) cargo run --locked --profile dist -p okno-node --example list_cost
+	$(OPTIMISED) cargo run --locked --profile dist -p okno-node --example list_cost
 
 measure-office: dist-measure ## measure an office on a slow or broken link: 15 minutes on an idle host, as root
 	$(DIST)/measure office
@@ -352,7 +356,7 @@ record: build $(BUF) ## record a release's contract, data and responses, on its 
 portable: ## build the shipped programs against glibc 2.28, optimised (needs micromamba)
 	@sh scripts/setup.sh
 	@sh scripts/checkout.sh "$(PORTABLE)"
-	$(FROM_SOURCE) CARGO_TARGET_DIR="$(PORTABLE)" ROCKSDB_LIB_DIR="$(CACHE)/rocksdb-portable/$(ROCKSDB_VERSION)" \
+	$(OPTIMISED) CARGO_TARGET_DIR="$(PORTABLE)" ROCKSDB_LIB_DIR="$(CACHE)/rocksdb-portable/$(ROCKSDB_VERSION)" \
 		sh scripts/build-portable.sh $(TOOLS)/portable $(PORTABLE)/programs dist $(SHIPPED) --bins
 
 packages: deb rpm ## build the packages of the node and the office server in both formats

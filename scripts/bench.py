@@ -77,8 +77,10 @@ class Okno:
 class Etcd:
     """Three members with Okno's certificates, mutual TLS on both sides, and etcd's default durability."""
 
-    def __init__(self, stack, okno, folder):
-        program = shutil.which("etcd") or sys.exit("bench: there is no etcd; `make bench` installs Debian's")
+    def __init__(self, stack, okno, folder, program: str):
+        program = shutil.which(program) or sys.exit(f"bench: there is no {program}; `make bench` installs Debian's etcd")
+        self.version = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout.split()[2]
+        folder = pathlib.Path(tempfile.mkdtemp(dir=folder))
         with contextlib.ExitStack() as held:
             ports = [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(6)]
         urls = [f"https://127.0.0.1:{port}" for port in ports]
@@ -131,11 +133,12 @@ def turn(system, op, clients, seconds, more=()):
 
 
 def versus(stack: contextlib.ExitStack, okno: Okno, folder: pathlib.Path, options: argparse.Namespace) -> list:
-    etcd, runs = Etcd(stack, okno, folder), []
+    etcds, runs = [Etcd(stack, okno, folder, program) for program in options.etcd or ["etcd"]], []
+    pids = okno.pids + [pid for etcd in etcds for pid in etcd.pids]
     lines = [
-        "| Operation | Clients | Okno's calls | Okno /s | etcd /s | Ratio (least to most) | p99 ms, Okno; etcd"
+        "| Operation | Clients | Okno's calls | Okno /s | etcd | etcd /s | Ratio (least to most) | p99 ms, Okno; etcd"
         " | Okno µs: nodes; load | etcd µs: members; load |",
-        "|---|---|---|---|---|---|---|---|---|",
+        "|---|---|---|---|---|---|---|---|---|---|",
     ]
     for op in options.op.split(","):
         # The library multiplexes only commands.
@@ -143,11 +146,18 @@ def versus(stack: contextlib.ExitStack, okno: Okno, folder: pathlib.Path, option
         for clients in map(int, options.clients.split(",")):
             print(f"{op} with {clients} clients: {options.rounds} turns each", file=sys.stderr)
             turns: dict[str, list] = {name: [] for name in [*transports, "etcd"]}
+            rivals = etcds
             for _ in range(options.rounds):
-                for name, into in turns.items():
-                    settle(okno.pids + etcd.pids)
-                    system, flags = (etcd, []) if name == "etcd" else (okno, ["--transport", name])
-                    into.append(turn(system, op, clients, options.seconds, flags))
+                for name in transports:
+                    settle(pids)
+                    turns[name].append(turn(okno, op, clients, options.seconds, ["--transport", name]))
+                tried = []
+                for etcd in rivals:
+                    settle(pids)
+                    tried.append(({**turn(etcd, op, clients, options.seconds), "version": etcd.version}, etcd))
+                # Only the faster etcd of the first round takes the other turns.
+                best, *rivals = max(tried, key=lambda one: one[0]["ops_per_s"])
+                turns["etcd"].append(best)
             runs.append(turns)
             lines += [row(op, clients, name, turns[name], turns["etcd"]) for name in transports]
     failed = {"Okno": 0, "etcd": 0}
@@ -168,8 +178,9 @@ def row(op: str, clients: int, transport: str, ours: list, theirs: list) -> str:
         *nodes, load = [f"{statistics.median(us):.0f}" for us in zip(*(run["processor_us"] for run in own))]
         return f"{', '.join(nodes)}; {load}"
 
-    return "| {} | {} | {} | {:,.0f} | {:,.0f} | {:.2f} ({:.2f} to {:.2f}) | {:.1f}; {:.1f} | {} | {} |".format(
-        op, clients, transport, *both("ops_per_s"), statistics.median(ratios), min(ratios), max(ratios),
+    rates = both("ops_per_s")
+    return "| {} | {} | {} | {:,.0f} | {} | {:,.0f} | {:.2f} ({:.2f} to {:.2f}) | {:.1f}; {:.1f} | {} | {} |".format(
+        op, clients, transport, rates[0], theirs[0]["version"], rates[1], statistics.median(ratios), min(ratios), max(ratios),
         *both("p99_ms"), cost(ours), cost(theirs),
     )
 
@@ -200,9 +211,10 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binaries", type=pathlib.Path, help="the folder of okno and oknoctl")
     parser.add_argument("--op", default="write,read")
-    parser.add_argument("--clients", default=os.environ.get("CLIENTS", "1,16,64,256"))
-    parser.add_argument("--seconds", type=int, default=int(os.environ.get("SECONDS_PER_RUN", 5)), help="of a turn, 2 at least")
+    parser.add_argument("--clients", default=os.environ.get("CLIENTS", "1,64,256"))
+    parser.add_argument("--seconds", type=int, default=int(os.environ.get("SECONDS_PER_RUN", 20)), help="of a turn, 2 at least")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--etcd", action="append", help="a program to compare with; of several, the faster counts")
     parser.add_argument("--json", type=pathlib.Path, help="write every run into this file")
     parser.add_argument("what", choices=["versus", "audit", "day"])
     parser.add_argument("flags", nargs=argparse.REMAINDER)

@@ -9,5 +9,5 @@ bin=$1
 for what in transfer rolling replace mains scans; do
     "$bin/measure" "$what"
 done
-"$bin/measure-backup" "${2:-1000000}"
-exec "$bin/measure-restore-files"
+"$bin/measure" archive "${2:-1000000}"
+exec "$bin/measure" restore-files

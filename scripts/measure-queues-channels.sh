@@ -7,5 +7,5 @@ set -eu
 bin=$1
 "$bin/examples/call_next"
 "$bin/measure" boards
-"$bin/measure-channel"
+"$bin/measure" channel
 exec "$bin/measure" timers "${2:-1000000}"

@@ -1,6 +1,34 @@
 //! Obviously fictional people with valid check digits, for the benchmark and for experiments.
 
 use okno_proto::v1::{Applicant, Contact, IdentityDocument, Person, PersonName, applicant::Kind};
+use std::sync::{
+    LazyLock,
+    atomic::{AtomicUsize, Ordering},
+};
+
+/// The length of a note that makes an `AddDocument` call about 1 KB on the wire.
+const NOTE_BYTES: usize = 860;
+
+/// Returns the next `bytes` of the clerks' manual, on one line. Real text compresses like the notes of real cases, and
+/// the manual is longer than a block of the database.
+pub fn prose(bytes: usize) -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| {
+        let pages = [
+            include_str!("../../../docs/clerk/documents.md"),
+            include_str!("../../../docs/clerk/reception.md"),
+            include_str!("../../../docs/clerk/requests.md"),
+        ];
+        pages.iter().flat_map(|page| page.split_whitespace()).collect::<Vec<_>>().join(" ")
+    });
+    static NEXT: AtomicUsize = AtomicUsize::new(0);
+    let from = NEXT.fetch_add(bytes, Ordering::Relaxed) % (TEXT.len() - bytes);
+    &TEXT[TEXT.floor_char_boundary(from)..TEXT.floor_char_boundary(from + bytes)]
+}
+
+/// Returns a note for a document of the benchmark.
+pub fn note() -> String {
+    prose(NOTE_BYTES).to_owned()
+}
 
 /// Returns the `n`-th fictional citizen. Document numbers repeat after 900,000.
 pub fn person(n: u32) -> Person {

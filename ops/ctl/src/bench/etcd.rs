@@ -7,7 +7,7 @@ use super::{
     OPERATION_TIMEOUT,
     link::{Link, Server},
 };
-use crate::cli::Failure;
+use crate::{cli::Failure, sample};
 use bytes::Bytes;
 use okno_client::{Class, Effect, TlsFiles};
 use rustls::{
@@ -18,7 +18,8 @@ use std::{io, sync::Arc};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-static VALUE: [u8; 1_024] = [b'v'; 1_024];
+/// The size of a value, which is about that of Okno's command.
+const VALUE_BYTES: usize = 1_024;
 
 /// Encodes etcd's `PutRequest` or, with an empty value, its `RangeRequest`, which is linearizable by default.
 #[derive(Clone, prost::Message)]
@@ -98,7 +99,10 @@ pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Serv
 }
 
 pub async fn put(link: &Link, key: &str) -> Result<(), Class> {
-    let pair = KeyValue { key: key.to_owned().into(), value: Bytes::from_static(&VALUE) };
+    let pair = KeyValue {
+        key: key.to_owned().into(),
+        value: Bytes::from_static(sample::prose(VALUE_BYTES).as_bytes()),
+    };
     link.send("/etcdserverpb.KV/Put", Effect::Mutates, pair, OPERATION_TIMEOUT).await
 }
 

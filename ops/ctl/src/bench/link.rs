@@ -1,26 +1,20 @@
-//! A lightweight gRPC connection for load generation: HTTP/2 directly over TLS, without the buffer task and
-//! middleware of a tonic channel.
+//! A lightweight gRPC connection for load generation: HTTP/2 directly over TLS, without the tasks and
+//! middleware of hyper and tonic.
 //!
 //! Invariant: a [`Link`] has at most one connection open or opening. If several callers find it closed, one
 //! reconnects and the others wait.
 
 use super::etcd;
-use http::{Uri, uri::PathAndQuery};
-use hyper::{body::Incoming, client::conn::http2::SendRequest};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use bytes::{BufMut, Bytes};
+use h2::client::SendRequest;
+use http::{HeaderValue, Request, Uri, header, uri::PathAndQuery};
 use okno_client::{Call, Class, Connector, Effect, classify};
-use std::{
-    cell::RefCell,
-    future::Future,
-    io,
-    pin::Pin,
-    task::{Context, Poll},
-    time::Duration,
-};
-use tokio::sync::Mutex;
-use tonic::{Request, body::Body, client::Grpc};
-use tonic_prost::ProstCodec;
+use std::{cell::RefCell, io, time::Duration};
+use tokio::{sync::Mutex, task::JoinHandle};
+use tonic::Status;
 
+/// The length of the prefix of a gRPC message: a compression flag and the message's length.
+const PREFIX_BYTES: usize = 5;
 /// The HTTP/2 flow-control window in bytes. It fits responses of a few kilobytes for a quarter of the clients
 /// of the largest run.
 const WINDOW: u32 = 4 * 1024 * 1024;
@@ -45,7 +39,8 @@ impl Server {
 pub struct Link {
     server: Server,
     origin: Uri,
-    sender: RefCell<Option<SendRequest<Body>>>,
+    /// The sender, and the task that ends with its connection.
+    sender: RefCell<Option<(SendRequest<Bytes>, JoinHandle<()>)>>,
     opening: Mutex<()>,
 }
 
@@ -63,11 +58,15 @@ impl Link {
         self.open().await.map(drop)
     }
 
-    fn current(&self) -> Option<SendRequest<Body>> {
-        self.sender.borrow().as_ref().filter(|sender| !sender.is_closed()).cloned()
+    fn current(&self) -> Option<SendRequest<Bytes>> {
+        self.sender
+            .borrow()
+            .as_ref()
+            .filter(|(_, task)| !task.is_finished())
+            .map(|(sender, _)| sender.clone())
     }
 
-    async fn open(&self) -> io::Result<SendRequest<Body>> {
+    async fn open(&self) -> io::Result<SendRequest<Bytes>> {
         if let Some(sender) = self.current() {
             return Ok(sender);
         }
@@ -75,20 +74,20 @@ impl Link {
         if let Some(sender) = self.current() {
             return Ok(sender);
         }
-        let io = TokioIo::new(match &self.server {
+        let io = match &self.server {
             Server::Okno(connector) => connector.connect().await?,
             Server::Etcd(member) => member.connect().await?,
-        });
-        let (sender, connection) = hyper::client::conn::http2::Builder::new(TokioExecutor::new())
-            .initial_stream_window_size(WINDOW)
+        };
+        let (sender, connection) = h2::client::Builder::new()
+            .initial_window_size(WINDOW)
             .initial_connection_window_size(WINDOW)
             .handshake(io)
             .await
             .map_err(io::Error::other)?;
         // The task ends with the connection. Its error is dropped, because the calls on the connection report
         // it.
-        tokio::spawn(async move { drop(connection.await) });
-        *self.sender.borrow_mut() = Some(sender.clone());
+        let task = tokio::spawn(async move { drop(connection.await) });
+        *self.sender.borrow_mut() = Some((sender.clone(), task));
         Ok(sender)
     }
 
@@ -110,15 +109,23 @@ impl Link {
         R: prost::Message + Default + 'static,
     {
         let Ok(sender) = self.open().await else { return Err(Class::NotApplied) };
-        let mut message = Request::new(request);
-        message.set_timeout(timeout);
-        let mut grpc = Grpc::with_origin(Sender(sender), self.origin.clone());
-        let call = async {
-            grpc.ready().await.map_err(|error| tonic::Status::unavailable(error.to_string()))?;
-            grpc.unary(message, PathAndQuery::from_static(path), ProstCodec::<Q, R>::default()).await
+        let mut uri = self.origin.clone().into_parts();
+        uri.path_and_query = Some(PathAndQuery::from_static(path));
+        let head = Request::post(uri)
+            .header(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"))
+            .header(header::TE, HeaderValue::from_static("trailers"))
+            .header("grpc-timeout", format!("{}m", timeout.as_millis()));
+        let length = request.encoded_len();
+        let mut frame = Vec::with_capacity(PREFIX_BYTES + length);
+        frame.put_u8(0);
+        frame.put_u32(u32::try_from(length).map_err(|_| Class::NotApplied)?);
+        let (Ok(head), Ok(())) = (head.body(()), request.encode(&mut frame)) else {
+            return Err(Class::NotApplied);
         };
-        match tokio::time::timeout(timeout, call).await {
-            Ok(Ok(response)) => Ok(response.into_inner()),
+        match tokio::time::timeout(timeout, exchange(sender, head, frame.into())).await {
+            Ok(Ok(frame)) => {
+                frame.get(PREFIX_BYTES..).and_then(|message| R::decode(message).ok()).ok_or(Class::Unknown)
+            }
             Ok(Err(status)) => {
                 let classified = classify(&status, effect);
                 tracing::debug!(
@@ -134,19 +141,21 @@ impl Link {
     }
 }
 
-/// Adapts hyper's request sender to the `tower::Service` that a tonic client needs.
-struct Sender(SendRequest<Body>);
-
-impl tower::Service<http::Request<Body>> for Sender {
-    type Response = http::Response<Incoming>;
-    type Error = hyper::Error;
-    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Self::Error>> + Send>>;
-
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        self.0.poll_ready(context)
+/// Makes one unary call with a framed message, and returns the framed response.
+async fn exchange(sender: SendRequest<Bytes>, head: Request<()>, frame: Bytes) -> Result<Vec<u8>, Status> {
+    let broken = |error: h2::Error| Status::from_error(Box::new(error));
+    let (response, mut stream) =
+        sender.ready().await.map_err(broken)?.send_request(head, false).map_err(broken)?;
+    stream.send_data(frame, true).map_err(broken)?;
+    let ((head, mut body), mut frame) = (response.await.map_err(broken)?.into_parts(), Vec::new());
+    while let Some(data) = body.data().await.transpose().map_err(broken)? {
+        body.flow_control().release_capacity(data.len()).map_err(broken)?;
+        frame.extend_from_slice(&data);
     }
-
-    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        Box::pin(self.0.send_request(request))
+    // A response without a message has its status in the headers.
+    let last = body.trailers().await.map_err(broken)?.unwrap_or(head.headers);
+    if last.get("grpc-status").is_some_and(|code| code == "0") {
+        return Ok(frame);
     }
+    Err(Status::from_header_map(&last).unwrap_or_else(|| Status::unknown("the call ended without a status")))
 }

@@ -51,8 +51,6 @@ const SETUP_CONCURRENCY: usize = 128;
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failed operation, so that an unreachable node does not cause a busy loop.
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(20);
-/// The length of a document's note, chosen to make the command about 1 KB on the wire.
-const NOTE_BYTES: usize = 860;
 /// The upper bound of the latency histogram: one minute, in microseconds. Values have three significant
 /// digits.
 const LATENCY_MAX_US: u64 = 60_000_000;
@@ -283,7 +281,7 @@ impl Bench<'_> {
                 caller: callers[n % callers.len()].clone(),
                 measurements: Rc::clone(&measurements),
                 cases: own.iter().map(|id| Target { case_id: id.clone(), documents: 0 }).collect(),
-                document: document(),
+
                 open: self.open_request(n),
             };
             local.spawn_local(worker.run(op, until));
@@ -351,7 +349,7 @@ fn document() -> AddDocumentRequest {
         form: DocumentForm::Original.into(),
         sheets: 2,
         reference: "0000 000000".to_owned(),
-        note: "Load of the benchmark. ".chars().cycle().take(NOTE_BYTES).collect(),
+        note: sample::note(),
         ..Default::default()
     }
 }
@@ -427,7 +425,7 @@ struct Worker {
     caller: Caller,
     measurements: Rc<RefCell<Measurements>>,
     cases: Vec<Target>,
-    document: AddDocumentRequest,
+
     /// The request that opens a replacement case, or `None` if the targets are etcd keys.
     open: Option<OpenCaseRequest>,
 }
@@ -458,9 +456,7 @@ impl Worker {
 
     async fn write(&mut self, index: usize) -> Result<(), Class> {
         let target = &mut self.cases[index];
-        let mut request = self.document.clone();
-        request.meta = meta();
-        request.case_id.clone_from(&target.case_id);
+        let request = AddDocumentRequest { meta: meta(), case_id: target.case_id.clone(), ..document() };
         let response = self.caller.call(request).await?;
         target.documents = response.document_number;
         Ok(())

@@ -1,5 +1,6 @@
 //! Measures what the size of the archive costs: writes to an equal working set with a tenth of the cases and with all of
-//! them, a command on a case that is not in memory, the nodes' memory, and commands beside a backup and a report rebuild.
+//! them, a command on a case that is not in memory, the nodes' memory, commands beside a backup and a report rebuild,
+//! and a restore.
 
 use crate::{
     clients, open_cases,
@@ -20,8 +21,6 @@ const WRITERS: usize = 64;
 /// The number of runs at each size, and the documents that each run adds to each case of the working set.
 const RUNS: usize = 5;
 const DOCUMENTS_PER_RUN: usize = 2;
-/// The length of a document's note, which makes the command about 1 KB.
-const NOTE_BYTES: usize = 860;
 /// The number of cases whose first and second commands are compared.
 const COLD_CASES: usize = 2_000;
 /// Commands per second of the officers' load.
@@ -45,7 +44,6 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
     cluster.wait_ready().await;
     queue::wait_level(&cluster).await;
     cluster.fill().await;
-    crate::wait_migrated(&cluster).await;
     let clients = clients(&cluster);
 
     // A proof makes the first checkpoint, from which `proof.every` counts.
@@ -57,16 +55,16 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
         .expect("a proof");
 
     let mut opened = open_cases(&clients, cases / 10, 0).await;
-    let small = writes(&cluster, &clients[0], &spread(&opened, 0, WORKING_SET)).await;
+    let small = writes(&cluster, &clients[0], recent(&opened)).await;
     eprintln!("{} cases: {small}", opened.len());
     let first = u32::try_from(opened.len()).unwrap_or(u32::MAX);
-    // The second working set has no documents yet either, and lies among all the cases on disk.
+    // The second working set has no documents yet either. Both are the most recent cases.
     opened = open_cases(&clients, cases - cases / 10, first).await;
-    let large = writes(&cluster, &clients[0], &spread(&opened, 0, WORKING_SET)).await;
+    let large = writes(&cluster, &clients[0], recent(&opened)).await;
     eprintln!("{cases} cases: {large}");
     let peak_mib: Vec<u64> = cluster.ids().into_iter().map(|node| peak_kib(&cluster, node) >> 10).collect();
     let data_bytes = crate::erasure::bytes(&cluster.entry(1).data);
-    let cold = cold_and_warm(&mut cluster, &spread(&opened, 1, COLD_CASES)).await;
+    let cold = cold_and_warm(&mut cluster, &spread(&opened, COLD_CASES)).await;
     eprintln!("{cold}; memory {peak_mib:?}");
     let per_second = |size: &Value| size["writes_a_second"][1].as_f64().unwrap_or(0.0);
     json!({
@@ -80,16 +78,21 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
         "memory_peak_mib": peak_mib,
         "cold": cold,
         "background": backup_and_rebuild(&mut cluster).await,
+    "restore": crate::restore::backed_up(&mut cluster).await,
     })
 }
 
-/// Picks up to `count` cases at even distances, beginning with the one at `from`.
-fn spread(cases: &[String], from: usize, count: usize) -> Vec<String> {
-    cases.iter().skip(from).step_by((cases.len() / count).max(2)).take(count).cloned().collect()
+/// Picks up to `count` cases at even distances.
+fn spread(cases: &[String], count: usize) -> Vec<String> {
+    cases.iter().step_by((cases.len() / count).max(1)).take(count).cloned().collect()
+}
+
+fn recent(cases: &[String]) -> &[String] {
+    &cases[cases.len().saturating_sub(WORKING_SET)..]
 }
 
 fn document(case: &str) -> proto::AddDocumentRequest {
-    proto::AddDocumentRequest { note: "x".repeat(NOTE_BYTES), ..desk::document(case, "0000 000000") }
+    proto::AddDocumentRequest { note: okno_ctl::sample::note(), ..desk::document(case, "0000 000000") }
 }
 
 /// Returns the largest resident size that a node has had.

@@ -20,7 +20,6 @@ const WITHIN: Duration = Duration::from_secs(900);
 
 pub async fn calendar(cases: u64) -> Value {
     let mut cluster = Cluster::start(3).await;
-    crate::wait_migrated(&cluster).await;
     queue::wait_level(&cluster).await;
     let leader = cluster.wait_ready().await.0;
     let clients = clients(&cluster);

@@ -3,7 +3,7 @@
 
 use crate::{
     OPENERS, scans,
-    stats::{baseline, paced, percentile, ratio, summary},
+    stats::{Metrics, baseline, paced, percentile, ratio, summary},
     timers::officers,
 };
 use futures::StreamExt;
@@ -15,6 +15,7 @@ use okno_e2e::{
 };
 use serde_json::{Value, json};
 use std::{
+    collections::BTreeMap,
     path::Path,
     time::{Duration, Instant},
 };
@@ -106,6 +107,11 @@ async fn purged(cluster: &Cluster) -> (u64, u64) {
     disk(cluster)
 }
 
+/// Returns the size of node 1's tables by column family.
+async fn families(cluster: &Cluster) -> BTreeMap<String, f64> {
+    Metrics::of(cluster, 1).await.by_label("okno_storage_rocksdb_table_bytes", "family")
+}
+
 async fn wait_erased(cluster: &Cluster) {
     let begun = Instant::now();
     while any_is_left(cluster).await {
@@ -119,7 +125,6 @@ async fn wait_erased(cluster: &Cluster) {
 async fn start(page: &[u8]) -> Cluster {
     let cluster = Cluster::start(3).await;
     queue::wait_level(&cluster).await;
-    crate::wait_migrated(&cluster).await;
     finish_cases(&cluster, 1..2, page).await;
     set_term(&cluster, "0d").await;
     wait_erased(&cluster).await;
@@ -137,6 +142,7 @@ pub async fn erasure(cases: u32) -> Value {
     let empty = purged(&cluster).await;
     finish_cases(&cluster, 2..2 + cases, &page).await;
     let full = purged(&cluster).await;
+    let families_before = families(&cluster).await;
 
     let leader = cluster.wait_ready().await.0;
     let mut workers = officers(&cluster, leader, 0);
@@ -160,7 +166,9 @@ pub async fn erasure(cases: u32) -> Value {
         "without": summary(&without),
         "with": summary(&with),
         "p99_ratio": ratio(percentile(&with, 99), percentile(&without, 99)),
-        "bytes_before": full.0,
+        "table_bytes_before": families_before,
+    "table_bytes_after": families(&cluster).await,
+    "bytes_before": full.0,
         "bytes_after": after.0,
         "percent_freed": percent(full.0.saturating_sub(after.0), full.0.saturating_sub(empty.0)),
         "percent_of_files_freed": percent(full.1.saturating_sub(after.1), full.1.saturating_sub(empty.1)),

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 /// Commands per second of the officers' background load.
-const RATE: u32 = 50;
+const RATE: u32 = 100;
 /// The time that importing may take for each 100,000 cases.
 const TARGET: Duration = Duration::from_secs(600);
 
@@ -51,7 +51,6 @@ fn oknoctl(cluster: &Cluster, arguments: [&str; 3]) -> tokio::task::JoinHandle<(
 
 pub async fn import(cases: u32) -> Value {
     let mut cluster = Cluster::start(3).await;
-    crate::wait_migrated(&cluster).await;
     queue::wait_level(&cluster).await;
     std::fs::write(cluster.scratch().join("cases.csv"), table(cases)).expect("a scratch folder");
     let leader = cluster.wait_ready().await.0;

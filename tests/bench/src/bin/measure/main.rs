@@ -12,7 +12,7 @@
 //! - `measure residency [CASES]`: memory of idle resident case actors (100,000).
 //! - `measure restart [CASES]`: time until a node with this many cases on disk is ready (1,000,000).
 //! - `measure archive [CASES] [MIB]`: writes with a tenth of the cases (1,000,000) and with all, a command on a case that
-//!   is not in memory, memory under `node.memory_max` (1,024), and commands beside a backup and a report rebuild.
+//!   is not in memory, memory under `node.memory_max` (1,024), commands beside a backup and a report rebuild, and a restore.
 //! - `measure boards [WATCHERS]`: 500 commits per second in one office, without and with boards on one node
 //!   (1,000).
 //! - `measure pages [PAGES]`: commits without and with open officers' pages (1,000), and their memory.
@@ -29,18 +29,25 @@
 //!   of this length (15).
 //! - `measure scans [OFFICERS]`: commands without scans and while this many officers each add 2 MB per minute
 //!   (50).
+//! - `measure document [PAGES]`: the time to the first and the last thumbnail of an uploaded colour scan (20).
+//! - `measure channel [MESSAGES]`: messages per second of one channel with eight connectors (10,000).
+//! - `measure restore-files [MEGABYTES]`: the return of files after the loss of all hosts (2,000).
+//! - `measure bucket [MEGABYTES]`: opening files and replacing a member with files in a bucket (2,000).
+//! - `measure standby [CASES]`: the loss of a site under load (1,000,000).
 //! - `measure smev [MESSAGES] [BACKLOG]`: round trips of signed requests through one connector (6,000);
 //!   commands without and while draining a backlog of answers from SMEV (100,000).
 //! - `measure office [PART] [PERCENT]`: an office server on a slow or broken link, printed as a Markdown
 //!   table. The parts are `break`, `first`, `day`, `pages` and `days`, of at most four minutes each (`all`);
 //!   PERCENT scales their size (100).
 //!
-//! `residency`, `restart` and `timers` load their data through the public API, which takes a while: see
-//! `docs/operator/measurements.md`.
+//! The exit code is 1 if the result has a false `targets_met`. `docs/operator/performance.md` has the figures.
 
 mod archive;
 mod boards;
+mod bucket;
 mod calendar;
+mod channel;
+mod document;
 mod erasure;
 mod import;
 mod mains;
@@ -48,8 +55,11 @@ mod maintenance;
 mod office;
 mod pages;
 mod reports;
+mod restore;
+mod restore_files;
 mod scans;
 mod smev;
+mod standby;
 mod stats;
 mod strangers;
 mod timers;
@@ -89,6 +99,8 @@ fn main() -> ExitCode {
         Err(error) => return usage(&error.to_string()),
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    // The measurements of files take megabytes, and upload files of 2 MB.
+    let files = number.unwrap_or(2_000).div_ceil(2).max(1);
     let measured = match what.as_str() {
         "failover" => runtime.block_on(failovers(small(number, TRIES))),
         "transfer" => runtime.block_on(maintenance::transfers(small(number, TRIES))),
@@ -100,6 +112,11 @@ fn main() -> ExitCode {
         "boards" => runtime.block_on(boards::boards(small(number, 1_000))),
         "pages" => runtime.block_on(pages::pages(small(number, 1_000))),
         "strangers" => runtime.block_on(strangers::strangers(small(number, 2_000))),
+        "document" => runtime.block_on(document::measure(u32::try_from(small(number, 20)).unwrap_or(20))),
+        "channel" => runtime.block_on(channel::measure(small(number, 10_000))),
+        "restore-files" => runtime.block_on(restore_files::measure(files)),
+        "bucket" => runtime.block_on(bucket::measure(files)),
+        "standby" => runtime.block_on(standby::measure(small(number, 1_000_000))),
         "link" => runtime.block_on(pages::link()),
         "timers" => runtime.block_on(timers::timers(number.unwrap_or(1_000_000))),
         "calendar" => runtime.block_on(calendar::calendar(number.unwrap_or(100_000))),
@@ -123,7 +140,7 @@ fn main() -> ExitCode {
         _ => return usage(&format!("{what:?} is no measurement")),
     };
     println!("{measured:#}");
-    ExitCode::SUCCESS
+    if measured["targets_met"] == false { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
 fn small(number: Option<u64>, default: usize) -> usize {
@@ -135,7 +152,8 @@ fn usage(problem: &str) -> ExitCode {
         "measure: {problem}\nusage: measure failover [N] | transfer [N] | rolling [N] | replace [N] | mains [N] | \
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
          calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG] | \
-         erasure [CASES] | import [CASES] | intake [CASES] | \
+         erasure [CASES] | import [CASES] | intake [CASES] | document [PAGES] | channel [MESSAGES] | \
+         restore-files [MEGABYTES] | bucket [MEGABYTES] | standby [CASES] | \
          archive [CASES] [MIB] | strangers [CONNECTIONS] | office [all|break|first|day|pages|days] [PERCENT]"
     );
     ExitCode::from(2)
@@ -250,20 +268,9 @@ fn clients(cluster: &Cluster) -> Vec<Client> {
     (0..people::WRITERS_MAX).map(|n| cluster.desk("operator", &people::writer(n)).client).collect()
 }
 
-/// Opens cases with many calls under way; returns their ids.
+/// Opens cases with many calls under way; returns their ids, oldest first.
 async fn open_cases(clients: &[Client], count: u64, from: u32) -> Vec<String> {
     open_cases_of(clients, count, from, |_| people::SERVICE.to_owned()).await
-}
-
-/// Waits until a new cluster has recorded that no case needs a migration. Under a saturating load each scan would find
-/// cases that wait for their numbers, so the leader would scan the archive again and again.
-async fn wait_migrated(cluster: &Cluster) {
-    let migrated =
-        |node| cluster.log(node).contains("every case has it what=\"what came with the feature level");
-    okno_e2e::eventually("the first migration", Duration::from_secs(60), async || {
-        if cluster.ids().into_iter().any(migrated) { Ok(()) } else { Err("no node has logged its end") }
-    })
-    .await;
 }
 
 /// Like [`open_cases`], but `service` chooses each case's service from the visitor's number.
@@ -281,7 +288,7 @@ async fn open_cases_of(clients: &[Client], count: u64, from: u32, service: fn(u3
                 let visitor = from.wrapping_add(u32::try_from(number).unwrap_or(0));
                 let mut request = desk::open(people::BUSY_OFFICE, visitor);
                 request.service = service(visitor);
-                opened.push(write(&client, request).await.case_id);
+                opened.push((number, write(&client, request).await.case_id));
                 if number % 100_000 == 99_999 {
                     eprintln!("{} cases", number + 1);
                 }
@@ -289,7 +296,10 @@ async fn open_cases_of(clients: &[Client], count: u64, from: u32, service: fn(u3
         })
     });
     let opened = futures::future::join_all(openers).await;
-    opened.into_iter().flat_map(|ids| ids.expect("an opener never panics")).collect()
+    let mut opened: Vec<(u64, String)> =
+        opened.into_iter().flat_map(|ids| ids.expect("an opener never panics")).collect();
+    opened.sort_unstable();
+    opened.into_iter().map(|(_, id)| id).collect()
 }
 
 async fn add_documents(clients: &[Client], cases: Vec<String>, count: u64) -> u64 {

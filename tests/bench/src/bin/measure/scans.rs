@@ -65,7 +65,6 @@ impl Worker for Scanner {
 pub async fn scans(count: u32) -> Value {
     let page = Rc::new(page(300, 2_000_000));
     let mut cluster = Cluster::start(3).await;
-    crate::wait_migrated(&cluster).await;
     queue::wait_level(&cluster).await;
     let leader = cluster.wait_ready().await.0;
     let scanner = |n: u32| Scanner {

@@ -96,7 +96,6 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     cluster.start_all();
     let leader = cluster.wait_ready().await.0;
     cluster.fill().await;
-    crate::wait_migrated(&cluster).await;
     rig.connect(&cluster).await;
     rig.exchange_pids().into_iter().for_each(lower_priority);
     let (admin, clients) = (cluster.admin(), crate::clients(&cluster));

@@ -1,5 +1,5 @@
-//! `measure-standby [CASES]` measures the loss of a site under load, with the default settings. It prints one JSON object,
-//! and fails if more than 10 s of acknowledged work are lost or the service takes more than 2 minutes to return.
+//! `measure standby [CASES]` measures the loss of a site under load, with the default settings.
+//! It fails if more than 10 s of acknowledged work are lost or the service takes more than 2 minutes to return.
 //!
 //! It opens CASES cases (default 1,000,000) on three nodes, which a standby of three members follows. Under a steady load
 //! it then samples the standby's lag, kills the three nodes and promotes the standby. `make measure-standby` builds and
@@ -11,10 +11,7 @@ use okno_e2e::{
     sites::{Openers, Site},
 };
 use serde_json::{Value, json};
-use std::{
-    process::ExitCode,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 /// The calls under way while the cases are opened: enough to fill the leader's batches.
 const OPENERS: u32 = 128;
@@ -25,20 +22,6 @@ const STEADY_PAUSE: Duration = Duration::from_millis(100);
 const SAMPLES: u32 = 15;
 const LOSS_MAX: Duration = Duration::from_secs(10);
 const OUTAGE_MAX: Duration = Duration::from_secs(120);
-
-fn main() -> ExitCode {
-    let cases = match std::env::args().nth(1).map_or(Ok(1_000_000), |text| text.parse::<usize>()) {
-        Ok(cases) => cases,
-        Err(error) => {
-            eprintln!("measure-standby: {error}\nusage: measure-standby [CASES]");
-            return ExitCode::from(2);
-        }
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    let result = runtime.block_on(measure(cases));
-    println!("{result:#}");
-    if result["reached"] == true { ExitCode::SUCCESS } else { ExitCode::FAILURE }
-}
 
 /// Starts both sites and opens the cases. Returns the primary.
 async fn fill(cluster: &mut Cluster, cases: usize) -> Site {
@@ -61,7 +44,7 @@ async fn fill(cluster: &mut Cluster, cases: usize) -> Site {
     primary
 }
 
-async fn measure(cases: usize) -> Value {
+pub async fn measure(cases: usize) -> Value {
     let (mut cluster, began) = (Cluster::prepare(3), Instant::now());
     let primary = fill(&mut cluster, cases).await;
     let (officer, steady_from) = (cluster.officer(), Instant::now());
@@ -91,6 +74,6 @@ async fn measure(cases: usize) -> Value {
         "lost_seconds": loss.window.as_secs_f64(),
         "command_seconds": promoted["seconds"],
         "served_again_seconds": outage.as_secs_f64(),
-        "reached": loss.checked > 0 && loss.window <= LOSS_MAX && outage <= OUTAGE_MAX,
+        "targets_met": loss.checked > 0 && loss.window <= LOSS_MAX && outage <= OUTAGE_MAX,
     })
 }

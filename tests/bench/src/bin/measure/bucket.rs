@@ -1,4 +1,4 @@
-//! `measure-bucket [MEGABYTES]` measures the cold tier on three nodes, and prints one JSON object.
+//! `measure bucket [MEGABYTES]` measures the cold tier on three nodes.
 //!
 //! It replaces a member, moves MEGABYTES (default 2,000) to the bucket in files of 2 MB, opens some of them, and replaces
 //! a member again. The exit code is 1 if a target is missed. `make measure-bucket` runs it against SeaweedFS; without a
@@ -7,10 +7,7 @@
 use futures::StreamExt;
 use okno_e2e::{bucket::empty_place, cluster::Cluster, eventually, files::TestFile, queue};
 use serde_json::{Value, json};
-use std::{
-    process::ExitCode,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 const FILE_BYTES: usize = 2_000_000;
 const UPLOADERS: usize = 4;
@@ -21,20 +18,6 @@ const OPENS_WITHIN: Duration = Duration::from_secs(1);
 const REPLACEMENT_NOISE: Duration = Duration::from_secs(2);
 const WITHIN: Duration = Duration::from_secs(3_600);
 const POLL_EVERY: Duration = Duration::from_millis(500);
-
-fn main() -> ExitCode {
-    let megabytes = match std::env::args().nth(1).map_or(Ok(2_000), |text| text.parse::<u64>()) {
-        Ok(megabytes) => megabytes,
-        Err(error) => {
-            eprintln!("measure-bucket: {error}\nusage: measure-bucket [MEGABYTES]");
-            return ExitCode::from(2);
-        }
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    let result = runtime.block_on(measure(megabytes.div_ceil(2).max(1)));
-    println!("{result:#}");
-    if result["targets_met"] == true { ExitCode::SUCCESS } else { ExitCode::FAILURE }
-}
 
 /// Replaces a follower by the new node `id`, and returns the time from its start until it votes.
 async fn replace(cluster: &mut Cluster, id: u64) -> Duration {
@@ -51,7 +34,7 @@ async fn replace(cluster: &mut Cluster, id: u64) -> Duration {
     took
 }
 
-async fn measure(files: u64) -> Value {
+pub async fn measure(files: u64) -> Value {
     let (bucket, stand_in) = empty_place();
     let mut cluster = Cluster::prepare(3);
     cluster.move_files_at_once(&bucket);

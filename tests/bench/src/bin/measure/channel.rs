@@ -1,5 +1,5 @@
-//! `measure-channel [MESSAGES]` measures the messages per second of one channel with eight connectors, in two
-//! runs. It prints one JSON object.
+//! `measure channel [MESSAGES]` measures the messages per second of one channel with eight connectors, in two
+//! runs.
 //!
 //! - `backlog`: cases send requests while the channel is paused, and then it is resumed. Times run from
 //!   resuming to the last accepted verdict (`completed`) and to the last answer seen in its case
@@ -31,7 +31,6 @@ use std::{
     cell::Cell,
     collections::BTreeSet,
     fmt::Write as _,
-    process::ExitCode,
     time::{Duration, Instant},
 };
 
@@ -53,19 +52,6 @@ const POLL_EVERY: Duration = Duration::from_millis(100);
 /// A timeout far beyond the expected duration.
 const WITHIN: Duration = Duration::from_secs(600);
 
-fn main() -> ExitCode {
-    let messages = match std::env::args().nth(1).map_or(Ok(10_000), |text| text.parse::<usize>()) {
-        Ok(messages) => messages,
-        Err(error) => {
-            eprintln!("measure-channel: {error}\nusage: measure-channel [MESSAGES]");
-            return ExitCode::from(2);
-        }
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    println!("{:#}", runtime.block_on(measure(messages)));
-    ExitCode::SUCCESS
-}
-
 fn module() -> String {
     let connectors: Vec<String> = (0..CONNECTORS).map(|n| format!("\"c-{n}\"")).collect();
     let mut text = format!(
@@ -86,7 +72,7 @@ fn module() -> String {
     text
 }
 
-async fn measure(messages: usize) -> Value {
+pub async fn measure(messages: usize) -> Value {
     let cluster = Cluster::start(3).await;
     queue::wait_level(&cluster).await;
     let admin = cluster.admin();

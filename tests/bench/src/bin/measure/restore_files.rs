@@ -1,5 +1,4 @@
-//! `measure-restore-files [MEGABYTES]` measures how fast files are restored after all three hosts are lost.
-//! It prints one JSON object.
+//! `measure restore-files [MEGABYTES]` measures how fast files are restored after all three hosts are lost.
 //!
 //! It uploads MEGABYTES (default 2,000) in files of 2 MB and waits for the encrypted archive. Then it removes
 //! all data and keys, restores the state, starts the nodes and restores the files. It needs four times that
@@ -9,10 +8,7 @@
 use futures::StreamExt;
 use okno_e2e::{cluster::Cluster, eventually, members::oknoctl, queue};
 use serde_json::{Value, json};
-use std::{
-    process::ExitCode,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 /// A publicly known age key pair, for tests only.
 const SECRET: &str = "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
@@ -23,19 +19,6 @@ const UPLOADERS: usize = 4;
 const FOUR_HOURS: Duration = Duration::from_secs(4 * 3_600);
 /// Polling interval. Polling more often would take CPU time from what is measured.
 const POLL_EVERY: Duration = Duration::from_millis(500);
-
-fn main() -> ExitCode {
-    let megabytes = match std::env::args().nth(1).map_or(Ok(2_000), |text| text.parse::<u64>()) {
-        Ok(megabytes) => megabytes,
-        Err(error) => {
-            eprintln!("measure-restore-files: {error}\nusage: measure-restore-files [MEGABYTES]");
-            return ExitCode::from(2);
-        }
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    println!("{:#}", runtime.block_on(measure(megabytes.div_ceil(2).max(1))));
-    ExitCode::SUCCESS
-}
 
 /// Repeats a command until its answer is the one waited for.
 async fn until(cluster: &Cluster, arguments: &[&str], done: impl Fn(&Value) -> bool) {
@@ -50,7 +33,7 @@ async fn until(cluster: &Cluster, arguments: &[&str], done: impl Fn(&Value) -> b
     .await;
 }
 
-async fn measure(files: u64) -> Value {
+pub async fn measure(files: u64) -> Value {
     let mut cluster = Cluster::prepare(3);
     let [target, secret] =
         ["target", "operator.key"].map(|name| cluster.scratch().join(name).display().to_string());
