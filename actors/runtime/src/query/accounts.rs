@@ -1,9 +1,13 @@
 //! Account list queries. The administrators' lists need no index, because a region has only a few thousand
 //! accounts.
 
-use crate::query::{Query, after_prefix};
+use crate::{
+    load::load_partial,
+    query::{Query, after_prefix},
+};
 use okno_domain::{
     account::{Account, DECOY_PREFIX},
+    entity::EntityRef,
     registry::Kind,
     rows,
 };
@@ -18,6 +22,18 @@ pub struct AccountPage {
 }
 
 impl Query {
+    /// Returns true if the account with this entity id was closed and not opened again. It reads one row.
+    pub fn is_account_closed(&self, id: &str) -> Result<bool, StorageError> {
+        let this = EntityRef { kind: Kind::Account, id: id.to_owned() };
+        let loaded = load_partial::<Account>(&self.reader.latest(), &this, |_| Vec::new())?;
+        Ok(loaded.is_some_and(|(account, _)| account.head().closed))
+    }
+
+    /// Answers like [`Query::is_account_closed`] as of [`Query::applied`], and mostly from memory.
+    pub fn was_account_closed(&self, id: &str) -> Result<bool, StorageError> {
+        self.watchers.is_closed(id, self.applied().0, || self.is_account_closed(id))
+    }
+
     /// Returns the accounts linked to the ESIA person `oid`. It returns at most two, which is enough to
     /// detect a duplicate link.
     pub fn accounts_of_esia(&self, oid: u64) -> Result<Vec<Account>, StorageError> {

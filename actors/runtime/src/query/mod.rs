@@ -34,7 +34,6 @@ use crate::{
 use bytes::Bytes;
 use jiff::civil::Date;
 use okno_domain::{
-    account::Account,
     case::{Case, State},
     entity::{Entity, EntityRef, Origin, Principal, Row},
     exchange::BodyRef,
@@ -251,18 +250,6 @@ impl Query {
     /// Takes a consistent point-in-time view. It pins storage resources, so hold it briefly.
     pub fn snapshot(&self) -> Result<Snapshot, StorageError> {
         Snapshot::of(self.reader.view())
-    }
-
-    /// Returns true if the account with this entity id was closed and not opened again. It reads one row.
-    pub fn is_account_closed(&self, id: &str) -> Result<bool, StorageError> {
-        let this = EntityRef { kind: Kind::Account, id: id.to_owned() };
-        let loaded = load_partial::<Account>(&self.reader.latest(), &this, |_| Vec::new())?;
-        Ok(loaded.is_some_and(|(account, _)| account.head().closed))
-    }
-
-    /// Answers like [`Query::is_account_closed`] as of [`Query::applied`], and mostly from memory.
-    pub fn was_account_closed(&self, id: &str) -> Result<bool, StorageError> {
-        self.watchers.is_closed(id, self.applied().0, || self.is_account_closed(id))
     }
 
     pub fn case(&self, id: &str) -> Result<Option<Read<Case>>, StorageError> {
