@@ -1,6 +1,6 @@
 #!/bin/sh
 # Measures operations for docs/operator/operations.md: a leadership transfer, a rolling restart, replacing a member's host,
-# and the time from a power loss to the notice at a workstation; then backup, verification and restore of CASES cases
+# and the time from a power loss to the notice at a workstation; then writes, a backup and a restore with CASES cases
 # (1,000,000), and a restore of 2,000 MB of files.
 # Each prints one JSON object. The script needs an idle host, Debian's nut-server, about 10 GB in TMPDIR and 30 minutes.
 #   scripts/measure-operations.sh BINARIES [CASES]      make measure-operations builds them
