@@ -132,7 +132,7 @@ pub fn encode_at<T: Serialize + ?Sized>(
     level: u32,
     value: &T,
 ) -> Result<Record, Unwritable> {
-    let body = write(options(), level, Vec::with_capacity(256), value)?;
+    let body = write(COMMIT_BYTES_MAX, level, Vec::with_capacity(256), value)?;
     Ok(Record { tag: RecordTag { kind: record_kind.number(), version: version_at(level) }, body })
 }
 
@@ -143,16 +143,18 @@ pub fn encode<T: Serialize + ?Sized>(record_kind: RecordKind, value: &T) -> Opti
 }
 
 fn write<T: Serialize + ?Sized>(
-    options: impl Options,
+    bytes_max: usize,
     level: u32,
     mut head: Vec<u8>,
     value: &T,
 ) -> Result<Bytes, Unwritable> {
-    let written = since::write_at(level, || options.serialize_into(&mut head, value));
+    let before = head.len();
+    // With a limit, bincode would traverse the value twice.
+    let written = since::write_at(level, || options().with_no_limit().serialize_into(&mut head, value));
     match written {
         since::Written { needed: Some(needed), .. } => Err(Unwritable::Level { needed }),
-        since::Written { value: Err(_), .. } => Err(Unwritable::TooLarge),
-        since::Written { value: Ok(()), .. } => Ok(Bytes::from(head)),
+        since::Written { value: Ok(()), .. } if head.len() - before <= bytes_max => Ok(Bytes::from(head)),
+        since::Written { .. } => Err(Unwritable::TooLarge),
     }
 }
 
@@ -164,6 +166,12 @@ pub fn decode<T: DeserializeOwned>(record_kind: RecordKind, record: &Record) -> 
     let level = level_of(record.tag.version)
         .ok_or(CodecError::Newer { kind: record.tag.kind, version: record.tag.version })?;
     since::read_at(level, || decode_body(record_kind.number(), &record.body))
+}
+
+/// Returns true for the event `DocumentAdded` of a case, without decoding its texts. A body begins with the number of
+/// its variant.
+pub fn adds_document(event: &Record) -> bool {
+    event.tag.kind == RecordKind::Event(Kind::Case).number() && event.body.first() == Some(&0)
 }
 
 fn decode_body<T: DeserializeOwned>(kind: u16, body: &[u8]) -> Result<T, CodecError> {
@@ -280,11 +288,9 @@ pub fn trace_of(bytes: &[u8]) -> Option<&str> {
     split_trace(bytes).map(|(trace, _)| trace)
 }
 
-fn wire_options() -> impl Options {
-    // The limit is twice the commit size, so that an oversized command is refused by the entity rather than
-    // lost in transit.
-    bincode::DefaultOptions::new().with_varint_encoding().with_limit(2 * COMMIT_BYTES_MAX as u64)
-}
+/// The limit of a forwarded call. It is twice the commit size, so that an oversized command is refused by the entity
+/// rather than lost in transit.
+const WIRE_BYTES_MAX: usize = 2 * COMMIT_BYTES_MAX;
 
 /// Encodes a call between two gateways in the format of the given feature level.
 pub fn encode_wire_at<T: Serialize>(level: u32, value: &T) -> Result<Bytes, Unwritable> {
@@ -295,7 +301,7 @@ pub fn encode_wire_at<T: Serialize>(level: u32, value: &T) -> Result<Bytes, Unwr
         head.push(WIRE_FORM_LEVEL);
         head.extend_from_slice(&level.to_be_bytes());
     }
-    write(wire_options(), level, head, value)
+    write(WIRE_BYTES_MAX, level, head, value)
 }
 
 /// Encodes a message between nodes in the first-release format. Returns `None` if it is too large to send.
@@ -318,7 +324,8 @@ pub fn decode_wire<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     if level > level::known() {
         return Err(CodecError::Newer { kind: 0, version: version_at(level) });
     }
-    since::read_at(level, || wire_options().deserialize(body)).map_err(|error| malformed(error.to_string()))
+    since::read_at(level, || options().with_limit(WIRE_BYTES_MAX as u64).deserialize(body))
+        .map_err(|error| malformed(error.to_string()))
 }
 
 /// The format of requests about channel deliveries ([`crate::channels::wire`]).

@@ -85,7 +85,7 @@ pub fn party_facts(parties: &[Party<'_>], day: Date) -> Vec<String> {
         ];
         for scope in [ANY_PARTY, party.role].into_iter().filter(|scope| !scope.is_empty()) {
             let known = own.iter().filter(|(_, value)| !value.is_empty());
-            facts.extend(known.map(|(name, value)| format!("{scope}.{name}={value}")));
+            facts.extend(known.map(|(name, value)| [scope, ".", name, "=", value].concat()));
         }
     }
     facts

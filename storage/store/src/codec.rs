@@ -58,9 +58,14 @@ fn options() -> impl Options {
 
 /// Appends the encoding of `value`.
 pub(crate) fn encode_into<T: Serialize>(out: &mut Vec<u8>, value: &T) -> Result<(), StorageError> {
-    options()
-        .serialize_into(out, value)
-        .map_err(|e| StorageError::TooLarge(format!("record cannot be encoded: {e}")))
+    let (before, too_large) =
+        (out.len(), |why| StorageError::TooLarge(format!("record cannot be encoded: {why}")));
+    // With a limit, bincode would traverse the value twice.
+    options().with_no_limit().serialize_into(&mut *out, value).map_err(too_large)?;
+    if (out.len() - before) as u64 > PAYLOAD_BYTES_MAX {
+        return Err(too_large(bincode::ErrorKind::SizeLimit.into()));
+    }
+    Ok(())
 }
 
 /// Decodes all of `bytes`; strings and byte slices borrow from them.
@@ -150,7 +155,7 @@ pub(crate) fn unframe_own<'a>(
 
 /// Encodes a value as a frame of this crate's record type `kind` with the given schema version.
 pub(crate) fn frame_own<T: Serialize>(kind: u16, version: u16, value: &T) -> Result<Vec<u8>, StorageError> {
-    let mut out = open_frame(64);
+    let mut out = open_frame(192);
     encode_into(&mut out, value)?;
     finish_frame(&mut out, RecordTag { kind, version });
     Ok(out)

@@ -45,7 +45,7 @@ use okno_domain::{
     with_kind,
 };
 use okno_storage::{
-    commit::{CommitId, EntityKey, Message, TimerKey},
+    commit::{CommitId, EntityKey, Message, Record, TimerKey},
     error::StorageError,
     state::{AppliedSlice, JournalEntry, StateReader, StateView},
 };
@@ -509,11 +509,21 @@ impl Snapshot {
     }
 
     pub fn changes(&self, after: u64, limit: usize) -> Result<Changes, StorageError> {
+        self.changes_except(after, limit, |_| false)
+    }
+
+    /// Like [`Self::changes`], but skips the entries whose events are all `ignored`, without decoding them.
+    pub fn changes_except(
+        &self,
+        after: u64,
+        limit: usize,
+        ignored: fn(&Record) -> bool,
+    ) -> Result<Changes, StorageError> {
         let rows = self.view.journal(after, limit)?;
         let through = rows.last().map_or(after.max(self.applied_index), |row| row.index);
         let mut changes = Vec::new();
         for row in rows {
-            let Some(key) = row.entity.clone().filter(|_| !row.events.is_empty()) else { continue };
+            let Some(key) = row.entity.clone().filter(|_| !row.events.iter().all(ignored)) else { continue };
             let entity = entity_ref(&key);
             let events = match &entity {
                 Some(entity) => events(entity.kind, &key, &row)?,

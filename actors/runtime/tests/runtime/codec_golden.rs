@@ -594,6 +594,13 @@ fn round_trip(what: RecordKind, of: GoldenFile) {
         let tag = RecordTag { kind: what.number(), version };
         let record = Record { tag, body: hex::decode(line).expect("hexadecimal").into() };
         assert_eq!(reencode(what, of.level(), &record), record, "{}", path.display());
+        let event = codec::decode(RecordKind::Event(Kind::Case), &record);
+        assert_eq!(
+            codec::adds_document(&record),
+            matches!(event, Ok(case::Event::DocumentAdded(_))),
+            "{}",
+            path.display()
+        );
     }
 }
 

@@ -94,7 +94,7 @@ impl Form {
     }
 
     fn text(&mut self, name: &str, text: &str) {
-        self.fields.push((format!("{}{name}", self.path), text.to_owned()));
+        self.fields.push(([&self.path, name].concat(), text.to_owned()));
     }
 
     fn date(&mut self, name: &str, date: Option<impl ToString>) {
@@ -146,7 +146,7 @@ impl Form {
             form.text("address", &contact.address);
             let none = PostalAddress::default();
             for (name, text) in contact.address_parts.as_deref().unwrap_or(&none).parts() {
-                form.text(&format!("address_parts.{name}"), text);
+                form.text(&["address_parts.", name].concat(), text);
             }
         });
     }

@@ -12,9 +12,12 @@ use okno_reports::{
     extract::{Entry, Extractor, JournalHistory},
     store::JournalPosition,
 };
-use okno_runtime::query::{Change, Snapshot};
+use okno_runtime::{
+    codec::adds_document,
+    query::{Change, Snapshot},
+};
 use okno_settings::{between, section};
-use okno_storage::{error::StorageError, priority, state::StateReader};
+use okno_storage::{commit::Record, error::StorageError, priority, state::StateReader};
 use parking_lot::Mutex;
 use std::{
     path::{Path, PathBuf},
@@ -197,7 +200,9 @@ impl ReportFacts {
                     Some(extractor) => extractor,
                     none => none.insert(Extractor::new(&past, through)?),
                 };
-                through = past.read(through, |entry| extractor.process(entry, &past, &mut facts))?;
+                // Documents are the commonest and largest events, and yield no facts.
+                through =
+                    past.read(through, adds_document, |entry| extractor.process(entry, &past, &mut facts))?;
                 thread::sleep(if applied - place.index < CATCH_UP_LAG { READ_PAUSE } else { CATCH_UP_PAUSE });
             }
             if through > place.index {
@@ -252,13 +257,15 @@ impl Journal {
         Snapshot::of(reader.view()).map(Self).map_err(unreadable)
     }
 
-    /// Passes up to [`ENTRIES`] entries after index `after` to `each`. Returns the index that was reached.
+    /// Passes up to [`ENTRIES`] entries after index `after` to `each`, except those whose events are all `ignored`. Returns
+    /// the index that was reached.
     pub fn read(
         &self,
         after: u64,
+        ignored: fn(&Record) -> bool,
         mut each: impl FnMut(Entry<'_>) -> Result<(), Error>,
     ) -> Result<u64, Error> {
-        let read = self.0.changes(after, ENTRIES).map_err(unreadable)?;
+        let read = self.0.changes_except(after, ENTRIES, ignored).map_err(unreadable)?;
         for Change { index, time_ms, decided_ms, entity, events, .. } in &read.changes {
             if let Some(entity) = entity {
                 each(Entry {

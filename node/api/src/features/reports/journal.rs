@@ -42,12 +42,17 @@ pub async fn check(
         let (mut extractor, mut facts, mut through) = (Extractor::new(&journal, after)?, Vec::new(), after);
         let (began, mut of_entry) = (Instant::now(), Vec::new());
         while through < end && began.elapsed() < READ_BUDGET && facts.len() < FACTS_MAX {
-            let read = journal.read(through, |entry| {
-                extractor.process(entry, &journal, &mut of_entry)?;
-                facts
-                    .extend(of_entry.drain(..).filter(|fact| fact.index <= end && period.contains(fact.day)));
-                Ok(())
-            });
+            let read = journal.read(
+                through,
+                |_| false,
+                |entry| {
+                    extractor.process(entry, &journal, &mut of_entry)?;
+                    facts.extend(
+                        of_entry.drain(..).filter(|fact| fact.index <= end && period.contains(fact.day)),
+                    );
+                    Ok(())
+                },
+            );
             through = read?.min(end);
         }
         let differences =
@@ -85,10 +90,14 @@ pub async fn lines(
         let (journal, began) = (Journal::of(&reader)?, Instant::now());
         let (mut through, mut lines, mut bytes) = (after.unwrap_or(0), Vec::new(), 0);
         while through < journal.0.applied_index && began.elapsed() < READ_BUDGET && bytes < BYTES_MAX {
-            through = journal.read(through, |entry| {
-                lines.extend(export::lines(entry).inspect(|line| bytes += line.len()));
-                Ok(())
-            })?;
+            through = journal.read(
+                through,
+                |_| false,
+                |entry| {
+                    lines.extend(export::lines(entry).inspect(|line| bytes += line.len()));
+                    Ok(())
+                },
+            )?;
         }
         Ok((lines, through, journal.0.applied_index))
     });

@@ -57,6 +57,7 @@ impl Case {
         // A case from below feature level 9 does not owe a fee that was entered after its acceptance.
         let service =
             self.service(catalogue).filter(|_| self.root.edition.is_some() || self.root.due.is_none())?;
+        service.details.fee.as_ref()?;
         let is_unknown = |fee: &CaseFee| {
             fee.status == FeeStatus::Due && self.imported.is_some() && self.root.fee.is_none()
         };
@@ -71,6 +72,9 @@ impl Case {
 
     /// Returns the sum whose refund the payer may apply for: an overpayment, or all of it if the case was withdrawn.
     pub fn refundable_kopecks(&self, catalogue: &Catalogue) -> u64 {
+        if self.paid_kopecks() == 0 {
+            return 0;
+        }
         let is_withdrawn = matches!(
             self.root.life,
             Lifecycle::Withdrawn { .. } | Lifecycle::Archived { after: State::Withdrawn }

@@ -18,6 +18,7 @@ use crate::{
     refusal::{CASE_LIMIT, refuse},
 };
 use bincode::Options;
+use memchr::memchr3_iter;
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -68,8 +69,10 @@ pub(crate) const fn is_repeatable(step: StepKind) -> bool {
 /// Returns a document's size as it is printed. HTML escapes some characters with up to six bytes.
 fn document_bytes(document: &Document) -> u64 {
     let texts = [&document.kind, &document.reference, &document.note];
-    let escaped = |byte: &u8| matches!(byte, b'<' | b'>' | b'&' | b'"' | b'\'' | b'/');
-    let bytes: usize = texts.iter().map(|text| text.len() + 5 * text.bytes().filter(escaped).count()).sum();
+    let escaped = |text: &[u8]| {
+        memchr3_iter(b'<', b'>', b'&', text).chain(memchr3_iter(b'"', b'\'', b'/', text)).count()
+    };
+    let bytes: usize = texts.iter().map(|text| text.len() + 5 * escaped(text.as_bytes())).sum();
     DOCUMENT_BYTES + bytes as u64
 }
 
