@@ -228,6 +228,7 @@ scripts!(
     batch,
     conflict,
     reads,
+    read_quorum,
     lanes,
     transfer,
     restart,

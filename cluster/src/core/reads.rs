@@ -15,6 +15,7 @@ use crate::{
     api::{NodeId, ReadError},
     settings::READ_ROUNDS_MAX,
 };
+use raft::eraftpb::{Message, MessageType};
 use std::collections::VecDeque;
 
 #[derive(Debug)]
@@ -97,6 +98,27 @@ impl Driver {
         self.reads.rounds.push_back(Round { context, sent_at_ms: self.now_ms, requests });
         self.node.read_index(context.to_vec());
         self.after_raft(fx);
+    }
+
+    /// Answers a follower's ReadIndex without a round of heartbeats, if the two nodes are a quorum. Returns false if raft
+    /// must handle the message.
+    ///
+    /// The follower sent it after its reads arrived, and to the leader of its own term. So neither node had voted in a
+    /// later term when they arrived, and no other node can have committed anything newer.
+    pub(super) fn confirm_with_sender(&mut self, request: &Message) -> bool {
+        let raft = &mut self.node.raft;
+        let is_confirmed = request.get_msg_type() == MessageType::MsgReadIndex
+            && self.leading.is_some()
+            && raft.commit_to_current_term()
+            && raft.prs().has_quorum(&[self.id, request.from].into_iter().collect());
+        if is_confirmed {
+            let (from, to, term, index) = (self.id, request.from, raft.term, raft.raft_log.committed);
+            let mut response =
+                Message { from, to, term, index, entries: request.entries.clone(), ..Message::default() };
+            response.set_msg_type(MessageType::MsgReadIndexResp);
+            raft.msgs.push(response);
+        }
+        is_confirmed
     }
 
     pub(super) fn read_confirmed(&mut self, context: &[u8], index: u64, fx: &mut Effects) {

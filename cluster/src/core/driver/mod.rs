@@ -370,6 +370,7 @@ impl Driver {
             backlog: self.backlogged(),
         };
         match check::check(from, &message, local) {
+            CheckResult::Step if self.confirm_with_sender(&message) => {}
             CheckResult::Step => {
                 let (term, commit) = (message.term, carries_commit(&message).then_some(message.commit));
                 // `step` fails only for dropped proposals and responses from unknown nodes. Both can be
