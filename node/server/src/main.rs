@@ -7,6 +7,13 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
+/// jemalloc's options. With huge pages, a write needs a tenth less processor time, because memtables miss the TLB less. A
+/// node then uses about 50 MiB more, so the many nodes of the tests do without.
+#[cfg(not(debug_assertions))]
+#[allow(unsafe_code)]
+#[unsafe(export_name = "malloc_conf")]
+static ALLOCATOR_OPTIONS: &[u8; 29] = b"thp:always,metadata_thp:auto\0";
+
 fn main() -> ExitCode {
     okno_program::record_commit!();
     // Install the crypto provider first, because all TLS code uses the process-wide default.
@@ -17,8 +24,28 @@ fn main() -> ExitCode {
     // The scan worker must stay a single thread, because its sandbox applies to one.
     if std::env::args_os().nth(1).is_some_and(|command| command == "serve") {
         return_memory_when_idle();
+        if !cfg!(debug_assertions) {
+            // It reads the whole program, so the start does not wait for it.
+            std::thread::spawn(put_code_in_huge_pages);
+        }
     }
     okno_node::cli::run()
+}
+
+/// Asks the kernel to map the program in huge pages. A call touches code all over it, and then needs about a twentieth less
+/// processor time. A kernel without huge pages for files refuses, which is harmless.
+#[allow(unsafe_code)]
+fn put_code_in_huge_pages() {
+    /// `MADV_COLLAPSE` of madvise(2), from Linux 6.1 on.
+    const COLLAPSE: libc::c_int = 25;
+    unsafe extern "C" {
+        // The linker defines both.
+        static __executable_start: u8;
+        static etext: u8;
+    }
+    let (start, end) = (&raw const __executable_start, &raw const etext);
+    // SAFETY: this advice changes neither the contents nor the protection of the pages.
+    unsafe { libc::madvise(start.cast_mut().cast(), end.addr() - start.addr(), COLLAPSE) };
 }
 
 /// Starts jemalloc's background thread. Without it, freed memory returns to the kernel only during later allocations.
