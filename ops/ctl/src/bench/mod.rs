@@ -80,16 +80,16 @@ pub struct BenchArgs {
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub connections: u32,
     /// Send reads as well as writes to the leader only
-    #[arg(long)]
+    #[arg(long, conflicts_with = "node")]
     pub leader_only: bool,
     /// Spread writes as well as reads over all nodes
-    #[arg(long, conflicts_with = "leader_only")]
+    #[arg(long, conflicts_with_all = ["leader_only", "node"])]
     pub spread: bool,
     /// Open this many cases first and cycle through all of them; a run that needs more opens four per client
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
     pub cases: Option<u32>,
     /// Run the same load against these etcd members instead, using the same certificates
-    #[arg(long, value_delimiter = ',', value_name = "HOST:PORT", conflicts_with = "cases")]
+    #[arg(long, value_delimiter = ',', value_name = "HOST:PORT", conflicts_with_all = ["cases", "node"])]
     pub etcd: Vec<String>,
     /// Office in which to open cases; defaults to the first office
     #[arg(long)]
@@ -138,7 +138,7 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
     if let Some(Workload::Day(day)) = &args.other {
         return day::run(&connection.client(None)?, &client, day, format).await;
     }
-    let settings = client.settings();
+    let (settings, chosen) = (client.settings(), connection.endpoint(&client).await?);
     let (servers, leader, place) = if args.etcd.is_empty() {
         let files = Arc::new(settings.tls.clone());
         let server =
@@ -162,10 +162,17 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
     let mut runs = Vec::new();
     for op in &args.op {
         let leader = leader.filter(|_| args.leader_only || (*op == Op::Write && !args.spread));
-        let servers = leader.map_or(&servers[..], |leader| &servers[leader..=leader]);
+        let servers = chosen.or(leader).map_or(&servers[..], |only| &servers[only..=only]);
         for clients in &args.clients {
             eprintln!("{} with {clients} clients: {} s", op.name(), args.seconds);
-            runs.push(bench.measure(*op, *clients, servers).await?);
+            let run = bench.measure(*op, *clients, servers).await?;
+            let failed = run.errors.refused + run.errors.not_applied + run.errors.unknown;
+            if failed > 0 {
+                eprintln!(
+                    "oknoctl: warning: {failed} calls failed; the rate and the latencies cover only the others"
+                );
+            }
+            runs.push(run);
         }
     }
     let tls = if args.etcd.is_empty() { "mutual TLS 1.3" } else { "mutual TLS" };

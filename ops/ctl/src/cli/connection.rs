@@ -57,6 +57,21 @@ pub struct Connection {
 }
 
 impl Connection {
+    /// Returns the endpoint of the node that `--node` names.
+    pub async fn endpoint(&self, client: &Client) -> Result<Option<usize>, Failure> {
+        let Some(node) = self.node else { return Ok(None) };
+        client.find_leader().await;
+        if client.endpoint_of(node).is_none() {
+            // If no node responded at all, the connection error is more useful than "no endpoint answers as this node".
+            let options = okno_client::CallOptions { once: true, ..Default::default() };
+            client.call_with(okno_client::v1::GetStatusRequest {}, options).await?;
+        }
+        client.endpoint_of(node).map(Some).ok_or_else(|| {
+            let endpoints: Vec<_> = client.endpoints().collect();
+            Failure::Usage(format!("no endpoint answers as node {node}: {}", endpoints.join(", ")))
+        })
+    }
+
     /// Builds the client settings, or fails if something is missing or invalid. `default_identity` is the command's
     /// default identity, used unless `--as` is given.
     pub fn settings(&self, default_identity: Option<&str>) -> Result<Settings, Failure> {

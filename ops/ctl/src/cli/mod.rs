@@ -246,7 +246,7 @@ pub enum Command {
     /// Call any API method with a request in JSON
     Call(call::CallArgs),
     /// Benchmark the cluster through its public API; the made-up cases stay in an office's work list, so
-    /// use a trial cluster
+    /// use a trial cluster. A client keeps its node and never retries, so this does not measure a failover
     Bench(bench::BenchArgs),
     /// Print a completion script for a shell
     Completion { shell: clap_complete::Shell },
@@ -391,22 +391,7 @@ impl Session {
             let files = &client.settings().tls;
             files.remarks().iter().for_each(|remark| eprintln!("oknoctl: warning: {remark}"));
         }
-        let endpoint = match connection.node {
-            None => None,
-            Some(node) => {
-                client.find_leader().await;
-                if client.endpoint_of(node).is_none() {
-                    // If no node responded at all, the connection error is more useful than "no endpoint
-                    // answers as this node".
-                    let options = CallOptions { once: true, ..CallOptions::default() };
-                    client.call_with(okno_client::v1::GetStatusRequest {}, options).await?;
-                }
-                Some(client.endpoint_of(node).ok_or_else(|| {
-                    let endpoints: Vec<_> = client.endpoints().collect();
-                    Failure::Usage(format!("no endpoint answers as node {node}: {}", endpoints.join(", ")))
-                })?)
-            }
-        };
+        let endpoint = connection.endpoint(&client).await?;
         Ok(Self { client, format, connection: connection.clone(), endpoint, yes })
     }
 

@@ -6,7 +6,12 @@ use okno_e2e::{
     desk::{self, Desk},
     eventually, people, queue,
 };
-use std::{fs, process::Stdio, time::Duration};
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    process::Stdio,
+    time::Duration,
+};
 
 const SOON: Duration = Duration::from_secs(90);
 /// More cases than the leader erases in one batch.
@@ -329,4 +334,27 @@ async fn a_connectors_stream_tells_only_that_a_case_is_blocked() {
         assert_eq!(kinds(&connector).await, ["blocked"], "{mode:?}");
     }
     assert!(kinds(&officer).await.len() > 1, "staff still follow it");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_purge_names_an_absent_member_before_it_waits() {
+    let mut cluster = Cluster::start(3).await;
+    let absent = cluster.leader().await % 3 + 1;
+    cluster.kill(absent);
+    eventually("the member is missed", SOON, async || {
+        let members = cluster.admin().call(proto::ListMembersRequest::default()).await.unwrap().members;
+        if members.iter().any(|member| member.node_id == absent && !member.connected) {
+            Ok(())
+        } else {
+            Err(members)
+        }
+    })
+    .await;
+    let mut purge = bare(&sibling("oknoctl"));
+    purge.arg("--config").arg(&cluster.file.context).args(["privacy", "purge"]).stderr(Stdio::piped());
+    let mut purge = purge.spawn().unwrap();
+    let first = BufReader::new(purge.stderr.take().unwrap()).lines().next().unwrap().unwrap();
+    purge.kill().unwrap();
+    purge.wait().unwrap();
+    assert!(first.contains(&format!("node {absent} is not connected")), "{first}");
 }

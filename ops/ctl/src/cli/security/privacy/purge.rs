@@ -22,6 +22,12 @@ async fn purge(session: &Session, endpoint: usize) -> Result<u64, CallError> {
 
 pub async fn run(session: &Session) -> Result<(), Failure> {
     let members = session.call(v1::ListMembersRequest::default()).await?.members;
+    for away in members.iter().filter(|member| !member.connected && !member.self_) {
+        let node = away.node_id;
+        eprintln!(
+            "oknoctl: warning: node {node} is not connected; each other node waits up to a minute for it, and may then fail"
+        );
+    }
     let endpoints: Vec<String> = session.client.endpoints().map(str::to_owned).collect();
     let wanted = session.endpoint().map_or(0..endpoints.len().max(1), |only| only..only + 1);
     let (mut purged, mut first_error) = (Vec::new(), None);
