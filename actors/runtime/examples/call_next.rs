@@ -1,6 +1,6 @@
 //! Measures the cost of calling the next of 5,000 waiting visitors: the time in the cell (authorise, decide,
 //! fold, encode), the commit size, and the latency through shards and actors. Prints a table for
-//! `docs/operator/measurements.md`.
+//! `docs/operator/performance.md`.
 //!
 //! `cargo run --release -p okno-runtime --example call_next`
 //!

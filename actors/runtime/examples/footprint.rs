@@ -1,5 +1,5 @@
 //! Measures the runtime's overhead: memory per idle resident case, and CPU per command excluding the log and
-//! apply. Prints a table for `docs/operator/measurements.md`.
+//! apply. Prints a table for `docs/operator/performance.md`.
 //!
 //! `cargo run --release -p okno-runtime --example footprint -- [cases] [commands]`
 

@@ -1,4 +1,4 @@
-//! Measures work lists over a million cases, for `docs/operator/measurements.md`. It fails if a query exceeds 300 ms.
+//! Measures work lists over a million cases, for `docs/operator/performance.md`. It fails if a query exceeds 300 ms.
 //!
 //! `cargo run --release -p okno-node --example list_cost [CASES]`
 //!

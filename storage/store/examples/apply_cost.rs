@@ -2,7 +2,7 @@
 //! on RocksDB.
 //!
 //! Run `cargo run --release -p okno-storage --example apply_cost [commits [batch]]`. The results go into
-//! docs/operator/measurements.md. It times the two threads' work separately, each on one core, with the
+//! docs/operator/performance.md. It times the two threads' work separately, each on one core, with the
 //! database in a temporary directory.
 
 use bytes::Bytes;
