@@ -1,7 +1,12 @@
-//! Production calendars that differ from the shipped ones.
+//! The date in the test offices, and production calendars that differ from the shipped ones.
 
 use okno_client::v1 as proto;
-use okno_drills::harness::cluster::shipped_catalogue;
+use okno_drills::harness::{cluster::shipped_catalogue, people};
+
+/// Returns a date relative to today in the test offices.
+pub fn day(from_today: i64) -> jiff::civil::Date {
+    people::today() + jiff::Span::new().days(from_today)
+}
 
 /// Returns the shipped catalogue with an extra holiday. The year's `working_days` total is removed and its
 /// short days are cleared.

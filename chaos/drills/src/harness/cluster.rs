@@ -666,10 +666,7 @@ pub fn shipped_catalogue() -> Vec<proto::CatalogueFile> {
     let file =
         |(path, text): &(&str, &str)| proto::CatalogueFile { path: (*path).into(), text: (*text).into() };
     let mut files = catalogue::FILES.iter().map(file).collect();
-    okno_client::trial_calendars::extend(
-        &mut files,
-        jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year(),
-    );
+    okno_client::trial_calendars::extend(&mut files, people::today().year());
     files
 }
 

@@ -17,6 +17,13 @@ pub const WRITERS_MAX: usize = 16;
 /// A service for citizens, with terms in working days and defined suspension reasons.
 pub const SERVICE: &str = "rosreestr.rights";
 
+const UTC_OFFSET_HOURS: i8 = 7;
+
+/// Returns the date in the offices. Their day, and so their year, begins before UTC's.
+pub fn today() -> jiff::civil::Date {
+    jiff::tz::Offset::constant(UTC_OFFSET_HOURS).to_datetime(jiff::Timestamp::now()).date()
+}
+
 pub fn writer(n: usize) -> String {
     format!("officer-{:02}", n + 1)
 }
@@ -28,7 +35,7 @@ pub fn offices() -> Vec<proto::Office> {
         address: "Вымышленск".into(),
         region: "42".into(),
         time_zone: "Asia/Novokuznetsk".into(),
-        utc_offset_minutes: 7 * 60,
+        utc_offset_minutes: i32::from(UTC_OFFSET_HOURS) * 60,
         kiosks: vec![kiosk.into()],
         priority_categories: Vec::new(),
         boards: None,

@@ -306,7 +306,7 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
     make_ready(&cluster, &case.case_id).await;
     clerk.go(&format!("{home}/handing-out/{}", case.case_id)).await;
     clerk.click("#other").await;
-    let yesterday = (jiff::Zoned::now().date() - jiff::Span::new().days(2)).strftime("%d.%m.%Y").to_string();
+    let yesterday = okno_e2e::calendars::day(-2).strftime("%d.%m.%Y").to_string();
     fill_all(
         &clerk,
         &[

@@ -197,7 +197,7 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#application .wrong", "от сегодняшнего").await;
     check_page(&clerk, "application").await;
-    let until = jiff::Zoned::now().date().saturating_add(jiff::Span::new().days(10));
+    let until = okno_e2e::calendars::day(10);
     clerk.fill("until", &until.strftime("%d.%m.%Y").to_string()).await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#awaited", "ждём до").await;

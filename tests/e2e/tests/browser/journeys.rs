@@ -2,7 +2,6 @@
 //! checks the layout of the case's page, the menus and the error pages.
 
 use super::{centre_with, home};
-use jiff::ToSpan;
 use okno_client::v1::{self as proto, CaseState};
 use okno_e2e::{
     accounts,
@@ -15,7 +14,7 @@ use serde_json::json;
 const ADMIN: &str = "berezina";
 
 fn days_ago(days: i64) -> jiff::civil::Date {
-    jiff::Zoned::now().date().saturating_sub(days.days())
+    okno_e2e::calendars::day(-days)
 }
 
 async fn import_overdue_case(cluster: &Cluster) {

@@ -307,7 +307,7 @@ async fn earlier_answers_are_offered_to_their_subject_and_not_to_the_representat
         principal: Some(Box::new(people::visitor(1))),
         authority: Some(proto::PowerOfAttorney {
             number: "1".into(),
-            issued_on: (jiff::Zoned::now().date() - jiff::Span::new().days(2)).to_string(),
+            issued_on: okno_e2e::calendars::day(-2).to_string(),
             certified_by: "Нотариус Примеров".into(),
             ..Default::default()
         }),

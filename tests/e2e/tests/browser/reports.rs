@@ -4,7 +4,7 @@
 use super::{centre_with, home};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use fantoccini::wd::WebDriverCompatibleCommand;
-use jiff::{ToSpan, civil::Date, tz::Offset};
+use jiff::{ToSpan, civil::Date};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
     accounts,
@@ -41,7 +41,7 @@ async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_fi
     // A second factor would be in the way.
     let cluster = centre_with(3, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
-    let today = Offset::constant(7).to_datetime(jiff::Timestamp::now()).date();
+    let today = okno_e2e::calendars::day(0);
     work(&cluster, today).await;
     let (browser, home) = (Browser::open().await, home(&cluster, 2));
     browser.sign_in(&home, people::HEAD).await;

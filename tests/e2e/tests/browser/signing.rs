@@ -349,7 +349,7 @@ async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_att
         ["Примеров", "Петрович", "12345678964"]
     );
 
-    let today = jiff::Zoned::now().date();
+    let today = okno_e2e::calendars::day(0);
     let xml = format!(
         r#"<Доверенность xmlns="urn://x-artefacts/EMCHD_1"><Документ><Довер><СвДов НомДовер="7-7" ДатаВыдДовер="{}" СрокДейст="2099-01-01"/>
         <СвДоверит><Доверит><ФЛДовер СНИЛС="123-456-789 64"><СведФЛ><ФИО Фамилия="Примеров" Имя="Борис"/></СведФЛ></ФЛДовер></Доверит></СвДоверит>

@@ -23,7 +23,7 @@ async fn a_sick_colleagues_work_reaches_her_substitute() {
         desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
         cases.push(case);
     }
-    let today = jiff::Zoned::now().date();
+    let today = okno_e2e::calendars::day(0);
     let absence = proto::PutAbsenceRequest {
         meta: None,
         person_id: SICK.into(),

@@ -267,7 +267,7 @@ async fn a_portal_application_is_corrected_accepted_and_forwarded_with_its_files
     let seen = portal.case(&refused).await.unwrap();
     assert_eq!((seen.state(), seen.reason.as_str()), (CaseState::Withdrawn, "Заявление не подписано"));
     assert!(seen.review.unwrap().refused);
-    let until = jiff::Zoned::now().date().saturating_add(jiff::Span::new().days(10));
+    let until = okno_e2e::calendars::day(10);
     let asked = AskForPapers { what: "Договор".into(), until: until.strftime("%d.%m.%Y").to_string() };
     officer.call(review(&case_id, Verdict::AskForPapers(asked))).await.unwrap();
     let seen = portal.case(&case_id).await.unwrap().review.unwrap();

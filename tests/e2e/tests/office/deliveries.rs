@@ -107,7 +107,7 @@ async fn a_result_is_issued_only_where_its_paper_is() {
     assert_eq!(issue(&far, &id).await, None);
 
     let auditor = cluster.desk("auditor", "revizor");
-    let day = |days| (jiff::Zoned::now().date() + jiff::Span::new().days(days)).to_string();
+    let day = |days| okno_e2e::calendars::day(days).to_string();
     let query = proto::ReportQuery {
         report: "cases".into(),
         from: day(-7),

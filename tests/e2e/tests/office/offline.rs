@@ -16,8 +16,7 @@ use std::time::{Duration, Instant};
 const IN_DOUBT: &str = "договор";
 
 fn tomorrow() -> String {
-    let now = jiff::Timestamp::try_from(desk::now()).unwrap();
-    jiff::tz::Offset::constant(7).to_datetime(now).date().tomorrow().unwrap().to_string()
+    okno_e2e::calendars::day(1).to_string()
 }
 
 async fn book(desk: &Desk, slot: prost_types::Timestamp, reference: &str) -> proto::Booking {

@@ -107,8 +107,7 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     assert_eq!(shown["documents"].as_array().unwrap().len(), service.documents.len());
     assert_eq!(services.header("access-control-allow-origin"), "*");
 
-    let month =
-        jiff::Timestamp::now().to_zoned(jiff::tz::Offset::constant(7).to_time_zone()).strftime("%Y-%m");
+    let month = okno_e2e::calendars::day(0).strftime("%Y-%m");
     let numbers = format!("/public/data/figures.json?month={month}");
     let figures = eventually("the numbers", Duration::from_secs(90), async || {
         let got = get(pages, 2, &numbers, "").await;

@@ -4,7 +4,7 @@ use okno_client::{CallError, CaseWatch, Class, v1 as proto};
 use okno_e2e::{
     channel::{self, CHANNEL, Policy},
     cluster::Cluster,
-    desk::{self, Desk},
+    desk::Desk,
     eventually,
     members::oknoctl,
     people::{self, QUIET_OFFICE as OFFICE},
@@ -132,9 +132,7 @@ async fn a_portal_keeps_to_its_own_cases_and_every_caller_to_its_quotas() {
     officer.add(&own, "у окна").await.unwrap();
     portal.step(&own, withdraw()).await.unwrap();
 
-    let now = jiff::Timestamp::try_from(desk::now()).unwrap();
-    let day = jiff::tz::Offset::constant(7).to_datetime(now).date().checked_add(jiff::ToSpan::days(2));
-    let day = day.unwrap().to_string();
+    let day = okno_e2e::calendars::day(2).to_string();
     let open = proto::OpenDay { day: day.clone(), opens_minute: 480, closes_minute: 720 };
     queue::configure(&cluster, |settings| {
         settings.special_days = Some(proto::SpecialDays { days: vec![open] })

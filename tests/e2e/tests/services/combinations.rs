@@ -168,7 +168,7 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
         let report = oknoctl(cluster, "-o json import", &[table, file.to_str().unwrap()]).unwrap();
         serde_json::from_str::<serde_json::Value>(&report).unwrap()["new"].as_u64().unwrap()
     };
-    let day = jiff::Zoned::now().date() - jiff::Span::new().days(3);
+    let day = okno_e2e::calendars::day(-3);
     let row = |number: &str, office: &str, name: &str| {
         let header = "Номер дела;Офис;Услуга;Дата приёма;Состояние;Заявитель";
         import("cases", format!("{header}\n{number};{office};{SERVICE};{day};готово к выдаче;Пробный {name}"))

@@ -37,7 +37,7 @@ fn counts(report: &Value) -> [u64; 3] {
 async fn a_region_moves_in_once_and_its_export_is_read_back() {
     let cluster = Cluster::start(3).await;
     queue::wait_level(&cluster).await;
-    let day = |days: i64| jiff::Zoned::now().date() + jiff::Span::new().days(days);
+    let day = okno_e2e::calendars::day;
     let save = |name: &str, text: &str| std::fs::write(cluster.scratch().join(name), text).unwrap();
     let booking = format!("Офис;Дата;Время;Код записи\nНовый офис;{};10:07;052916", day(40));
     for (table, text) in [

@@ -65,9 +65,7 @@ async fn slots(desk: &Desk, day: &str) -> Vec<prost_types::Timestamp> {
 
 /// The office's date so many days from now: it is seven hours ahead.
 fn date(days_ahead: i64) -> String {
-    let now = jiff::Timestamp::try_from(SystemTime::now()).expect("a moment of our time");
-    let today = jiff::tz::Offset::constant(7).to_datetime(now).date();
-    (today + jiff::ToSpan::days(days_ahead)).to_string()
+    okno_e2e::calendars::day(days_ahead).to_string()
 }
 
 /// Open all day on these dates, also if the tests run on a holiday.

@@ -3,6 +3,7 @@
 use super::migration::oknoctl;
 use okno_client::v1;
 use okno_e2e::{
+    calendars::day,
     cluster::Cluster,
     people::{OFFICER, QUIET_OFFICE, SERVICE},
     queue,
@@ -31,10 +32,6 @@ impl Region {
         oknoctl(&self.0, &format!("export {table} export.csv"), 0);
         std::fs::read_to_string(path).unwrap()
     }
-}
-
-fn day(days: i64) -> jiff::civil::Date {
-    jiff::Zoned::now().date() + jiff::Span::new().days(days)
 }
 
 #[tokio::test]

@@ -11,8 +11,7 @@ const SERVICES: [&str; 3] = [people::SERVICE, "fns.inn", "mvd.no-criminal-record
 
 /// Returns the offices' local date this many days from today.
 pub fn day(from_today: i64) -> String {
-    let shifted = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(7 + 24 * from_today);
-    shifted.strftime("%Y-%m-%d").to_string()
+    okno_e2e::calendars::day(from_today).to_string()
 }
 
 /// Plays case number `n`. Of every six cases, five are accepted; of those, one is withdrawn, one refused and
