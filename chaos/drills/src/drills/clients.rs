@@ -6,9 +6,10 @@ use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::cluster::{bare, sibling};
 use crate::harness::plan::Plan;
 use crate::harness::process::Process;
-use crate::harness::{desk, eventually, http, people};
+use crate::harness::{desk, eventually, people};
 use okno_checks::invariants::Invariant;
 use okno_client::{CallError, v1 as proto};
+use std::fs::File;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -34,9 +35,10 @@ async fn workstation_lost(bench: &mut Bench) {
     bench.injected("client-killed", 0);
     bench.injected("client-paused", 0);
     bench.start(Plan::default()).await;
-    let before = connections(bench).await;
+    let scratch = bench.cluster().scratch().to_owned();
+    let output = |watcher: usize| scratch.join(format!("watcher-{watcher}.txt"));
     let mut watchers = Vec::new();
-    for _ in 0..WATCHERS {
+    for watcher in 0..WATCHERS {
         let mut command = bare(&sibling("oknoctl"));
         let file = &bench.cluster().file;
         let endpoints: Vec<String> = file.nodes.iter().map(|entry| entry.clients.to_string()).collect();
@@ -50,19 +52,19 @@ async fn workstation_lost(bench: &mut Bench) {
             .arg(&auditor.key)
             .args(["case", "watch", "--office", people::BUSY_OFFICE])
             .stdin(Stdio::null())
-            .stdout(Stdio::null())
+            .stdout(File::create(output(watcher)).expect("the drill's folder is writable"))
             .stderr(Stdio::null());
         watchers.push(Process::start(command, "oknoctl").expect("oknoctl can be started"));
     }
-    eventually("every watcher is connected", LET_GO_WITHIN, async || {
+    eventually("every watcher has printed a change", LET_GO_WITHIN, async || {
         for watcher in &mut watchers {
             assert!(watcher.try_wait().is_none(), "a watcher ended by itself");
         }
-        let now = connections(bench).await;
-        if now >= before + WATCHERS as f64 { Ok(()) } else { Err(format!("{before} before, {now} now")) }
+        let is_silent = |watcher: &usize| output(*watcher).metadata().expect("the file exists").len() == 0;
+        (0..WATCHERS).find(is_silent).map_or(Ok(()), Err)
     })
     .await;
-    let full = connections(bench).await;
+    let before = closed_connections(bench).await;
     let fault = bench.fault(format!("{} clients are killed, {} stand still", WATCHERS / 2, WATCHERS / 2));
     let paused = watchers.split_off(WATCHERS / 2);
     for watcher in &paused {
@@ -77,8 +79,8 @@ async fn workstation_lost(bench: &mut Bench) {
     }
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     eventually("the nodes let the dead go", LET_GO_WITHIN, async || {
-        let now = connections(bench).await;
-        if now <= full - killed as f64 { Ok(()) } else { Err(format!("{full} before, {now} now")) }
+        let closed = closed_connections(bench).await - before;
+        if closed >= killed as f64 { Ok(()) } else { Err(format!("{closed} connections were closed")) }
     })
     .await;
     tokio::time::sleep(MEANWHILE).await;
@@ -88,20 +90,15 @@ async fn workstation_lost(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
 
-/// Returns the total number of client connections, according to the nodes' metrics.
-async fn connections(bench: &mut Bench) -> f64 {
-    let mut all = 0.0;
-    for node in bench.cluster().ids() {
-        let address = bench.cluster().entry(node).health;
-        let text = http::get(address, "/metrics").await.expect("a node tells its figures");
-        let metric = text
-            .lines()
-            .find(|line| line.starts_with("okno_clients_connections "))
-            .and_then(|line| line.rsplit_once(' '))
-            .and_then(|(_, value)| value.parse::<f64>().ok());
-        all += metric.expect("connections are among the figures");
+/// Returns the number of client connections that the nodes have closed. The number of open ones would not do, because the
+/// load opens more at any time.
+async fn closed_connections(bench: &mut Bench) -> f64 {
+    let (cluster, mut closed) = (bench.cluster(), 0.0);
+    for node in cluster.ids() {
+        let metric = async |name| cluster.metric(node, name).await.expect("a node has this metric");
+        closed += metric("okno_clients_connections_total").await - metric("okno_clients_connections").await;
     }
-    all
+    closed
 }
 
 pub const REPLAYED_IDS: Drill = Drill {
