@@ -3,7 +3,7 @@
 
 use crate::{
     OPENERS, scans,
-    stats::{Metrics, baseline, paced, percentile, ratio, summary},
+    stats::{Metrics, baseline, paced, percentile, ratio, summary, within_target},
     timers::officers,
 };
 use futures::StreamExt;
@@ -25,8 +25,7 @@ const RATE: u32 = 100;
 /// One case in this many has a scan of this many bytes. A scan for each would need 60 GB on three nodes.
 const SCAN: (u32, usize) = (50, 200_000);
 const DOCUMENTS: u32 = 4;
-/// The time that erasing may take for each 100,000 cases.
-const TARGET: Duration = Duration::from_secs(600);
+
 const WITHIN: Duration = Duration::from_secs(3_600);
 const ROUNDS: u32 = 6;
 
@@ -161,14 +160,14 @@ pub async fn erasure(cases: u32) -> Value {
         "cases": cases,
         "seconds_to_erase_at_most": erased_in.as_secs(),
         "seconds_until_purged": begun.elapsed().as_secs(),
-        "within_target": erased_in <= (TARGET * cases / 100_000).max(Duration::from_secs(30)),
+        "within_target": within_target(cases.into(), erased_in, &with, &without),
         "commands_a_second_wanted": RATE,
         "without": summary(&without),
         "with": summary(&with),
         "p99_ratio": ratio(percentile(&with, 99), percentile(&without, 99)),
         "table_bytes_before": families_before,
-    "table_bytes_after": families(&cluster).await,
-    "bytes_before": full.0,
+            "table_bytes_after": families(&cluster).await,
+        "bytes_before": full.0,
         "bytes_after": after.0,
         "percent_freed": percent(full.0.saturating_sub(after.0), full.0.saturating_sub(empty.0)),
         "percent_of_files_freed": percent(full.1.saturating_sub(after.1), full.1.saturating_sub(empty.1)),

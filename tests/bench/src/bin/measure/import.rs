@@ -1,7 +1,7 @@
 //! Measures `oknoctl import cases`: its time, and its effect on running work.
 
 use crate::{
-    stats::{baseline, paced, percentile, ratio, summary},
+    stats::{baseline, paced, percentile, ratio, summary, within_target},
     timers::officers,
 };
 use okno_e2e::{
@@ -13,8 +13,6 @@ use std::time::{Duration, Instant};
 
 /// Commands per second of the officers' background load.
 const RATE: u32 = 100;
-/// The time that importing may take for each 100,000 cases.
-const TARGET: Duration = Duration::from_secs(600);
 
 /// Returns a table of cases in two offices and four states. A tenth of them are past their deadline.
 fn table(cases: u32) -> String {
@@ -71,7 +69,7 @@ pub async fn import(cases: u32) -> Value {
         "cases": cases,
         "seconds_to_import": imported_in.as_secs(),
         "seconds_to_export": exported_in.as_secs(),
-        "within_target": imported_in <= TARGET * cases / 100_000,
+        "within_target": within_target(cases.into(), imported_in, &with, &without),
         "commands_a_second_wanted": RATE,
         "without": summary(&without),
         "with": summary(&with),

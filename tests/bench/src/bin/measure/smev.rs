@@ -4,7 +4,7 @@
 //! it, and so has the emulator, which stands for another host.
 
 use crate::{
-    stats::{baseline, paced, percentile, ratio, resident_mib, summary},
+    stats::{baseline, paced, percentile, ratio, resident_mib, summary, within_target},
     timers::officers,
 };
 use okno_client::v1 as proto;
@@ -126,6 +126,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
         left = stats(&admin).await.live.into();
     }
     let (beside_seconds, taken_beside) = (begun.elapsed().as_secs_f64(), backlog - left);
+    let met = within_target(taken_beside, begun.elapsed(), &beside, &usual);
     eprintln!(
         "{taken_beside} answers in {beside_seconds:.0} s beside {}; usual {}",
         summary(&beside),
@@ -148,6 +149,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
         "taken_in_seconds": taking.round(),
         "taken_in_a_second": rate(backlog, taking),
         "taken_in_a_second_beside_officers": rate(taken_beside, beside_seconds),
+                "within_target": met,
         "commands_a_second_wanted": RATE,
         "usual": summary(&usual),
         "beside_the_backlog": summary(&beside),

@@ -60,6 +60,12 @@ pub fn percentile(times: &[Duration], percent: usize) -> Option<Duration> {
     sorted.get(place).copied()
 }
 
+/// Whether background work did 200 items a second, while the commands' p99 stayed within 25 ms or twice its baseline.
+pub fn within_target(items: u64, took: Duration, with: &[Duration], without: &[Duration]) -> bool {
+    let (Some(with), Some(without)) = (percentile(with, 99), percentile(without, 99)) else { return false };
+    items as f64 >= 200.0 * took.as_secs_f64() && with <= Duration::from_millis(25).max(without * 2)
+}
+
 /// Converts a duration to milliseconds, rounded to two decimals.
 pub fn millis(time: Duration) -> f64 {
     (time.as_secs_f64() * 1e5).round() / 1e2
