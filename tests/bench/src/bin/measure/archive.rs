@@ -78,7 +78,7 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
         "memory_peak_mib": peak_mib,
         "cold": cold,
         "background": backup_and_rebuild(&mut cluster).await,
-            "restore": crate::restore::backed_up(&mut cluster).await,
+        "restore": crate::restore::backed_up(&mut cluster).await,
     })
 }
 

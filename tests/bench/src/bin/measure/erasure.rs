@@ -166,7 +166,7 @@ pub async fn erasure(cases: u32) -> Value {
         "with": summary(&with),
         "p99_ratio": ratio(percentile(&with, 99), percentile(&without, 99)),
         "table_bytes_before": families_before,
-            "table_bytes_after": families(&cluster).await,
+        "table_bytes_after": families(&cluster).await,
         "bytes_before": full.0,
         "bytes_after": after.0,
         "percent_freed": percent(full.0.saturating_sub(after.0), full.0.saturating_sub(empty.0)),

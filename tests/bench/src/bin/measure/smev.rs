@@ -149,7 +149,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
         "taken_in_seconds": taking.round(),
         "taken_in_a_second": rate(backlog, taking),
         "taken_in_a_second_beside_officers": rate(taken_beside, beside_seconds),
-                "within_target": met,
+        "within_target": met,
         "commands_a_second_wanted": RATE,
         "usual": summary(&usual),
         "beside_the_backlog": summary(&beside),
