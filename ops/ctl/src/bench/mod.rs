@@ -27,8 +27,8 @@ use link::{Link, Server};
 use okno_client::{
     Call, CallOptions, Class, Client, Connector, Settings,
     v1::{
-        AddDocumentRequest, DocumentForm, GetCaseRequest, ListOfficesRequest, ListServicesRequest,
-        OpenCaseRequest, ReadOptions, ReceiverKind, RequestMeta, Service,
+        AddDocumentRequest, DocumentForm, GetCaseRequest, GetSessionRequest, ListOfficesRequest,
+        ListServicesRequest, OpenCaseRequest, ReadOptions, ReceiverKind, RequestMeta, Service,
     },
 };
 use std::{
@@ -91,7 +91,7 @@ pub struct BenchArgs {
     /// Run the same load against these etcd members instead, using the same certificates
     #[arg(long, value_delimiter = ',', value_name = "HOST:PORT", conflicts_with_all = ["cases", "node"])]
     pub etcd: Vec<String>,
-    /// Office in which to open cases; defaults to the first office
+    /// Office in which to open cases; defaults to the first one in which the officer works
     #[arg(long)]
     pub office: Option<String>,
     /// Service for which to open cases; defaults to the first active service for citizens
@@ -191,8 +191,16 @@ struct CaseScope {
 }
 
 async fn place(client: &Client, args: &BenchArgs) -> Result<CaseScope, Failure> {
-    let office = match &args.office {
-        Some(office) => office.clone(),
+    let chosen = match &args.office {
+        Some(office) => Some(office.clone()),
+        // GetSession refuses an identity that cannot have an account. Other failures recur in the next call.
+        None => {
+            client.call(GetSessionRequest {}).await.ok().and_then(|me| me.response.offices.into_iter().min())
+        }
+    };
+    let office = match chosen {
+        Some(office) => office,
+
         None => {
             let offices =
                 client.call(ListOfficesRequest { page_size: 1, ..ListOfficesRequest::default() }).await?;

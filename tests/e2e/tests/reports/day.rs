@@ -1,6 +1,6 @@
 //! `oknoctl bench`, with which operators size their machines.
 
-use okno_e2e::{cluster::Cluster, http, members::oknoctl, people::QUIET_OFFICE};
+use okno_e2e::{cluster::Cluster, http, members::oknoctl};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_small_day_is_played_whole() {
@@ -23,19 +23,8 @@ async fn a_small_day_is_played_whole() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_benchmark_calls_only_the_chosen_node_and_warns_of_failed_calls() {
     let mut cluster = Cluster::start(3).await;
-    let read = [
-        "bench",
-        "--op",
-        "read",
-        "--clients",
-        "3",
-        "--seconds",
-        "1",
-        "--warm-up",
-        "0",
-        "--office",
-        QUIET_OFFICE,
-    ];
+    // The officer does not work in the directory's first office.
+    let read = ["bench", "--op", "read", "--clients", "3", "--seconds", "1", "--warm-up", "0"];
     let unknown = oknoctl(&cluster, &[&read[..], &["--node", "9"]].concat()).await;
     assert_eq!(unknown.code, 2, "{}", unknown.error);
     oknoctl(&cluster, &[&read[..], &["--node", "2"]].concat()).await.done();
