@@ -1,5 +1,6 @@
 //! Shared helpers for benchmarks: evenly paced calls, latency summaries and node metrics.
 
+pub use okno_bench::{percentile, within_target};
 use okno_drills::{harness::http, limits};
 use okno_e2e::cluster::Cluster;
 use serde_json::{Value, json};
@@ -51,19 +52,6 @@ pub fn summary(times: &[Duration]) -> Value {
         "p99_ms": percentile(times, 99).map(millis),
         "worst_ms": percentile(times, 100).map(millis),
     })
-}
-
-pub fn percentile(times: &[Duration], percent: usize) -> Option<Duration> {
-    let mut sorted = times.to_vec();
-    sorted.sort();
-    let place = (sorted.len() * percent / 100).min(sorted.len().checked_sub(1)?);
-    sorted.get(place).copied()
-}
-
-/// Whether background work did 200 items a second, while the commands' p99 stayed within 25 ms or twice its baseline.
-pub fn within_target(items: u64, took: Duration, with: &[Duration], without: &[Duration]) -> bool {
-    let (Some(with), Some(without)) = (percentile(with, 99), percentile(without, 99)) else { return false };
-    items as f64 >= 200.0 * took.as_secs_f64() && with <= Duration::from_millis(25).max(without * 2)
 }
 
 /// Converts a duration to milliseconds, rounded to two decimals.
