@@ -101,8 +101,10 @@ async fn the_commonest_reception_needs_few_keys_and_is_printed_before_it_is_acce
     desk.key(key::F8, "[name=document]:focus").await;
     clerk.keys(format!("{}{}{}{}", ZONE[0], key::ENTER, ZONE[1], key::ENTER)).await;
     clerk.see("[name=names_checked]:focus", "").await;
-    let fits = "const box = document.querySelector('#applicant [data-next]').getBoundingClientRect();
-        return box.bottom + scrollY <= 1024 && document.querySelector('[name=email]').getBoundingClientRect().bottom <= box.top";
+    // A browser's toolbars leave 881 of the screen's 1024 lines. The headless shell has no toolbars.
+    let fits = "const bottom = (name) => document.querySelector(`#applicant ${name}`).getBoundingClientRect().bottom;
+        const bar = document.querySelector('#applicant .onward').offsetHeight;
+        return bottom('[name=email]') + scrollY + bar <= 881 && bottom('.onward') <= innerHeight + 1";
     shot(&clerk, "applicant").await;
     clerk.until("the fields and the next button within 1280×1024", fits, Vec::new()).await;
     clerk.is_accessible().await;
