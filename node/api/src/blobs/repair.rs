@@ -16,7 +16,7 @@ use okno_storage::files::{FileError, Id};
 use parking_lot::Mutex;
 use std::{
     collections::BTreeMap,
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::sync::{Notify, broadcast::error::RecvError};
@@ -62,6 +62,9 @@ struct RepairState {
     untracked: (u64, u64),
     /// The number of files and their total size at the last comparison.
     known: (u64, u64),
+    /// The number of replicas found damaged since the start. It changes together with `wanted`, so that a status never shows
+    /// damage as repaired before it is queued.
+    damaged: u64,
 }
 
 /// Tracks the files that are missing or damaged on this node.
@@ -76,6 +79,8 @@ pub struct FileCounts {
     pub files: u64,
     pub bytes: u64,
     pub lacking: u64,
+    pub damaged: u64,
+
     pub lost: u64,
     pub lost_ids: Vec<Id>,
     pub compared: bool,
@@ -88,6 +93,7 @@ impl MissingFiles {
     /// Queues a file for repair. Returns false if the queue is full.
     fn want(&self, id: Id, index: u64, damaged: bool, lost: bool) -> bool {
         let (mut state, now) = (self.state.lock(), Instant::now());
+        state.damaged += u64::from(damaged && !state.wanted.get(&id).is_some_and(|want| want.damaged));
         if state.wanted.len() >= WANTED_MAX && !state.wanted.contains_key(&id) {
             return false;
         }
@@ -128,6 +134,7 @@ impl MissingFiles {
             files: state.known.0,
             bytes: state.known.1,
             lacking: state.wanted.len() as u64 + state.untracked.0,
+            damaged: state.damaged,
             lost: lost().count() as u64 + state.untracked.1,
             lost_ids: lost().take(LOST_IDS_MAX).collect(),
             compared,
@@ -146,7 +153,6 @@ impl BlobStore {
     pub(super) fn found_damaged(&self, id: Id, error: &FileError) {
         if !self.missing.needs_repair(&id) {
             tracing::error!(file = hex::encode(id), %error, "a copy is damaged and will be fetched again");
-            self.metrics.damaged.fetch_add(1, Relaxed);
         }
         // If the queue is full, the next read detects the damage again.
         self.missing.want(id, 0, true, false);
@@ -347,5 +353,22 @@ async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u6
             return Ok((known, untracked));
         }
         after = last;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn damage_is_counted_once_and_together_with_its_repair() {
+        let missing = MissingFiles::default();
+        for (file, damaged, expected) in
+            [(1, false, (0, 1)), (1, true, (1, 1)), (1, true, (1, 1)), (2, true, (2, 2))]
+        {
+            missing.want([file; 32], 0, damaged, false);
+            let counts = missing.counts();
+            assert_eq!((counts.damaged, counts.lacking), expected);
+        }
     }
 }
