@@ -133,7 +133,6 @@ struct FileMetrics {
     uploaded: AtomicU64,
     uploaded_bytes: AtomicU64,
     fetched: AtomicU64,
-
     removed: AtomicU64,
     scrubbed_bytes: AtomicU64,
     scrub_passes: AtomicU64,

@@ -80,7 +80,6 @@ pub struct FileCounts {
     pub bytes: u64,
     pub lacking: u64,
     pub damaged: u64,
-
     pub lost: u64,
     pub lost_ids: Vec<Id>,
     pub compared: bool,

@@ -200,7 +200,6 @@ async fn place(client: &Client, args: &BenchArgs) -> Result<CaseScope, Failure> 
     };
     let office = match chosen {
         Some(office) => office,
-
         None => {
             let offices =
                 client.call(ListOfficesRequest { page_size: 1, ..ListOfficesRequest::default() }).await?;

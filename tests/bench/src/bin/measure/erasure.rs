@@ -25,7 +25,6 @@ const RATE: u32 = 100;
 /// One case in this many has a scan of this many bytes. A scan for each would need 60 GB on three nodes.
 const SCAN: (u32, usize) = (50, 200_000);
 const DOCUMENTS: u32 = 4;
-
 const WITHIN: Duration = Duration::from_secs(3_600);
 const ROUNDS: u32 = 6;
 
