@@ -159,7 +159,7 @@ impl BlobStore {
 
     /// Returns whether the local replica was found damaged and has not been replaced since.
     pub fn is_damaged(&self, id: &Id) -> bool {
-        self.missing.state.lock().wanted.get(id).is_some_and(|want| want.damaged)
+        self.missing.needs_repair(id)
     }
 
     /// Removes a file from the repair queue, because an intact replica has been restored from a backup.
