@@ -1,9 +1,10 @@
 #!/bin/sh
-# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|asterisk|extended|ceph]
+# Usage: setup.sh [run|gost|test|python|node|firefox|drills|bench|packages|roots|asterisk|extended|ceph]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo. Of "a|b", the
-# first package that the distribution has is taken.
+# first package that the distribution has is taken. The group `gost` has only OpenSSL's GOST engine; `run` tries to
+# install it too, but succeeds without it.
 set -eu
 
 PATH="$PATH:/usr/local/bin:/usr/sbin:/sbin"
@@ -17,7 +18,9 @@ exim=/usr/local/lib/exim4
 rsyslog=/usr/local/lib/rsyslog
 clamav=/usr/local/lib/clamav
 proxies=/usr/local/lib/proxies
+gost=libengine-gost-openssl
 have() { command -v "$1" >/dev/null 2>&1; }
+have_gost() { openssl engine gost >/dev/null 2>&1; }
 
 for_run() {
     have c++ || missing="$missing g++"
@@ -37,7 +40,6 @@ for_run() {
     have openssl || missing="$missing openssl"
     have pkg-config || missing="$missing pkg-config"
     [ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
-    openssl engine gost >/dev/null 2>&1 || optional="$optional libengine-gost-openssl"
     # libxml2 validates messages against the state's schemas.
     have xmllint || missing="$missing libxml2-utils"
     # Nodes decode, repair and render scans with these programs.
@@ -50,6 +52,11 @@ for_run() {
     [ -e /usr/share/fonts/truetype/dejavu/DejaVuSans.ttf ] || missing="$missing fonts-dejavu-core"
     # Connectors trust the system's certificate authorities unless their settings name one.
     [ -s /etc/ssl/certs/ca-certificates.crt ] || missing="$missing ca-certificates"
+}
+
+for_gost() {
+    have openssl || missing="$missing openssl"
+    have_gost || missing="$missing $gost"
 }
 
 # Linters and third-party clients are installed into virtual environments.
@@ -214,11 +221,33 @@ unpack() {
     place $exim exim4
 }
 
+# Debian 13 has no GOST engine, but Debian 12's package works with its OpenSSL. The package comes from MIRROR, by default the
+# host's mirror. apt checks the archive's signature, and uses lists of its own, so the host's sources do not change.
+install_gost_of_debian_12() {
+    # shellcheck disable=SC2016 # apt expands it
+    mirror=${MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' | head -n 1)}
+    [ -n "$mirror" ] || { echo "setup: apt knows neither $gost nor a mirror of Debian. Name one in MIRROR." >&2; exit 1; }
+    echo "setup: this system has no $gost, so it gets Debian 12's package"
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT
+    mkdir -p "$work/lists/partial"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror bookworm main" >"$work/sources.list"
+    set -- -qq -o Dir::Etc::SourceList="$work/sources.list" -o Dir::Etc::SourceParts=- -o Dir::State::Lists="$work/lists" \
+        -o Dir::Cache="$work" -o APT::Sandbox::User=root
+    apt-get "$@" update
+    (cd "$work" && apt-get "$@" download $gost)
+    apt-get install -y -qq --no-install-recommends --no-remove -o APT::Sandbox::User=root openssl "$work"/*.deb >/dev/null
+}
+
 # shellcheck disable=SC2046,SC2086 # lists of packages
 install_all() {
     echo "setup: installing$missing$optional$unpacked"
     export DEBIAN_FRONTEND=noninteractive
     apt-get update -qq
+    if [ "$group" = gost ] && [ -z "$(available $gost)" ]; then
+        install_gost_of_debian_12
+        return
+    fi
     apt-get install -y -qq --no-install-recommends $(resolved $missing) $(available $optional) >/dev/null
     [ -z "$unpacked" ] || unpack $(resolved $unpacked)
 }
@@ -242,10 +271,9 @@ if have apt-get && [ -n "$missing$unpacked$(available $optional)" ]; then
 fi
 if [ -n "$missing$unpacked" ]; then
     echo "setup: these packages are missing (Debian's names):$missing$unpacked" >&2
-    have apt-get || echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils qpdf vips-tools vips-heif netpbm-progs dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler qpdf libvips libheif netpbm ttf-dejavu libtiff zbar" >&2
+    have apt-get || [ "$group" = gost ] || echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils qpdf vips-tools vips-heif netpbm-progs dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler qpdf libvips libheif netpbm ttf-dejavu libtiff zbar" >&2
     exit 1
 fi
-case $optional in *gost*)
-    echo "setup: OpenSSL has no GOST engine, so the demo omits СМЭВ and the tests of signatures fail (docs/contributor/testing.md#systems)."
-    ;;
-esac
+if [ "$group" = run ] && ! sh "$0" gost; then
+    echo "setup: OpenSSL's GOST engine could not be installed, so the demo omits СМЭВ and the tests that sign fail (docs/contributor/testing.md#systems)." >&2
+fi

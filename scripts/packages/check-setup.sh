@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs scripts/setup.sh as an ordinary user in a clean root, and then the demo with this host's development programs.
+# Runs scripts/setup.sh as an ordinary user in a clean root, and then the whole demo with this host's development programs.
 # Usage: check-setup.sh FOLDER_OF_PROGRAMS FOLDER_OF_LIBRARIES
 set -eu
 . "$(dirname "$0")/common.sh"
@@ -17,10 +17,20 @@ for group in run test; do
     as_developer sh /setup.sh $group || fail "$group, again: $(tail "$work/log")"
     ! grep installing "$work/log" || fail "a second set-up installs again"
 done
+as_developer openssl engine gost || fail "set-up installed no GOST engine: $(cat "$work/log")"
+
+# Where the engine comes from another release, a mirror without that release must not stop the demo's set-up.
+inside dpkg --purge libengine-gost-openssl >/dev/null
+if ! inside apt-get install --simulate libengine-gost-openssl >/dev/null 2>&1; then
+    inside MIRROR=file:/nonexistent sh /setup.sh >"$work/log" 2>&1 || fail "a missing engine stops set-up: $(tail "$work/log")"
+    grep -q 'GOST engine could not be installed' "$work/log" || fail "set-up does not name the missing engine: $(tail "$work/log")"
+fi
+as_developer sh /setup.sh gost || fail "gost: $(tail "$work/log")"
 
 cp "$1/okno" "$1/okno-signer" "$1/okno-state" "$1/okno-smev" "$root/usr/bin"
 mkdir -p "$root$2"
 cp -a "$2/." "$root$2"
 inside okno dev --once >"$work/log" 2>&1 || fail "okno dev --once: $(tail -n 30 "$work/log")"
-grep 'СМЭВ' "$work/log" || fail "the demo neither used СМЭВ nor said why"
+grep 'СМЭВ' "$work/log" || fail "the demo did not use СМЭВ"
+expect_whole_demo "$work/log"
 echo "check-setup: passed"
