@@ -1,13 +1,13 @@
 //! A real browser for tests of pages. `driver` chooses and starts it.
 //!
-//! Everything waits for what it names, up to [`SOON`], because pages are drawn when the cluster has answered.
+//! Everything waits for what it names, up to [`PATIENCE`], because pages are drawn when the cluster has answered.
 
 mod driver;
 
 pub use driver::{is_firefox, use_whole_browser};
 
 use self::driver::{DevTools, Driver, Mouse};
-use crate::{cluster::Cluster, eventually};
+use crate::{PATIENCE, cluster::Cluster, eventually};
 use fantoccini::{Client, ClientBuilder, Locator, elements::Element};
 use serde_json::{Value, json};
 use std::{
@@ -16,8 +16,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Time limit for a page to update on a slow machine, allowing for an election or a lease expiry.
-pub const SOON: Duration = Duration::from_secs(30);
 /// A JavaScript expression for all elements that match a CSS selector, in the page and in its embedded
 /// printed form.
 const ALL: &str = "[document, document.querySelector('[data-sheet]')?.contentDocument]
@@ -97,7 +95,7 @@ impl Browser {
 
     /// Waits until a script returns true.
     pub async fn until(&self, what: &str, script: &str, arguments: Vec<Value>) {
-        let until = Instant::now() + SOON;
+        let until = Instant::now() + PATIENCE;
         loop {
             // A page that is being replaced answers with an error.
             if let Ok(Value::Bool(true)) = self.client.execute(script, arguments.clone()).await {
@@ -133,7 +131,7 @@ impl Browser {
     /// Waits until the browser has saved a download with this name and content, and then deletes it.
     pub async fn has_saved(&self, name: &str, content: &[u8]) {
         let (folder, file) = (self.driver.downloads(), self.driver.downloads().join(name));
-        eventually(&format!("the download of {name}"), SOON, async || {
+        eventually(&format!("the download of {name}"), PATIENCE, async || {
             if std::fs::read(&file).is_ok_and(|saved| saved == content) {
                 return Ok(());
             }
@@ -236,7 +234,7 @@ impl Browser {
     }
 
     async fn click_at(&self, what: &str, place: Locator<'_>) {
-        let until = Instant::now() + SOON;
+        let until = Instant::now() + PATIENCE;
         loop {
             let failure = match self.find_visible(place).await {
                 None => "it is not in sight".to_owned(),

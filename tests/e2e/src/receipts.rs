@@ -1,8 +1,7 @@
 //! Test fixtures for cases that have a receipt, and for the quality ratings that visitors give them.
 
-use crate::{desk, desk::Desk, eventually, people};
+use crate::{PATIENCE, desk, desk::Desk, eventually, people};
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use std::time::Duration;
 
 /// An accepted case of the quiet office, with its number and code. `phone` is its applicant's.
 pub async fn accepted(officer: &Desk, visitor: u32, phone: &str) -> proto::Case {
@@ -14,7 +13,7 @@ pub async fn accepted(officer: &Desk, visitor: u32, phone: &str) -> proto::Case 
     };
     let id = officer.call(request).await.expect("a case").case_id;
     officer.step(&id, Step::Accept(Default::default())).await.expect("accepted");
-    eventually("the number of the case", Duration::from_secs(60), async || match officer.case(&id).await {
+    eventually("the number of the case", PATIENCE, async || match officer.case(&id).await {
         Ok(case) if !case.number.is_empty() => Ok(case),
         other => Err(other),
     })

@@ -7,10 +7,9 @@ use crate::harness::bucket::{Fault, StandIn, arguments, has_object};
 use crate::harness::files::TestFile;
 use crate::harness::members::oknoctl;
 use crate::harness::plan::Plan;
-use crate::harness::{eventually, in_time};
+use crate::harness::{PATIENCE, eventually, in_time};
 use okno_checks::invariants::Invariant;
 use rand::Rng;
-use std::time::Duration;
 
 pub const BUCKET_LOST: Drill = Drill {
     name: "bucket-lost",
@@ -24,7 +23,6 @@ pub const BUCKET_LOST: Drill = Drill {
     run: |bench| Box::pin(bucket_lost(bench)),
 };
 
-const WITHIN: Duration = Duration::from_secs(180);
 const FILE_BYTES: usize = 200_000;
 
 async fn upload(bench: &mut Bench) -> TestFile {
@@ -33,7 +31,7 @@ async fn upload(bench: &mut Bench) -> TestFile {
 }
 
 async fn check_alarm(bench: &mut Bench, kind: &str, cause: Option<&str>) {
-    let seen = bench.cluster().wait_alarm_cause(kind, cause, WITHIN).await;
+    let seen = bench.cluster().wait_alarm_cause(kind, cause, PATIENCE).await;
     bench.check(Invariant::FilesKept, seen.is_ok(), format!("{kind} with the cause {cause:?}: {seen:?}"));
 }
 
@@ -89,7 +87,7 @@ async fn bucket_lost(bench: &mut Bench) {
         }
         scans.set_fault(Fault::None);
         bench.fault_ended(fault);
-        bench.cluster().wait_evicted(&file, WITHIN).await;
+        bench.cluster().wait_evicted(&file, PATIENCE).await;
         check_alarm(bench, "BUCKET_FAILS", None).await;
         check_downloads(bench, &file).await;
         files.extend(file);
@@ -101,11 +99,11 @@ async fn bucket_lost(bench: &mut Bench) {
     files.push(upload(bench).await);
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
     // The file leaves the nodes first, so the archive has to read it from the other bucket.
-    bench.cluster().wait_evicted(&files, WITHIN).await;
+    bench.cluster().wait_evicted(&files, PATIENCE).await;
     backups.set_fault(Fault::None);
     bench.fault_ended(fault);
     wait_archived(bench, &list).await;
-    bench.cluster().wait_evicted(&files, WITHIN).await;
+    bench.cluster().wait_evicted(&files, PATIENCE).await;
 
     let fault = bench.fault("the bucket of old files loses all objects");
     scans.lose("");
@@ -118,7 +116,7 @@ async fn bucket_lost(bench: &mut Bench) {
     let restore = [&["restore-files"][..], &arguments("--from", &target)].concat();
     let restored = oknoctl(bench.cluster(), &restore).await.result();
     bench.check(Invariant::Restorable, restored.is_ok(), format!("restore-files: {restored:?}"));
-    let refilled = in_time("the bucket is refilled", WITHIN, async || {
+    let refilled = in_time("the bucket is refilled", PATIENCE, async || {
         files.iter().find(|file| !has_object(&scans, file)).map_or(Ok(()), |file| Err(file.id.clone()))
     })
     .await;
@@ -134,7 +132,7 @@ async fn bucket_lost(bench: &mut Bench) {
 async fn wait_archived(bench: &mut Bench, list: &[&str]) {
     let cluster = &*bench.cluster();
     let index = cluster.status(cluster.leader().await).await.expect("the leader runs").applied_index;
-    eventually("the backups have caught up", WITHIN, async || {
+    eventually("the backups have caught up", PATIENCE, async || {
         let listed = oknoctl(cluster, list).await.result()?;
         let newest = listed["backups"].as_array().and_then(|all| all.last()).cloned().unwrap_or_default();
         let reached = ["archived_to", "files_to"].map(|what| newest[what].as_u64());

@@ -4,8 +4,8 @@ use crate::bench::{Bench, WARM_UP_WRITES};
 use crate::drill::{Drill, Need};
 use crate::drills::process::SOME_WRITES;
 use crate::harness::plan::Plan;
-use crate::harness::sites::{Openers, WITHIN};
-use crate::harness::{eventually, queue};
+use crate::harness::sites::Openers;
+use crate::harness::{PATIENCE, eventually, queue};
 use crate::load::{Load, Staff};
 use crate::watch::Watch;
 use okno_checks::invariants::Invariant;
@@ -30,7 +30,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 async fn site_lost(bench: &mut Bench) {
     bench.injected("sites-lost", 0);
     // Two standbys are seeded, and each is promoted.
-    bench.allow(2 * (WITHIN + OUTAGE_MAX));
+    bench.allow(2 * (PATIENCE + OUTAGE_MAX));
     let cluster = bench.prepare(Plan::default().setting("standby", "lease", "8s"));
     let first = cluster.prepare_primary().await;
     cluster.start_all();
@@ -82,13 +82,13 @@ async fn site_lost(bench: &mut Bench) {
             format!("node {node} of the old site: {fenced:?}"),
         );
     }
-    bench.progress(WARM_UP_WRITES, WITHIN).await;
+    bench.progress(WARM_UP_WRITES, PATIENCE).await;
 
     let cluster = bench.cluster();
     cluster.kill_site(&first);
     let third = cluster.prepare_standby(&first.nodes, &second);
     cluster.start_site(&third);
-    eventually("the new standby reports", WITHIN, async || {
+    eventually("the new standby reports", PATIENCE, async || {
         let status = cluster.standby(&["status", "--of", &second.id.to_string()]).await;
         tokio::time::sleep(PAUSE).await;
         status.result()

@@ -3,7 +3,7 @@
 use crate::harness::cluster::{Cluster, Pair};
 use crate::harness::desk::{self, Desk};
 use crate::harness::pki::{self, Leaf};
-use crate::harness::{eventually, people};
+use crate::harness::{PATIENCE, eventually, people};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;
 use proto::attach_connector_request::Message as Up;
@@ -12,7 +12,6 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-pub const SOON: Duration = Duration::from_secs(30);
 pub const CHANNEL: &str = "egrn";
 /// The connectors that the channel's settings allow.
 pub const CONNECTORS: [&str; 2] = ["egrn-1", "egrn-2"];
@@ -210,7 +209,7 @@ impl RawConnector {
     /// Returns the next message from the node, or `None` if the stream ended. Sends heartbeats while waiting.
     pub async fn next(&mut self) -> Option<Down> {
         let mut beat = tokio::time::interval(Duration::from_millis(200));
-        let until = tokio::time::Instant::now() + SOON;
+        let until = tokio::time::Instant::now() + PATIENCE;
         loop {
             tokio::select! {
                 message = self.down.message() => {
@@ -220,7 +219,7 @@ impl RawConnector {
                     // Ignore send errors, because the receiving half reports the end of the stream.
                     let _ended = self.up.try_send(request(Up::Heartbeat(proto::ConnectorHeartbeat::default())));
                 }
-                () = tokio::time::sleep_until(until) => panic!("nothing came within {SOON:?}"),
+                () = tokio::time::sleep_until(until) => panic!("nothing came within {PATIENCE:?}"),
             }
         }
     }
@@ -248,7 +247,7 @@ impl RawConnector {
     /// Waits for the stream to end and returns its status.
     pub async fn end(mut self) -> tonic::Status {
         loop {
-            match tokio::time::timeout(SOON, self.down.message()).await.expect("it ends in time") {
+            match tokio::time::timeout(PATIENCE, self.down.message()).await.expect("it ends in time") {
                 Ok(Some(_)) => {}
                 Ok(None) => return tonic::Status::ok("ended"),
                 Err(status) => return status,
@@ -302,7 +301,7 @@ pub fn pull(messages: u32, wait_ms: u32) -> proto::PullMessagesRequest {
 /// Pulls until a message is delivered, and returns it.
 pub async fn pulled(desk: &Desk) -> proto::Delivery {
     // A single pull waits no longer than one call attempt, so retry.
-    eventually("a message is pulled", SOON, async || {
+    eventually("a message is pulled", PATIENCE, async || {
         let answer = desk.call(pull(1, 20_000)).await.expect("a pull");
         answer.deliveries.into_iter().next().ok_or(answer.state)
     })

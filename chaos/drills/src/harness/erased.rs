@@ -2,12 +2,11 @@
 
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
-use crate::harness::{eventually, people};
+use crate::harness::{PATIENCE, eventually, people};
 use okno_client::{Class, v1 as proto};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const WITHIN: Duration = Duration::from_secs(90);
 /// A last name whose pairs of letters occur in no other text, so that compression leaves it whole.
 const LAST_NAME: &str = "Щыэюцфжхйев";
 /// The part of the name that its lowercase index keys share.
@@ -31,7 +30,7 @@ pub async fn erase(cluster: &Cluster, case: &str) {
         ..Default::default()
     };
     let admin = cluster.admin();
-    eventually("the erasure", WITHIN, async || admin.call(request.clone()).await).await;
+    eventually("the erasure", PATIENCE, async || admin.call(request.clone()).await).await;
 }
 
 /// Returns the files in a directory that contain one of the byte strings. Files may vanish meanwhile.
@@ -53,7 +52,7 @@ pub fn traces(directory: &Path) -> Vec<PathBuf> {
 
 /// Waits until the ledger on a backup target names the case.
 pub async fn wait_recorded(target: &Path, case: &str) {
-    eventually("the erasure is in the ledger", WITHIN, async || {
+    eventually("the erasure is in the ledger", PATIENCE, async || {
         let files = files_with(&target.join("erasures"), &[case.as_bytes()]);
         // A file gets its name only when it is complete.
         let is_named =
@@ -68,7 +67,7 @@ pub async fn check_hidden(cluster: &Cluster, node: u64, case: &str) -> Result<()
     let officer = cluster.desk_at(node, "operator", people::OFFICER);
     // A local read needs no leader, so only the node's own gate stands between it and the restored data.
     let request = proto::GetCaseRequest { read: desk::local(), case_id: case.into() };
-    let shown = eventually("the restored node's first answer", WITHIN, async || {
+    let shown = eventually("the restored node's first answer", PATIENCE, async || {
         match officer.once(request.clone()).await {
             Ok(_) => Ok(true),
             Err(error) if error.class() == Class::Refused => Ok(false),

@@ -34,6 +34,10 @@ pub mod wire;
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
+/// The deadline for anything that must happen eventually, even on a busy host. A limit that the product promises
+/// has its own constant.
+pub const PATIENCE: Duration = Duration::from_secs(180);
+
 /// The interval at which conditions are polled.
 pub const POLL: Duration = Duration::from_millis(20);
 

@@ -5,7 +5,7 @@ use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
 use crate::harness::members::{CtlOutput, oknoctl};
 use crate::harness::pki::{self, Leaf};
-use crate::harness::{eventually, http, people, plan};
+use crate::harness::{PATIENCE, eventually, http, people, plan};
 use okno_client::{Class, v1 as proto};
 use serde_json::Value;
 use std::fs::Permissions;
@@ -16,8 +16,6 @@ use std::time::{Duration, Instant, SystemTime};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
-/// The timeout for a first backup or a seeding, on a busy two-core host.
-pub const WITHIN: Duration = Duration::from_secs(180);
 /// A standby reports a certificate that ends soon as a problem.
 const CERTIFICATES_LAST: Duration = Duration::from_secs(365 * 24 * 3_600);
 
@@ -105,7 +103,7 @@ impl Cluster {
     pub async fn wait_standby(&self) -> Value {
         let placed = self.admin().call(proto::PlaceMarkerRequest { meta: None }).await;
         let index = placed.expect("the primary serves").marker_index;
-        eventually("the standby has caught up", WITHIN, async || {
+        eventually("the standby has caught up", PATIENCE, async || {
             // Each try starts a process.
             tokio::time::sleep(Duration::from_millis(300)).await;
             let status = self.standby(&["status"]).await.result()?;
@@ -129,7 +127,7 @@ impl Cluster {
     pub async fn check_fenced(&self, node: u64, case: &str) -> Result<(), String> {
         let officer = self.desk_at(node, "operator", people::OFFICER);
         let request = proto::GetCaseRequest { read: desk::local(), case_id: case.into() };
-        eventually(&format!("node {node} is in quarantine"), WITHIN, async || {
+        eventually(&format!("node {node} is in quarantine"), PATIENCE, async || {
             match officer.once(request.clone()).await {
                 Err(error) if error.class() == Class::NotApplied => {}
                 answer => return Ok(Err(format!("node {node} answered: {:?}", answer.map(|_| "the case")))),
@@ -189,7 +187,7 @@ impl Openers {
 
     /// Waits for the first acknowledgement after `moment`, and returns its time.
     pub async fn first_after(&self, moment: Instant) -> Instant {
-        eventually("an acknowledged case", WITHIN, async || {
+        eventually("an acknowledged case", PATIENCE, async || {
             self.select(|(_, at)| (*at > moment).then_some(*at)).into_iter().min().ok_or("there is none")
         })
         .await

@@ -6,8 +6,8 @@
 
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
-use crate::harness::office::{self, Receipt, WITHIN, Window};
-use crate::harness::{POLL, eventually, people};
+use crate::harness::office::{self, Receipt, Window};
+use crate::harness::{PATIENCE, POLL, eventually, people};
 use okno_checks::invariants::{CheckResult, Invariant};
 use okno_client::{CallError, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
@@ -254,7 +254,7 @@ impl Receptions {
     /// Waits until the ledger has `receipts` more receipts.
     pub async fn more(&mut self, receipts: usize) {
         let target = self.ledger.receipts() + receipts;
-        eventually(&format!("{receipts} more receipts"), WITHIN, async || {
+        eventually(&format!("{receipts} more receipts"), PATIENCE, async || {
             if let Some(ended) = self.windows.try_join_next() {
                 panic!("a window has stopped: {ended:?}");
             }

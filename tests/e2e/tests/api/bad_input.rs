@@ -1,9 +1,12 @@
 //! Tests that invalid input gets a clear error, with nothing lost or half done.
 
 use okno_client::{CallError, v1 as proto};
-use okno_e2e::cluster::{Cluster, bare, okno, sibling};
 use okno_e2e::desk::{self, Desk};
 use okno_e2e::people;
+use okno_e2e::{
+    PATIENCE,
+    cluster::{Cluster, bare, okno, sibling},
+};
 use proto::advance_case_request::Step;
 use std::path::Path;
 use std::time::Duration;
@@ -127,7 +130,7 @@ async fn a_year_without_a_calendar_is_refused_and_not_guessed() {
     assert_refused(&error, Code::FailedPrecondition, "CALENDAR_YEAR_MISSING");
     assert_eq!(officer.case(&case).await.unwrap().state(), proto::CaseState::Draft);
     let alarm_is = async |active: bool| {
-        okno_e2e::eventually("the alarm follows the calendars", okno_e2e::channel::SOON, async || {
+        okno_e2e::eventually("the alarm follows the calendars", PATIENCE, async || {
             let alarms = cluster.admin().call(proto::ListAlarmsRequest {}).await.unwrap().alarms;
             (alarms.iter().any(|alarm| alarm.kind == "CALENDAR_MISSING") == active)
                 .then_some(())
@@ -459,7 +462,7 @@ async fn a_data_directory_of_somebody_else_is_never_served() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     cluster.start_node(follower);
     // The node quarantines itself and reports why; the others keep serving.
-    let status = okno_e2e::eventually("the new incarnation is closed", Duration::from_secs(30), async || {
+    let status = okno_e2e::eventually("the new incarnation is closed", PATIENCE, async || {
         let status = cluster.status(follower).await.map_err(|error| error.to_string())?;
         if status.phase() == proto::NodePhase::Quarantined {
             Ok(status)

@@ -4,6 +4,7 @@
 use futures::StreamExt;
 use okno_client::{Effect, PATHS, classify, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     desk::{self, Desk},
     eventually,
@@ -15,13 +16,11 @@ use okno_proto::multiplex::v1::{
     multiplex_service_client::MultiplexServiceClient,
 };
 use prost::Message;
-use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Status, Streaming, client::Grpc};
 use tonic_prost::ProstCodec;
 
-const SOON: Duration = Duration::from_secs(30);
 const ADD_DOCUMENT: &str = "/okno.v1.CaseService/AddDocument";
 
 struct Calls {
@@ -64,7 +63,7 @@ fn document(case: &str) -> proto::AddDocumentRequest {
 }
 
 async fn recorded(cluster: &Cluster, what: [&str; 3]) {
-    eventually(&format!("{what:?} is recorded"), SOON, async || {
+    eventually(&format!("{what:?} is recorded"), PATIENCE, async || {
         let log = std::fs::read_to_string(cluster.entry(1).data.join("security.log")).unwrap();
         log.lines().any(|line| what.iter().all(|text| line.contains(text))).then_some(()).ok_or("not yet")
     })
@@ -142,7 +141,7 @@ async fn carried(cluster: &Cluster, node: u64) -> f64 {
 async fn wait_carried(cluster: &mut Cluster) -> u64 {
     let leader = cluster.wait_ready().await.0;
     let before = carried(cluster, leader).await;
-    eventually("calls arrive on a stream", Duration::from_secs(90), async || {
+    eventually("calls arrive on a stream", PATIENCE, async || {
         Some(carried(cluster, leader).await - before).filter(|calls| *calls >= 100.0).ok_or("too few")
     })
     .await;

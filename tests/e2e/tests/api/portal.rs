@@ -4,6 +4,7 @@ use super::third_party::{context, tools};
 use okno_client::{CaseWatch, v1};
 use okno_drills::harness::station::HelperProcess;
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, bare},
     desk::{self, Desk},
     eventually,
@@ -15,7 +16,6 @@ use tonic::{Request, client::Grpc, transport::Channel};
 use tonic_prost::ProstCodec;
 use v1::{CaseState, advance_case_request::Step, watch_cases_response::Change};
 
-const SOON: Duration = Duration::from_secs(90);
 const PORTAL: (&str, &str) = ("portal", "region");
 const CONTRACT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../proto");
 
@@ -105,12 +105,12 @@ async fn the_tutorials_portal_gets_its_result_and_nothing_beyond_its_grant() {
         program.arg(context(&cluster, PORTAL, 1)).args([OFFICE, "выписку из егрн", "order-17"]).arg(&scan);
     }
     let tutorial = HelperProcess::start(tutorial);
-    let id = tutorial.wait_line("submitted ", SOON).await;
+    let id = tutorial.wait_line("submitted ", PATIENCE).await;
     // The Node example repeats the order, and so follows the same case.
     let mut twin = node(&cluster);
     twin.args([OFFICE, "выписку из егрн", "order-17"]).arg(&scan);
     let twin = HelperProcess::start(twin);
-    assert_eq!(twin.wait_line("submitted ", SOON).await, id);
+    assert_eq!(twin.wait_line("submitted ", PATIENCE).await, id);
     let case = officer.case(&id).await.unwrap();
     assert_eq!((&*case.service, case.documents.len()), ("rosreestr.extract", 1));
 
@@ -137,7 +137,7 @@ async fn the_tutorials_portal_gets_its_result_and_nothing_beyond_its_grant() {
     assert_eq!(refused(&result).await, "FILE_UNKNOWN", "it is not ready yet");
     officer.step(&id, Step::MakeReady(Default::default())).await.unwrap();
     for program in [&tutorial, &twin, &HelperProcess::start(restarted)] {
-        assert_eq!(program.wait_line("result ", SOON).await, "выписка.xml 9");
+        assert_eq!(program.wait_line("result ", PATIENCE).await, "выписка.xml 9");
     }
     assert_eq!(refused(&other).await, "FILE_UNKNOWN");
     let bookings = v1::ListBookingsRequest { office: OFFICE.into(), ..Default::default() };
@@ -159,7 +159,7 @@ async fn the_tutorials_portal_gets_its_result_and_nothing_beyond_its_grant() {
 
     grant(&cluster, &[]).await;
     assert_eq!(refused(&result).await, "FILE_UNKNOWN");
-    println!("forms {}", check(&cluster, "schemas", 1, &[]).wait_line("forms ", SOON).await);
+    println!("forms {}", check(&cluster, "schemas", 1, &[]).wait_line("forms ", PATIENCE).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -170,15 +170,15 @@ async fn the_package_and_a_stock_channel_survive_paused_and_killed_nodes() {
     let count: u32 = std::env::var("OKNO_APPLICATIONS").map_or(120, |count| count.parse().expect("a number"));
     let first = cluster.leader().await;
     let load = check(&cluster, "load", first, &[OFFICE, people::SERVICE, &count.to_string()]);
-    load.wait_line(&format!("submitted {}", count / 4), SOON).await;
+    load.wait_line(&format!("submitted {}", count / 4), PATIENCE).await;
     cluster.pause(first);
-    load.wait_line(&format!("submitted {}", count / 2), SOON).await;
+    load.wait_line(&format!("submitted {}", count / 2), PATIENCE).await;
     cluster.resume(first);
     let next = cluster.ids().into_iter().find(|node| *node != first).unwrap();
     cluster.kill(next);
-    println!("all once{}", load.wait_line("all once", SOON).await);
+    println!("all once{}", load.wait_line("all once", PATIENCE).await);
     check(&cluster, "stock", next, &[&format!("{CONTRACT}/service-config.json")])
-        .wait_line("answered", SOON)
+        .wait_line("answered", PATIENCE)
         .await;
 }
 
@@ -207,7 +207,7 @@ async fn imported_forms_agree_with_an_independent_validator() {
 
     println!(
         "agreed{}",
-        check(&cluster, "imported", 1, &[folder.to_str().unwrap()]).wait_line("agreed", SOON).await
+        check(&cluster, "imported", 1, &[folder.to_str().unwrap()]).wait_line("agreed", PATIENCE).await
     );
 }
 
@@ -360,7 +360,8 @@ async fn watches_leave_room_for_calls_and_end_on_a_node_without_a_leader() {
         }
     };
     assert_eq!((watches.len(), full.code()), (240, tonic::Code::ResourceExhausted), "{full}");
-    eventually("health", SOON, async || is_serving(&channel).await.then_some(()).ok_or("not serving")).await;
+    eventually("health", PATIENCE, async || is_serving(&channel).await.then_some(()).ok_or("not serving"))
+        .await;
 
     let staff =
         desk::channel(&cluster.file, cluster.identity("operator", people::OFFICER), cluster.entry(left));
@@ -377,7 +378,7 @@ async fn watches_leave_room_for_calls_and_end_on_a_node_without_a_leader() {
             if let Err(status) = watch.message().await {
                 break status;
             }
-            assert!(since.elapsed() < SOON, "the stream goes on reporting that nothing has changed");
+            assert!(since.elapsed().as_secs() < 90, "the stream goes on reporting that nothing has changed");
         };
         println!("the stream ended after {:?}", since.elapsed());
         assert!(String::from_utf8_lossy(end.details()).contains("NO_LEADER"), "{end}");

@@ -3,15 +3,15 @@
 
 use okno_client::v1 as proto;
 use okno_drills::harness::station::HelperProcess;
-use okno_e2e::cluster::{Cluster, bare};
 use okno_e2e::people::{self, QUIET_OFFICE as OFFICE};
+use okno_e2e::{
+    PATIENCE,
+    cluster::{Cluster, bare},
+};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
-/// Time limit for an example to print its next line; longer than any interruption that the test causes.
-const SOON: Duration = Duration::from_secs(60);
 /// Number of visitors in the example's input list.
 const VISITORS: u32 = 240;
 
@@ -117,7 +117,7 @@ async fn visit(cluster: &Cluster, board: &HelperProcess) -> String {
     officer.take_ticket(OFFICE, people::SERVICE).await.expect("given");
     let called = officer.call_next(OFFICE, "1").await.expect("somebody waits");
     let line = format!("{} 1", called.number);
-    board.wait_line(&line, SOON).await;
+    board.wait_line(&line, PATIENCE).await;
     officer.begin(&called, "1").await.expect("is there");
     officer.finish(&called, "1").await.expect("was served");
     line
@@ -139,15 +139,15 @@ async fn the_examples_lose_and_double_nothing_when_the_leader_is_lost() {
     let board = examples.start("board.py", &[&hall, Path::new(OFFICE)]);
     let mut called = vec![visit(&cluster, &board).await];
     let opening = open_cases();
-    opening.wait_line("060 ", SOON).await;
+    opening.wait_line("060 ", PATIENCE).await;
     cluster.kill(leader);
-    opening.wait_line("120 ", SOON).await;
+    opening.wait_line("120 ", PATIENCE).await;
     // Kill the example too, in the middle of a call, and restart it with its saved progress.
     let before = cases_of(&opening);
     opening.kill();
     called.push(visit(&cluster, &board).await);
     let again = open_cases();
-    again.wait_line(&format!("{:03} ", VISITORS - 1), SOON).await;
+    again.wait_line(&format!("{:03} ", VISITORS - 1), PATIENCE).await;
     called.push(visit(&cluster, &board).await);
 
     let opened = cases_of(&again);

@@ -2,8 +2,7 @@
 
 use super::{centre_with, home};
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use okno_e2e::{accounts, browser::Browser, eventually, people, queue};
-use std::time::Duration;
+use okno_e2e::{PATIENCE, accounts, browser::Browser, eventually, people, queue};
 
 const SECURITY: &str = "dubov";
 
@@ -27,7 +26,7 @@ async fn a_security_officer_finds_who_opened_a_case() {
     let request =
         proto::ListAuditRecordsRequest { case, principal: "lyubopytov".into(), ..Default::default() };
     let auditor = cluster.desk_at(1, "auditor", "revizor");
-    eventually("the read is in the trail", Duration::from_secs(30), async || {
+    eventually("the read is in the trail", PATIENCE, async || {
         let records = auditor.call(request.clone()).await.expect("records").records;
         records.iter().any(|one| one.method.ends_with("/GetCase")).then_some(()).ok_or(records)
     })

@@ -8,11 +8,11 @@ use fantoccini::{
 };
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
-    accounts,
+    PATIENCE, accounts,
     browser::{Browser, key},
     desk::Desk,
     eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    office::{self, OfficeServer, Setup},
     people,
 };
 use serde_json::json;
@@ -52,7 +52,7 @@ async fn drag(browser: &Browser) {
 async fn accepted(officer: &Desk) -> String {
     let case = officer.call(sale::open(&sale::typed("54,3"), 1)).await.unwrap().case_id;
     officer.step(&case, Step::Accept(Default::default())).await.unwrap();
-    eventually("the case has a number", WITHIN, async || {
+    eventually("the case has a number", PATIENCE, async || {
         (!officer.case(&case).await.unwrap().number.is_empty()).then_some(()).ok_or("not yet")
     })
     .await;
@@ -164,7 +164,7 @@ async fn an_editor_places_values_on_a_blank_and_offices_print_on_it() {
     let server = OfficeServer::start(&cluster, Setup { time: Some(time), ..Setup::default() }).await;
     let officer = server.sign_in(&account).await.unwrap();
     server.settled().await;
-    eventually("the office has the blank", WITHIN, async || {
+    eventually("the office has the blank", PATIENCE, async || {
         server.log().contains("a blank is downloaded").then_some(()).ok_or("not yet")
     })
     .await;
@@ -176,7 +176,7 @@ async fn an_editor_places_values_on_a_blank_and_offices_print_on_it() {
     let older = application(&officer, &case).await;
     assert!(older.blank_missing && older.sheet.contains(CADASTRAL_NUMBER));
     server.link.restore();
-    eventually("the cluster has the filled blank", WITHIN, async || {
+    eventually("the cluster has the filled blank", PATIENCE, async || {
         centre.client.download_file(&offline.filled_blank).await
     })
     .await;

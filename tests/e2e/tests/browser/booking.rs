@@ -5,7 +5,8 @@ use crate::support::region::Region;
 use jiff::{Timestamp, ToSpan, tz::TimeZone};
 use okno_client::v1 as proto;
 use okno_e2e::{
-    browser::{Browser, SOON, key},
+    PATIENCE,
+    browser::{Browser, key},
     cluster::Cluster,
     eventually, people, queue, receipts,
 };
@@ -197,7 +198,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
 
 /// Waits for a text message to a number that contains `words`, and returns what follows them.
 pub(super) async fn message(region: &Region, number: &str, words: &str) -> String {
-    eventually(words, 3 * SOON, async || {
+    eventually(words, PATIENCE, async || {
         let bodies = region.gateway.requests().into_iter().map(|request| request.body);
         let own: Vec<String> = bodies.filter(|body| body.contains(number)).collect();
         let rest = own.iter().find_map(|body| Some(body.split_once(words)?.1.to_owned()));

@@ -7,7 +7,8 @@ use super::{
     scans::{choose, sample},
 };
 use okno_e2e::{
-    browser::{Browser, SOON, is_firefox, key, use_whole_browser},
+    PATIENCE,
+    browser::{Browser, is_firefox, key, use_whole_browser},
     cluster::Cluster,
     eventually, http, people,
     strangers::pages_of,
@@ -210,7 +211,7 @@ async fn a_slow_request_goes_to_another_node_only_if_its_own_is_lost() {
 
     let ask = "window.served = ''; fetch('/slow').then((answer) => answer.text()).then((place) => { window.served = place; })";
     browser.client.execute(ask, Vec::new()).await.unwrap();
-    eventually("three probes of the slow node", SOON, async || {
+    eventually("three probes of the slow node", PATIENCE, async || {
         let probes = nodes[0].probes.load(SeqCst);
         if probes >= 3 { Ok(()) } else { Err(probes) }
     })

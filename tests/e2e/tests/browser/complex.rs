@@ -3,12 +3,7 @@
 
 use super::{centre_with, home, officer, reception::fill_application, scans};
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use okno_e2e::{
-    accounts,
-    browser::{Browser, SOON},
-    cluster::Cluster,
-    eventually, people, queue,
-};
+use okno_e2e::{PATIENCE, accounts, browser::Browser, cluster::Cluster, eventually, people, queue};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_complex_request_has_one_receipt_and_a_complaint_gets_its_answer() {
@@ -47,7 +42,7 @@ async fn complex_request(cluster: &Cluster, clerk: &Browser) -> String {
     let second = clerk.path().await.split('/').nth(2).unwrap().to_owned();
 
     desk.step(&first, Step::Withdraw(Default::default())).await.unwrap();
-    eventually("the withdrawal to reach the waiting case", SOON, async || {
+    eventually("the withdrawal to reach the waiting case", PATIENCE, async || {
         let found =
             desk.call(proto::GetComplexRequestRequest { read: None, case_id: second.clone() }).await.unwrap();
         let status = found.request.unwrap().cases[1].predecessors[0].status();

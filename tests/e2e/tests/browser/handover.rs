@@ -3,7 +3,8 @@
 use super::{centre, home, officer, scans};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
-    browser::{Browser, SOON, key},
+    PATIENCE,
+    browser::{Browser, key},
     channel,
     desk::{self, Desk},
     eventually, people,
@@ -84,7 +85,7 @@ async fn accepted(desk: &Desk, visitor: u32, kinds: &[&str]) -> (String, String)
         add(desk, &case, kind).await;
     }
     desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
-    let number = eventually("the case's number", SOON, async || {
+    let number = eventually("the case's number", PATIENCE, async || {
         Some(desk.case(&case).await.expect("the case").number)
             .filter(|number| !number.is_empty())
             .ok_or("none")

@@ -3,12 +3,7 @@
 
 use super::{centre_with, home};
 use okno_client::v1::{self as proto, CaseState};
-use okno_e2e::{
-    accounts,
-    browser::{Browser, SOON},
-    cluster::Cluster,
-    desk, eventually, people, queue,
-};
+use okno_e2e::{PATIENCE, accounts, browser::Browser, cluster::Cluster, desk, eventually, people, queue};
 use serde_json::json;
 
 const ADMIN: &str = "berezina";
@@ -137,7 +132,8 @@ async fn an_overdue_case_survives_stray_clicks_and_goes_to_a_representative() {
     browser.see("#old-number", "МФЦ-7").await;
     let case = browser.path().await.trim_start_matches("/cases/").to_owned();
     let current = async || desk.case(&case).await.expect("the case");
-    eventually("the case's number", SOON, async || current().await.number.chars().next().ok_or("none")).await;
+    eventually("the case's number", PATIENCE, async || current().await.number.chars().next().ok_or("none"))
+        .await;
     for (kind, reference, handling) in [
         ("application", "", proto::DocumentHandling::Unspecified),
         ("passport", "0000 000001", proto::DocumentHandling::Shown),

@@ -3,8 +3,8 @@
 use super::{officer, reception::fill_application};
 use crate::support::region::Region;
 use okno_e2e::{
-    accounts,
-    browser::{Browser, SOON, key},
+    PATIENCE, accounts,
+    browser::{Browser, key},
     eventually, people,
 };
 
@@ -23,7 +23,7 @@ async fn check_page(clerk: &Browser, name: &str, css: &str) {
 
 /// Loads the case's page anew until its notices show this.
 async fn shows(clerk: &Browser, css: &str, expected: &str) {
-    eventually(expected, 3 * SOON, async || {
+    eventually(expected, PATIENCE, async || {
         clerk.client.refresh().await.expect("the page");
         clerk.see("#told", "").await;
         let script =

@@ -3,8 +3,8 @@
 use super::{at_window, centre_with, home};
 use okno_client::v1 as proto;
 use okno_e2e::{
-    accounts,
-    browser::{Browser, SOON, key},
+    PATIENCE, accounts,
+    browser::{Browser, key},
     eventually, people,
 };
 use std::time::{Duration, Instant};
@@ -76,7 +76,7 @@ async fn wait_for_draft(desk: &okno_e2e::desk::Desk, number: &str) {
         name: format!("{}:{number}", ticket.day),
         ..Default::default()
     };
-    eventually("the name in the draft", SOON, async || {
+    eventually("the name in the draft", PATIENCE, async || {
         let draft = desk.call(request.clone()).await.map_err(|error| error.to_string())?;
         let text = String::from_utf8_lossy(&draft.text).into_owned();
         if text.contains("last_name=") { Ok(()) } else { Err(text) }

@@ -4,12 +4,12 @@
 use super::{home, reception::fill_application, scans::scan_in_reception};
 use okno_client::v1::{self as proto, AccountKind, advance_case_request::Step};
 use okno_e2e::{
-    accounts,
+    PATIENCE, accounts,
     browser::{Browser, key},
     cluster::{Cluster, shipped_catalogue},
     desk, eventually,
     members::oknoctl,
-    office::{self, Account, OfficeServer, Setup, Time, WITHIN},
+    office::{self, Account, OfficeServer, Setup, Time},
     people, rig,
 };
 use serde_json::{Value, json};
@@ -93,7 +93,7 @@ impl Scene {
         let (day, now) = (24 * 3_600, seconds(desk::now().into()) + 7 * 3_600);
         time.forward(Duration::from_secs((day + (10 * 60 + 42) * 60 - now % day).unsigned_abs()));
         let marker = proto::PlaceMarkerRequest { meta: None };
-        eventually("the cluster has taken the step", WITHIN, async || {
+        eventually("the cluster has taken the step", PATIENCE, async || {
             cluster.admin().call(marker.clone()).await
         })
         .await;
@@ -337,7 +337,7 @@ impl Scene {
                 cluster.wait_ready().await;
             }
             Failure::NodeRestored => {
-                eventually("the backup that a new cluster makes by itself", WITHIN, async || {
+                eventually("the backup that a new cluster makes by itself", PATIENCE, async || {
                     let listed =
                         oknoctl(cluster, &["backup", "list", "--target", &self.backups]).await.result()?;
                     listed["backups"].get(0).map(drop).ok_or_else(|| "none yet".to_owned())
@@ -364,7 +364,7 @@ impl Scene {
                 oknoctl(cluster, &restore).await.done();
                 cluster.set_of(3, "cluster", "id", id.as_str());
                 cluster.start_node(3);
-                eventually("the restored node", WITHIN, async || cluster.status(3).await).await;
+                eventually("the restored node", PATIENCE, async || cluster.status(3).await).await;
                 server.link.restore();
             }
         }

@@ -3,7 +3,7 @@
 use super::{centre_with, home, officer, reception::find_service};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
-    accounts,
+    PATIENCE, accounts,
     browser::{Browser, key},
     eventually, people, queue,
 };
@@ -39,7 +39,7 @@ async fn a_security_officer_erases_a_case_on_request_and_prints_the_act() {
     clerk.fill("last_name", "Посетителев").await;
     clerk.fill("snils", &people::snils(1)).await;
     clerk.keys(key::CTRL_ENTER).await;
-    eventually("the draft is found", std::time::Duration::from_secs(30), async || {
+    eventually("the draft is found", PATIENCE, async || {
         let find = proto::FindPersonRecordsRequest { read: None, person: people::snils(1) };
         let copies = cluster.admin().call(find).await.expect("a search").copies;
         if copies.iter().any(|copy| copy.kind == "draft" && !copy.kept) { Ok(()) } else { Err(copies) }

@@ -3,11 +3,11 @@
 use super::{centre, home};
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     browser::{Browser, key},
     channel, eventually, people, queue,
     receipts::{issued, rating, rating_rules},
 };
-use std::time::Duration;
 
 /// Checks that the page passes `axe-core` and needs no horizontal scrolling. Saves a screenshot if
 /// `OKNO_PICTURES` names a folder.
@@ -138,7 +138,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     phone.fill("call", "8 (384) 200-00-00").await;
     phone.press("Сохранить выбор").await;
     phone.see("#told .chosen", "Звонки: +73842000000").await;
-    eventually("the call on the page", Duration::from_secs(60), async || {
+    eventually("the call on the page", PATIENCE, async || {
         phone.go(&page).await;
         let row = phone.text("#told [data-way=call]").await;
         if row.contains("звонок: +73842000000") && row.contains("дозваниваемся") {

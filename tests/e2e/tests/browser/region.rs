@@ -9,8 +9,8 @@ use super::{
 };
 use okno_client::v1 as proto;
 use okno_e2e::{
-    accounts,
-    browser::{Browser, SOON, key},
+    PATIENCE, accounts,
+    browser::{Browser, key},
     desk, eventually, people, queue,
 };
 
@@ -45,7 +45,7 @@ async fn an_applicant_is_known_everywhere_and_collects_in_another_office() {
     let draft = proto::GetDraftRequest { office: people::QUIET_OFFICE.into(), name, ..Default::default() };
     let choose_issuer = async |office: &str| {
         select(&clerk, "issuing_office", office).await;
-        eventually("the issuing office in the draft", SOON, async || {
+        eventually("the issuing office in the draft", PATIENCE, async || {
             let text = operator.call(draft.clone()).await.expect("the draft").text;
             let saved = String::from_utf8_lossy(&text).contains(&format!("issuing_office={office}"));
             saved.then_some(()).ok_or("not yet")

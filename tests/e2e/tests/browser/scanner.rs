@@ -3,12 +3,12 @@
 use super::{home, scans::to_the_documents};
 use okno_client::v1 as proto;
 use okno_e2e::{
-    accounts,
+    PATIENCE, accounts,
     browser::Browser,
     cluster::Cluster,
     eventually,
     members::oknoctl,
-    office::{self, OfficeServer, Setup, WITHIN},
+    office::{self, OfficeServer, Setup},
     people::{self, QUIET_OFFICE},
 };
 use okno_escl::stand_in::{Fault, Habits, Sheet, StandIn};
@@ -60,7 +60,7 @@ async fn accept(clerk: &Browser) -> String {
 
 /// Waits until the cluster has these sheets and pages for the case's documents that have a scan.
 async fn has_scans(cluster: &Cluster, case: &str, expected: &[(u32, usize)]) {
-    eventually("the scans are in the case", WITHIN, async || {
+    eventually("the scans are in the case", PATIENCE, async || {
         let (officer, text) = (cluster.officer(), |error: okno_client::CallError| error.to_string());
         let request = proto::ListScansRequest { case_id: case.to_owned(), ..Default::default() };
         let scans = officer.call(request).await.map_err(text)?.scans;

@@ -3,7 +3,8 @@
 use super::{centre, home};
 use okno_client::v1 as proto;
 use okno_e2e::{
-    browser::{Browser, SOON, key},
+    PATIENCE,
+    browser::{Browser, key},
     eventually, people, queue,
     receipts::{issued, rating},
 };
@@ -41,7 +42,7 @@ async fn searches_stay_out_of_urls_and_a_kiosk_asks_for_the_code() {
     }
     let mut hashes = BTreeSet::new();
     for node in cluster.ids() {
-        let hash = eventually("the record of the search", SOON, async || {
+        let hash = eventually("the record of the search", PATIENCE, async || {
             let log =
                 std::fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap_or_default();
             let rest = log.split_once(r#""searched":[""#).map(|(_, rest)| rest.to_owned());

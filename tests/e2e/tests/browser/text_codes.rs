@@ -4,12 +4,12 @@ use super::{booking::message, home};
 use crate::support::region::Region;
 use okno_client::v1;
 use okno_e2e::{
+    PATIENCE,
     accounts::{self, PASSWORD},
     browser::Browser,
     eventually,
     people::OFFICER,
 };
-use std::time::Duration;
 
 const PHONE: &str = "9000000011";
 
@@ -50,10 +50,7 @@ async fn a_code_by_text_message_is_needed_and_works_once() {
     assert_eq!(sign_in("не тот пароль", "").await, "SIGN_IN_WRONG");
     assert_eq!(sign_in(PASSWORD, &first).await, "SIGN_IN_WRONG");
     assert_eq!(sign_in(PASSWORD, "").await, "SECOND_FACTOR_NEEDED");
-    let code = eventually("the second code", Duration::from_secs(60), async || {
-        codes().get(1).cloned().ok_or("none")
-    })
-    .await;
+    let code = eventually("the second code", PATIENCE, async || codes().get(1).cloned().ok_or("none")).await;
     assert_eq!(sign_in(PASSWORD, &code).await, "signed in");
     assert_eq!(sign_in(PASSWORD, &code).await, "SIGN_IN_WRONG");
     assert_eq!(codes().len(), 2);

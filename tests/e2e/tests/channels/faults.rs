@@ -1,11 +1,12 @@
 //! Connectors that die, hang or come too late, and leaders that are lost: at least once outside, exactly once inside.
 
 use super::support::{
-    CHANNEL, Policy, RawConnector, SOON, SdkConnector, World, acknowledge, all, answer_to, complete, echo,
-    name, pulled, settle,
+    CHANNEL, Policy, RawConnector, SdkConnector, World, acknowledge, all, answer_to, complete, echo, name,
+    pulled, settle,
 };
 use okno_client::v1 as proto;
 use okno_connectors::Verdict;
+use okno_e2e::PATIENCE;
 use proto::attach_connector_request::Message as Up;
 use std::time::Duration;
 
@@ -196,7 +197,7 @@ async fn leases_missing_from_a_reconnected_connector_are_released() {
     world.cluster.kill(leader);
     drop(stream);
     let there = world.connector_at(survivor, "egrn-1");
-    let mut stream = okno_e2e::eventually("attached where another will lead", SOON, async || {
+    let mut stream = okno_e2e::eventually("attached where another will lead", PATIENCE, async || {
         RawConnector::try_resume(&there, "forgets", 1, &[&kept]).await.map_err(|error| error.to_string())
     })
     .await;

@@ -1,11 +1,11 @@
 //! Tests a connector that a node starts and supervises: `okno-https`, calling a TLS service run by the test
 //! (R-I4).
 
-use super::support::{CHANNEL, Policy, SOON, World, answer_to};
+use super::support::{CHANNEL, Policy, World, answer_to};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use okno_client::v1;
 use okno_e2e::{
-    channel,
+    PATIENCE, channel,
     cluster::{Cluster, sibling},
     desk, eventually,
     people::QUIET_OFFICE,
@@ -218,7 +218,7 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
     // A paused connector's stream is closed as silent; work continues when it resumes.
     signal_child(second, libc::SIGSTOP);
     let (case, _) = world.case_with_request("extract").await;
-    eventually("the silent stream is ended", SOON, async || {
+    eventually("the silent stream is ended", PATIENCE, async || {
         let attached = world.show().await.connectors;
         if attached.is_empty() { Ok(()) } else { Err(attached) }
     })
@@ -230,20 +230,20 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
     // The connector exits with its node, whether the node is killed or terminated.
     let last = connector_of(parent).expect("it runs");
     world.cluster.kill(node);
-    let gone = async |process: u32| {
-        eventually(
-            "the connector is gone",
-            SOON,
-            async || if is_alive(process) { Err(process) } else { Ok(()) },
-        )
-        .await;
-    };
+    let gone =
+        async |process: u32| {
+            eventually("the connector is gone", PATIENCE, async || {
+                if is_alive(process) { Err(process) } else { Ok(()) }
+            })
+            .await;
+        };
     gone(last).await;
     world.cluster.start_node(node);
     world.cluster.wait_ready().await;
     let parent = world.cluster.pid(node).expect("it runs");
     let fresh =
-        eventually("it is started with the node", SOON, async || connector_of(parent).ok_or("none")).await;
+        eventually("it is started with the node", PATIENCE, async || connector_of(parent).ok_or("none"))
+            .await;
     assert!(world.cluster.terminate(node).await.success());
     gone(fresh).await;
 }
@@ -286,14 +286,14 @@ async fn a_set_reaches_the_authority_with_its_files_by_the_shipped_settings() {
     };
     officer.call(sign).await.unwrap();
     officer.step(&case_id, v1::advance_case_request::Step::Accept(v1::AcceptStep {})).await.unwrap();
-    eventually("the case's number", SOON, async || {
+    eventually("the case's number", PATIENCE, async || {
         if officer.case(&case_id).await.unwrap().number.is_empty() { Err("none yet") } else { Ok(()) }
     })
     .await;
     let reason = "остальное передано на бумаге".into();
     let send = v1::SendDocumentSetRequest { case_id: case_id.clone(), reason, ..Default::default() };
     officer.call(send).await.unwrap();
-    let case = eventually("the case at the authority", SOON, async || {
+    let case = eventually("the case at the authority", PATIENCE, async || {
         let case = officer.case(&case_id).await.unwrap();
         if case.state() == v1::CaseState::AtAuthority { Ok(case) } else { Err(case.state()) }
     })

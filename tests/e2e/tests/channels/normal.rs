@@ -1,12 +1,13 @@
 //! Tests the normal operation of channels, in every mode that a connector can use.
 
 use super::support::{
-    CHANNEL, CONNECTORS, Policy, SOON, SdkConnector, World, acknowledge, all, answer_to, complete, echo,
-    install, module, pull, settle,
+    CHANNEL, CONNECTORS, Policy, SdkConnector, World, acknowledge, all, answer_to, complete, echo, install,
+    module, pull, settle,
 };
 use okno_client::v1 as proto;
 use okno_connectors::Verdict;
 use okno_e2e::{
+    PATIENCE,
     cluster::{bare, sibling},
     eventually,
 };
@@ -49,7 +50,7 @@ async fn a_connector_answers_a_case_request_and_the_case_continues() {
     world.ended(&other, "answered").await;
 
     // The leader knows who is attached, whichever node that is.
-    let attached = eventually("the connector is shown", SOON, async || {
+    let attached = eventually("the connector is shown", PATIENCE, async || {
         let connectors = world.show().await.connectors;
         if connectors.len() == 1 { Ok(connectors) } else { Err(connectors) }
     })
@@ -135,7 +136,7 @@ async fn failures_are_retried_dead_lettered_and_redriven_by_an_operator() {
         (Duration::ZERO, Verdict::fail("нет связи"))
     });
     let (case, _) = world.case_with_request("extract").await;
-    let dead = eventually("the message is buried", SOON, async || {
+    let dead = eventually("the message is buried", PATIENCE, async || {
         let request = proto::ListDeadLettersRequest { channel: CHANNEL.into(), ..Default::default() };
         let letters = world.cluster.admin().call(request).await.unwrap().letters;
         if letters.len() == 1 { Ok(letters) } else { Err(letters) }
@@ -205,7 +206,7 @@ async fn inbound_messages_arrive_once_and_are_routed_or_parked() {
         connector.call(bring(vec![letter("A", &case, "одно"), letter("A", &case, "другое")])).await.unwrap();
     assert!(again.results[0].duplicate && again.results[0].number == brought.results[0].number);
     assert_eq!(again.results[1].reason, "LETTER_ID_REUSED");
-    let letters = eventually("the letter is the case's", SOON, async || {
+    let letters = eventually("the letter is the case's", PATIENCE, async || {
         let letters = world.exchanges(&case).await.letters;
         if letters.len() == 1 { Ok(letters) } else { Err(letters) }
     })
@@ -227,7 +228,7 @@ async fn inbound_messages_arrive_once_and_are_routed_or_parked() {
     };
     world.officer.call(assign.clone()).await.unwrap();
     assert_eq!(world.officer.call(assign).await.unwrap_err().reason(), "LETTER_STATE", "once");
-    eventually("the assigned letter is the case's", SOON, async || {
+    eventually("the assigned letter is the case's", PATIENCE, async || {
         let letters = world.exchanges(&case).await.letters;
         if letters.len() == 2 { Ok(()) } else { Err(letters) }
     })

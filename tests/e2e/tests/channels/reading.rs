@@ -1,9 +1,10 @@
 //! Tests access to channel bodies that belong to no case yet: parked inbound messages and the responses of
 //! failed attempts. Each is verified by its hash, and each read is audited (R-I2, R-S1).
 
-use super::support::{CHANNEL, Policy, SOON, World, install, module, pulled, settle};
+use super::support::{CHANNEL, Policy, World, install, module, pulled, settle};
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, Pair, bare, sibling},
     desk::Desk,
     eventually,
@@ -64,7 +65,7 @@ fn run_ok(world: &World, arguments: &[&str]) -> String {
 
 /// Waits until some node's security log has an event with all of these.
 async fn recorded(world: &World, what: [&str; 3]) {
-    eventually(&format!("{what:?} is recorded"), SOON, async || {
+    eventually(&format!("{what:?} is recorded"), PATIENCE, async || {
         let cluster = &world.cluster;
         let logs = cluster.ids().into_iter().map(|node| {
             std::fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap_or_default()
@@ -153,11 +154,11 @@ async fn a_parked_message_is_readable_only_by_those_who_may_route_it() {
         case_id: case.clone(),
     };
     world.officer.call(assign).await.unwrap();
-    let body = eventually("the letter is the case's", SOON, async || {
+    let body = eventually("the letter is the case's", PATIENCE, async || {
         world.exchanges(&case).await.letters.pop().and_then(|letter| letter.body).ok_or("not yet")
     })
     .await;
-    let refused = eventually("the channel knows that the case has it", SOON, async || {
+    let refused = eventually("the channel knows that the case has it", PATIENCE, async || {
         world.officer.call(letter(first)).await.map_or_else(Ok, |_| Err("on its way"))
     })
     .await;

@@ -4,11 +4,11 @@
 use okno_client::v1 as proto;
 use okno_connectors::{Handler, Message, Setup, Verdict, Work};
 pub use okno_e2e::channel::{
-    CHANNEL, CONNECTORS, Policy, RawConnector, SOON, acknowledge, answer_to, complete, install, module, name,
-    pull, pulled, reason, request, send_oversized, settle,
+    CHANNEL, CONNECTORS, Policy, RawConnector, acknowledge, answer_to, complete, install, module, name, pull,
+    pulled, reason, request, send_oversized, settle,
 };
 use okno_e2e::{
-    channel,
+    PATIENCE, channel,
     cluster::{Cluster, Pair},
     desk::Desk,
     eventually,
@@ -83,7 +83,7 @@ impl World {
 
     /// Waits until the case's only request reaches the state `how`.
     pub async fn ended(&self, case: &str, how: &str) -> proto::CaseExchange {
-        eventually(&format!("the request of {case} is {how}"), SOON, async || {
+        eventually(&format!("the request of {case} is {how}"), PATIENCE, async || {
             let exchange = self.exchanges(case).await.exchanges.swap_remove(0);
             if exchange.state == how { Ok(exchange) } else { Err(exchange.state) }
         })
@@ -101,7 +101,7 @@ impl World {
 
     /// Waits until the channel has so many messages that are not dead.
     pub async fn waiting(&self, count: u32) {
-        eventually(&format!("{count} messages in the backlog"), SOON, async || {
+        eventually(&format!("{count} messages in the backlog"), PATIENCE, async || {
             let stats = self.stats().await;
             if stats.live == count { Ok(()) } else { Err(stats) }
         })
@@ -158,7 +158,7 @@ impl SdkConnector {
     /// Stops the connector and waits for it to exit.
     pub async fn end(self) {
         self.stop.cancel();
-        tokio::time::timeout(SOON, self.task).await.expect("it ends in time").expect("it does not panic");
+        tokio::time::timeout(PATIENCE, self.task).await.expect("it ends in time").expect("it does not panic");
     }
 }
 

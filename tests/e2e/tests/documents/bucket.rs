@@ -2,6 +2,7 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     bucket::{Fault, StandIn, arguments, empty_place, has_object},
     cluster::Cluster,
     erased, eventually,
@@ -11,15 +12,13 @@ use okno_e2e::{
     queue,
 };
 use serde_json::json;
-use std::time::Duration;
 
-const WITHIN: Duration = Duration::from_secs(180);
 const SCAN: &[u8] = include_bytes!("../../samples/page.jpg");
 
 /// Waits until the target has a backup, and the log and files up to the present.
 async fn wait_archived(cluster: &Cluster, target: [&str; 4]) {
     let index = cluster.status(cluster.leader().await).await.expect("it runs").applied_index;
-    eventually("the backups have caught up", WITHIN, async || {
+    eventually("the backups have caught up", PATIENCE, async || {
         let listed = oknoctl(cluster, &[&["backup", "list"][..], &target].concat()).await.result()?;
         let reached = ["archived_to", "files_to"].map(|what| listed["backups"][0][what].as_u64());
         if reached.iter().all(|to| *to >= Some(index)) {
@@ -73,12 +72,12 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
     let files = [cluster.test_file(1, 700_000).await, cluster.test_file(2, 100).await];
     let (case, scan) = case_with_scan(&cluster, 1).await;
     let (later_case, later_scan) = case_with_scan(&cluster, 2).await;
-    cluster.wait_alarm_cause("BUCKET_FAILS", Some("is full"), WITHIN).await.expect("raised");
+    cluster.wait_alarm_cause("BUCKET_FAILS", Some("is full"), PATIENCE).await.expect("raised");
     cluster.assert_files(&files).await;
 
     scans.set_fault(Fault::None);
-    cluster.wait_evicted(&files, WITHIN).await;
-    cluster.wait_alarm_cause("BUCKET_FAILS", None, WITHIN).await.expect("cleared");
+    cluster.wait_evicted(&files, PATIENCE).await;
+    cluster.wait_alarm_cause("BUCKET_FAILS", None, PATIENCE).await.expect("cleared");
     assert!(files.iter().all(|file| has_object(&scans, file)));
     for (key, bytes) in scans.objects("") {
         assert!(memchr::memmem::find(&bytes, PREFIX).is_none(), "{key} is plain");
@@ -86,13 +85,13 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
 
     // An erasure deletes its file from the bucket at once, although a backup names it.
     for one in [&scan, &later_scan] {
-        cluster.wait_evicted(std::slice::from_ref(one), WITHIN).await;
+        cluster.wait_evicted(std::slice::from_ref(one), PATIENCE).await;
         assert!(has_object(&scans, one));
     }
     let before_erasure =
         cluster.status(cluster.leader().await).await.expect("it runs").applied_index.to_string();
     erased::erase(&cluster, &case).await;
-    eventually("the object is deleted", WITHIN, async || {
+    eventually("the object is deleted", PATIENCE, async || {
         (!has_object(&scans, &scan)).then_some(()).ok_or("not yet")
     })
     .await;
@@ -100,7 +99,7 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
     // A new member votes without the files, and serves them from the bucket.
     cluster.make_joiner(4);
     cluster.start_node(4);
-    cluster.add_voter(4, WITHIN).await;
+    cluster.add_voter(4, PATIENCE).await;
     assert_eq!(cluster.metric(4, "okno_files_fetched_total").await, Ok(0.0));
     for file in &files {
         cluster.check_download(4, file).await.expect("it is served");
@@ -119,7 +118,8 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
     restore.extend(["--until", before_erasure.as_str()]);
     restore.extend(to.iter().map(String::as_str));
     // A killed node may have held the lease for a backup, which then has to expire.
-    let restored = eventually("a restore", WITHIN, async || oknoctl(&cluster, &restore).await.result()).await;
+    let restored =
+        eventually("a restore", PATIENCE, async || oknoctl(&cluster, &restore).await.result()).await;
     assert_eq!((&restored["blobs"], &restored["blobs_in_bucket"]), (&json!(0), &json!(4)), "{restored}");
     cluster.set("cluster", "id", id.as_str());
     // A backup of the new cluster would only take time.
@@ -144,10 +144,10 @@ async fn old_files_live_in_a_bucket_through_a_fault_an_erasure_a_new_member_a_re
     scans.lose(&format!("scans/files/{}/{}", &files[0].id[..2], files[0].id));
     let lost = cluster.check_download(1, &files[0]).await.expect_err("it is lost");
     assert!(lost.contains("FILE_OUT_OF_REACH"), "{lost}");
-    cluster.wait_alarm_cause("BUCKET_DAMAGED", Some(&files[0].id), WITHIN).await.expect("raised");
+    cluster.wait_alarm_cause("BUCKET_DAMAGED", Some(&files[0].id), PATIENCE).await.expect("raised");
     assert_eq!(oknoctl(&cluster, &[&["restore-files"][..], &from].concat()).await.done()["brought"], 1);
-    cluster.wait_alarm_cause("BUCKET_DAMAGED", None, WITHIN).await.expect("cleared");
-    eventually("the object is back", WITHIN, async || {
+    cluster.wait_alarm_cause("BUCKET_DAMAGED", None, PATIENCE).await.expect("cleared");
+    eventually("the object is back", PATIENCE, async || {
         has_object(&scans, &files[0]).then_some(()).ok_or("not yet")
     })
     .await;

@@ -2,6 +2,7 @@
 
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     desk::Desk,
     eventually,
@@ -9,9 +10,7 @@ use okno_e2e::{
     people::{self, QUIET_OFFICE},
     queue,
 };
-use std::{path::Path, time::Duration};
-
-const SOON: Duration = Duration::from_secs(60);
+use std::path::Path;
 
 async fn upload(desk: &Desk, name: &str) -> proto::NamedFile {
     let bytes = std::fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("samples").join(name)).unwrap();
@@ -86,7 +85,8 @@ async fn scans_become_one_certified_document_that_outlives_the_leader() {
     let expiry = async |id: &str| {
         officer.call(proto::GetFileRequest { id: id.into(), ..Default::default() }).await.unwrap().goes_at
     };
-    eventually("the case holds its files", SOON, async || expiry(&whole.id).await.map_or(Ok(()), Err)).await;
+    eventually("the case holds its files", PATIENCE, async || expiry(&whole.id).await.map_or(Ok(()), Err))
+        .await;
     assert!(expiry(&late.id).await.is_some());
 
     let stranger = cluster.desk("operator", &people::writer(0));

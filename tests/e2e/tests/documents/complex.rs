@@ -5,10 +5,7 @@ use super::{
     registers::{accepted, oknoctl, why},
 };
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use okno_e2e::{cluster::Cluster, eventually, people, queue};
-use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(30);
+use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people, queue};
 
 #[track_caller]
 fn assert_has(text: &str, wanted: &[&str]) {
@@ -40,7 +37,7 @@ async fn complex_request(cluster: &Cluster) -> String {
     }
     let get = proto::GetComplexRequestRequest { read: None, case_id: second.clone() };
     let request = async || officer.call(get.clone()).await.unwrap().request.unwrap();
-    let planned = eventually("the numbers", SOON, async || {
+    let planned = eventually("the numbers", PATIENCE, async || {
         Some(request().await)
             .filter(|found| found.cases.iter().all(|case| !case.number.is_empty()))
             .ok_or("none")
@@ -60,7 +57,7 @@ async fn complex_request(cluster: &Cluster) -> String {
     assert_eq!(why(officer.step(&second, pass_on()).await), "CASE_WAITING");
     officer.step(&first, pass_on()).await.unwrap();
     officer.step(&first, Step::ReceiveResult(Default::default())).await.unwrap();
-    eventually("the result to shorten the chain", SOON, async || {
+    eventually("the result to shorten the chain", PATIENCE, async || {
         (request().await.ready_by < planned.ready_by).then_some(()).ok_or("the same term")
     })
     .await;

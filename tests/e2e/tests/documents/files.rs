@@ -2,6 +2,7 @@
 
 use okno_client::{CallError, CallOptions, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     channel::{self, Policy},
     cluster::Cluster,
     desk::{self, Desk},
@@ -13,7 +14,6 @@ use okno_e2e::{
 };
 use std::{fmt::Debug, io::Cursor, path::PathBuf, time::Duration};
 
-const SOON: Duration = Duration::from_secs(120);
 const PLAIN_TEXT: &str = "a line of a made-up paper";
 
 async fn cluster(plan: Plan) -> Cluster {
@@ -74,7 +74,7 @@ fn key_of(cluster: &Cluster, node: u64) -> PathBuf {
 }
 
 async fn wait_stored_on(cluster: &Cluster, nodes: &[u64], id: &str) {
-    eventually("every node has the file", SOON, async || {
+    eventually("every node has the file", PATIENCE, async || {
         nodes.iter().find(|node| !replica_path(cluster, **node, id).exists()).map_or(Ok(()), Err)
     })
     .await;
@@ -87,7 +87,7 @@ async fn wait_status(
     wanted: impl Fn(&proto::GetFilesStatusResponse) -> bool,
 ) {
     let admin = cluster.desk_at(node, "admin", "dev");
-    eventually(what, SOON, async || {
+    eventually(what, PATIENCE, async || {
         let status = admin.once(proto::GetFilesStatusRequest {}).await.map_err(|error| error.to_string())?;
         if wanted(&status) { Ok(()) } else { Err(format!("{status:?}")) }
     })
@@ -95,7 +95,7 @@ async fn wait_status(
 }
 
 async fn alarm(cluster: &Cluster, kind: &str, expected: bool) {
-    eventually(kind, SOON, async || {
+    eventually(kind, PATIENCE, async || {
         let alarms = cluster.admin().call(proto::ListAlarmsRequest::default()).await.unwrap().alarms;
         if alarms.iter().any(|alarm| alarm.kind == kind) == expected { Ok(()) } else { Err(alarms) }
     })
@@ -331,7 +331,7 @@ async fn replicas_are_repaired_orphans_deleted_and_under_replicating_removals_re
     piece(&here, &upload("orphan", &small), 0, &small).await.unwrap();
     piece(&here, &upload("left", &small), 0, &small[..10]).await.unwrap();
     let once = CallOptions { once: true, ..CallOptions::default() };
-    eventually("too few take the file", SOON, async || {
+    eventually("too few take the file", PATIENCE, async || {
         let reason = reason(here.client.call_with(finish(&upload("orphan", &small)), once).await);
         if reason == "FILE_NO_QUORUM" { Ok(()) } else { Err(reason) }
     })
@@ -406,10 +406,10 @@ async fn replicas_are_repaired_orphans_deleted_and_under_replicating_removals_re
     let members = okno_e2e::members::members(&cluster.status(cluster.leader().await).await.unwrap());
     assert!(members.contains(&(4, true)), "{members:?}");
     std::fs::remove_file(key_of(&cluster, 4)).unwrap();
-    cluster.wait_voter(4, SOON).await;
+    cluster.wait_voter(4, PATIENCE).await;
     assert!(replica_path(&cluster, 4, &id).exists() && replica_path(&cluster, 4, &gone_id).exists());
 
-    eventually("what nothing names is gone", SOON, async || {
+    eventually("what nothing names is gone", PATIENCE, async || {
         unwanted.iter().find(|path| path.exists()).map_or(Ok(()), Err)
     })
     .await;
@@ -434,13 +434,13 @@ async fn an_unreferenced_file_is_deleted_after_two_weeks_and_a_case_file_stays()
     let document = officer.add(&case_id, "д-1").await.unwrap();
     let files = vec![proto::NamedFile { id: held.clone(), name: "2.png".into() }];
     officer.call(proto::AddScanRequest { case_id, document, files, ..Default::default() }).await.unwrap();
-    eventually("the case holds its file", SOON, async || {
+    eventually("the case holds its file", PATIENCE, async || {
         officer.call(get(&held)).await.unwrap().goes_at.map_or(Ok(()), Err)
     })
     .await;
     let gone = async |id: &str| {
         let path = replica_path(&cluster, 1, id);
-        eventually("the copy is removed", SOON, async || if path.exists() { Err(&path) } else { Ok(()) })
+        eventually("the copy is removed", PATIENCE, async || if path.exists() { Err(&path) } else { Ok(()) })
             .await;
     };
 

@@ -2,6 +2,7 @@
 
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     channel::{self, Policy},
     cluster::Cluster,
     desk::{self, Desk},
@@ -12,9 +13,8 @@ use okno_e2e::{
 };
 use proto::{advance_case_request::Step, copy_original::Of};
 use sha2::{Digest, Sha256};
-use std::{fmt::Debug, time::Duration};
+use std::fmt::Debug;
 
-const SOON: Duration = Duration::from_secs(120);
 const MARKUP: &str = "<img src=x onerror=alert(1)>";
 const SCAN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/samples/page.jpg");
 
@@ -35,7 +35,7 @@ fn form(case: &str, form: &str) -> proto::PrintCaseFormRequest {
 /// Prints a form, retrying until the print is stored. On a busy machine, a receipt may be returned unstored
 /// or before it has a number.
 async fn print_stored(officer: &Desk, request: proto::PrintCaseFormRequest) -> (String, proto::CasePrint) {
-    eventually("the sheet is kept", SOON, async || {
+    eventually("the sheet is kept", PATIENCE, async || {
         let made = officer.call(request.clone()).await.map_err(|error| error.to_string())?;
         made.print.map(|print| (made.sheet, print)).ok_or(made.not_kept)
     })
@@ -205,7 +205,7 @@ async fn bad_templates_are_refused_and_a_receipt_prints_without_files() {
     cluster.start_node(1);
     cluster.wait_ready().await;
     let there = cluster.desk_at(1, "operator", people::OFFICER);
-    let made = eventually("a receipt", SOON, async || there.call(form(&case, "receipt")).await).await;
+    let made = eventually("a receipt", PATIENCE, async || there.call(form(&case, "receipt")).await).await;
     assert_eq!((made.print, made.not_kept.as_str()), (None, "FILES_UNAVAILABLE"));
     assert!(made.sheet.contains("Расписка о приёме документов"));
     assert_eq!(reason(there.once(form(&case, "application")).await), "FILES_UNAVAILABLE");

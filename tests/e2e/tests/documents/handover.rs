@@ -6,6 +6,7 @@ use okno_client::v1::{
     review_application_request::{AskForPapers, Refuse, Verdict},
 };
 use okno_e2e::{
+    PATIENCE,
     channel::{self, CHANNEL},
     cluster::Cluster,
     desk::{self, Desk},
@@ -14,9 +15,8 @@ use okno_e2e::{
     people::{self, QUIET_OFFICE},
     queue,
 };
-use std::{path::Path, time::Duration};
+use std::path::Path;
 
-const SOON: Duration = Duration::from_secs(60);
 const COMPLETE: &[&str] = &["application", "passport", "title"];
 
 fn sample(name: &str) -> Vec<u8> {
@@ -41,7 +41,7 @@ async fn draft(desk: &Desk, visitor: u32, kinds: &[&str]) -> String {
 
 async fn accept(officer: &Desk, case: &str) -> proto::Case {
     officer.step(case, Step::Accept(proto::AcceptStep {})).await.unwrap();
-    eventually("the case's number", SOON, async || {
+    eventually("the case's number", PATIENCE, async || {
         Some(officer.case(case).await.unwrap()).filter(|case| !case.number.is_empty()).ok_or("none yet")
     })
     .await
@@ -336,7 +336,7 @@ async fn a_portal_application_is_corrected_accepted_and_forwarded_with_its_files
         assert!(bytes == sample(name) && listed["size"] == bytes.len(), "{name}: {listed}");
     }
     connector.call(channel::settle(vec![channel::complete(&delivery, b"taken")])).await.unwrap();
-    eventually("the case at the authority", SOON, async || {
+    eventually("the case at the authority", PATIENCE, async || {
         match portal.case(&case_id).await.unwrap().state() {
             CaseState::AtAuthority => Ok(()),
             other => Err(other),

@@ -3,19 +3,17 @@
 use crate::support::region::{Region, rules};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
+    PATIENCE,
     cluster::{bare, sibling},
     desk::Desk,
     eventually,
     members::oknoctl,
     people,
 };
-use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(90);
 
 /// Waits until the notices of a case have the expected states.
 async fn wait_notices(desk: &Desk, case: &str, expected: &[&str]) -> Vec<proto::CaseNotice> {
-    eventually(&format!("{expected:?}"), SOON, async || {
+    eventually(&format!("{expected:?}"), PATIENCE, async || {
         let request = proto::ListCaseNoticesRequest { read: None, case_id: case.into() };
         let notices = desk.call(request).await.map_err(|error| vec![error.to_string()])?.notices;
         let describe = |one: &proto::CaseNotice| {

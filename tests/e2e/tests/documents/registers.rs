@@ -5,7 +5,7 @@ use futures::{StreamExt, stream};
 use jiff::ToSpan;
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::{
-    accounts,
+    PATIENCE, accounts,
     cluster::{Cluster, bare, sibling},
     desk::{self, Desk},
     eventually,
@@ -13,9 +13,8 @@ use okno_e2e::{
     queue,
 };
 use proto::{ComplaintGround as Ground, ComplaintOutcome as Outcome, advance_case_request::Step};
-use std::{collections::BTreeMap, fmt::Debug, time::Duration};
+use std::{collections::BTreeMap, fmt::Debug};
 
-const SOON: Duration = Duration::from_secs(60);
 /// More entries than one page request scans.
 const MANY: u64 = 1_050;
 
@@ -97,7 +96,7 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
     let leader = cluster.leader().await;
     cluster.kill(leader);
     let list = proto::ListRegisterEntriesRequest { register: "permits".into(), ..Default::default() };
-    let fed = eventually("the result is in the register", SOON, async || {
+    let fed = eventually("the result is in the register", PATIENCE, async || {
         let found = officer.call(list.clone()).await.map_err(|error| error.to_string())?.entries;
         if found.is_empty() { Err("no entry".to_owned()) } else { Ok(found) }
     })
@@ -140,7 +139,7 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
         number => Ok(number),
     };
     assert_eq!(
-        [eventually("a number", SOON, numbered).await, eventually("a number", SOON, numbered).await],
+        [eventually("a number", PATIENCE, numbered).await, eventually("a number", PATIENCE, numbered).await],
         [2, 2]
     );
     assert_eq!(why(stranger.call(add("Чужой")).await), "OFFICE_FOREIGN");
@@ -165,7 +164,7 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
     many.buffer_unordered(32).for_each(async |added| drop(added.unwrap())).await;
     let all = proto::ListPublicEntriesRequest { page_size: 200, ..public("permits", "") };
     let expected = ((1..=MANY + 2).rev().collect(), 6);
-    eventually("all have their numbers", SOON, async || {
+    eventually("all have their numbers", PATIENCE, async || {
         let found = numbers(&anybody, all.clone()).await;
         if found == expected { Ok(()) } else { Err(format!("{} on {} pages", found.0.len(), found.1)) }
     })
@@ -197,7 +196,7 @@ async fn complaints(cluster: &Cluster) {
         .await
         .unwrap();
     let case = accepted(&officer, 1).await;
-    let number = eventually("the case's number", SOON, async || {
+    let number = eventually("the case's number", PATIENCE, async || {
         Some(officer.case(&case).await.unwrap().number).filter(|number| !number.is_empty()).ok_or("none")
     })
     .await;

@@ -3,6 +3,7 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, okno},
     eventually,
     files::{PREFIX, TestFile},
@@ -13,13 +14,12 @@ use okno_e2e::{
     queue,
 };
 use serde_json::{Value, json};
-use std::{collections::BTreeSet, fs, path::Path, time::Duration};
+use std::{collections::BTreeSet, fs, path::Path};
 use uuid::Uuid;
 
 /// A publicly known age key pair, for tests only.
 const SECRET: &str = "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
 const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
-const WITHIN: Duration = Duration::from_secs(180);
 
 fn text(path: &Path) -> &str {
     path.to_str().expect("temporary folders have plain names")
@@ -41,7 +41,7 @@ async fn missing(cluster: &Cluster, node: u64) -> Value {
 /// Waits until the newest backup and its archive cover the log and files up to `index`. Returns the backup's
 /// own index.
 async fn archived(cluster: &Cluster, target: &str, index: u64) -> u64 {
-    eventually(&format!("log and files archived up to {index}"), WITHIN, async || {
+    eventually(&format!("log and files archived up to {index}"), PATIENCE, async || {
         let listed = oknoctl(cluster, &["backup", "list", "--target", target]).await.result()?;
         let newest = listed["backups"].as_array().and_then(|all| all.last()).cloned().unwrap_or_default();
         let reached = ["archived_to", "files_to"].map(|what| newest[what].as_u64());
@@ -170,12 +170,12 @@ async fn a_new_member_gets_every_file_and_as_the_only_one_left_lists_what_it_lac
     }
     // The files' commits are compacted out of the log, so the new member learns of them only from a snapshot.
     let (named, load) = (applied(&cluster).await, Load::start(&cluster, 4));
-    cluster.wait_truncated(named, WITHIN).await;
+    cluster.wait_truncated(named, PATIENCE).await;
     load.finish().await;
     cluster.make_joiner(4);
     cluster.start_node(4);
-    cluster.add_voter(4, WITHIN).await;
-    cluster.wait_installed(4, WITHIN).await;
+    cluster.add_voter(4, PATIENCE).await;
+    cluster.wait_installed(4, PATIENCE).await;
     cluster.assert_files(&files).await;
 
     // All others are lost before it has fetched the newest one.

@@ -2,12 +2,11 @@
 //! history of another case stays provable (R-R7, R-S7, R-I21).
 
 use okno_client::{Class, v1 as proto};
-use okno_e2e::{cluster::Cluster, desk, erased, eventually, members::oknoctl, people, queue};
+use okno_e2e::{PATIENCE, cluster::Cluster, desk, erased, eventually, members::oknoctl, people, queue};
 use serde_json::Value;
 use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 use uuid::Uuid;
 
-const WITHIN: Duration = Duration::from_secs(90);
 /// The first backup copies the programs at the lowest priority, so it is slow on a busy host.
 const BACKUP_WITHIN: Duration = Duration::from_secs(300);
 
@@ -18,7 +17,7 @@ fn text(path: &Path) -> &str {
 /// Waits until some node's alarm of this kind has a reason that contains `part`.
 async fn wait_alarm(cluster: &Cluster, kind: &str, part: &str) {
     let admin = cluster.admin();
-    eventually(kind, WITHIN, async || {
+    eventually(kind, PATIENCE, async || {
         let listed = admin.call(proto::ListAlarmsRequest {}).await.map_err(|error| error.to_string())?;
         let raised = listed.alarms.iter().any(|alarm| alarm.kind == kind && alarm.reason.contains(part));
         raised.then_some(()).ok_or(format!("{listed:?}"))
@@ -30,7 +29,7 @@ async fn wait_alarm(cluster: &Cluster, kind: &str, part: &str) {
 async fn extend_and_prove(cluster: &Cluster, case: &str, reference: &str) -> Value {
     cluster.officer().add(case, reference).await.expect("added");
     let export = ["case", "proof", case];
-    let history = eventually("an export", WITHIN, async || oknoctl(cluster, &export).await.result()).await;
+    let history = eventually("an export", PATIENCE, async || oknoctl(cluster, &export).await.result()).await;
     let file = cluster.scratch().join("history.json");
     fs::write(&file, history.to_string()).expect("written");
     oknoctl(cluster, &["proof", "verify", text(&file)]).await.done()
@@ -172,7 +171,7 @@ async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     // The survivor's data has no erasure, but without the ledger it cannot know that there was none.
     fs::rename(&target, &unmounted).expect("moved");
     cluster.start_node(survivor);
-    eventually("the node waits for the ledger", WITHIN, async || {
+    eventually("the node waits for the ledger", PATIENCE, async || {
         cluster.log(survivor).contains("the ledger cannot be read").then_some(()).ok_or("it does not")
     })
     .await;

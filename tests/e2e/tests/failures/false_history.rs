@@ -1,7 +1,7 @@
 //! A false time and a reverted node are detected, and each has a way back.
 
 use okno_drills::clock::Library;
-use okno_e2e::{cluster::Cluster, erased, eventually, members::oknoctl, plan::Launch, queue, sites::WITHIN};
+use okno_e2e::{PATIENCE, cluster::Cluster, erased, eventually, members::oknoctl, plan::Launch, queue};
 use std::{path::Path, process::Command};
 
 const DAY_MS: i64 = 24 * 3_600 * 1_000;
@@ -15,7 +15,7 @@ async fn start(cluster: &mut Cluster) {
 async fn wait_archived(cluster: &Cluster) {
     let (target, applied) =
         (cluster.shared_target().display().to_string(), cluster.status(1).await.unwrap().applied_index);
-    eventually("the archive", WITHIN, async || {
+    eventually("the archive", PATIENCE, async || {
         let listed = oknoctl(cluster, &["backup", "list", "--target", &target]).await.result()?;
         let reached = listed["restorable"].as_array().and_then(|all| all.last()?["to"]["index"].as_u64());
         tokio::time::sleep(std::time::Duration::from_millis(300)).await;
@@ -50,7 +50,7 @@ async fn an_accepted_false_time_erases_nothing_and_a_restore_undoes_it() {
     cluster.terminate(1).await;
     clock.set(40 * DAY_MS);
     start(&mut cluster).await;
-    assert!(cluster.wait_for_alarm(1, "TIME_JUMPED", WITHIN).await.contains("nobody has confirmed"));
+    assert!(cluster.wait_for_alarm(1, "TIME_JUMPED", PATIENCE).await.contains("nobody has confirmed"));
     assert!(
         oknoctl(&cluster, &["clock", "accept"]).await.error.contains("FIELD_INVALID"),
         "this host knows better"
@@ -58,7 +58,7 @@ async fn an_accepted_false_time_erases_nothing_and_a_restore_undoes_it() {
     // The retention task scans within a second of the start, and again after five.
     tokio::time::sleep(std::time::Duration::from_secs(7)).await;
     clock.set(0);
-    let reason = cluster.wait_for_alarm(1, "TIME_AHEAD", WITHIN).await;
+    let reason = cluster.wait_for_alarm(1, "TIME_AHEAD", PATIENCE).await;
     let before = reason.split("entry ").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
 
     cluster.terminate(1).await;
@@ -104,13 +104,13 @@ async fn a_reverted_node_stays_closed_until_it_is_recovered_with_its_target() {
         cluster.officer().open(visitor).await.unwrap();
     }
     rename(&away, &target);
-    assert!(cluster.wait_for_alarm(1, "HISTORY_FORKED", WITHIN).await.contains("has another entry"));
+    assert!(cluster.wait_for_alarm(1, "HISTORY_FORKED", PATIENCE).await.contains("has another entry"));
     cluster.terminate(1).await;
     rename(&target, &away);
     cluster.start_all();
-    cluster.wait_for_alarm(1, "HISTORY_FORKED", WITHIN).await;
+    cluster.wait_for_alarm(1, "HISTORY_FORKED", PATIENCE).await;
     assert!(!cluster.readiness(1).await.unwrap().0);
-    eventually("the status names the fork", WITHIN, async || {
+    eventually("the status names the fork", PATIENCE, async || {
         let status = cluster.status(1).await.unwrap();
         if status.remedy.contains("history-forked") { Ok(()) } else { Err(status.reason) }
     })
@@ -124,7 +124,7 @@ async fn a_reverted_node_stays_closed_until_it_is_recovered_with_its_target() {
             && std::fs::read_to_string(data.join("security.log")).unwrap().contains("okno reopen")
     );
     cluster.start_all();
-    cluster.wait_for_alarm(1, "HISTORY_FORKED", WITHIN).await;
+    cluster.wait_for_alarm(1, "HISTORY_FORKED", PATIENCE).await;
     cluster.terminate(1).await;
 
     let id = cluster.file.cluster_id.to_string();

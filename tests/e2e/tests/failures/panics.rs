@@ -5,9 +5,9 @@
 //! feature is absent from every other build.
 
 use okno_client::{CallError, v1 as proto};
-use okno_e2e::cluster::Cluster;
 use okno_e2e::desk::{self, Desk};
 use okno_e2e::eventually;
+use okno_e2e::{PATIENCE, cluster::Cluster};
 use std::time::{Duration, Instant};
 use tonic::Code;
 
@@ -74,7 +74,7 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_keeps_responding() {
     officer.add(&faulty, "между").await.unwrap();
 
     // After repeated panics the case is quarantined, and refuses calls instead of panicking.
-    let quarantined = eventually("the case is quarantined", Duration::from_secs(30), async || {
+    let quarantined = eventually("the case is quarantined", PATIENCE, async || {
         slowest = slowest.max(timed(&officer, &neighbour, format!("ещё-{}", uuid::Uuid::now_v7())).await);
         match officer.once(poisoned(&faulty, PANIC_IN_DECIDE)).await {
             Err(error @ CallError::Refused(_)) => Ok(error),
@@ -94,7 +94,7 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_keeps_responding() {
     cluster.kill(leader);
     // A new call each time: one whose first attempt went to the dead leader stays unknown while the case is closed,
     // because a refusal cannot be committed there and the attempt might still be on its way.
-    let refused = eventually("the next leader refuses", Duration::from_secs(30), async || {
+    let refused = eventually("the next leader refuses", PATIENCE, async || {
         match officer.once(desk::document(&faulty, "после смены")).await {
             Err(error @ CallError::Refused(_)) => Ok(error),
             Err(error) => Err(error.to_string()),

@@ -7,11 +7,10 @@ use okno_drills::harness::ups::{HeldThread, Supplies};
 use okno_e2e::cluster::Cluster;
 use okno_e2e::plan::Launch;
 use okno_e2e::station::Station;
-use okno_e2e::{eventually, http, people};
+use okno_e2e::{PATIENCE, eventually, http, people};
 use std::os::unix::net::UnixDatagram;
 use std::time::{Duration, Instant};
 
-const SOON: Duration = Duration::from_secs(30);
 /// Time limit for a graceful shutdown: finishing work in progress, handing over leadership, draining and
 /// flushing.
 const LEAVES_WITHIN: Duration = Duration::from_secs(60);
@@ -29,7 +28,7 @@ async fn every_status_of_a_fake_ups_is_noticed_however_brief() {
     // The driver polls once a second, and each status is usually set within a second of the previous one.
     for status in ["OB", "OB LB", "OL", "OB CAL LB", "OL CHRG"] {
         supplies.set_status("u1", status, 50, 900);
-        eventually(status, SOON, async || {
+        eventually(status, PATIENCE, async || {
             let reported = supplies.query("GET VAR u1 ups.status");
             if reported == format!("VAR u1 ups.status \"{status}\"") { Ok(()) } else { Err(reported) }
         })
@@ -63,7 +62,7 @@ async fn a_mains_loss_is_reported_everywhere_and_a_low_battery_stops_the_node_cl
     let mut station = Station::attach(&cluster, 2, "ws-tikhaya-3").await;
     let lost = Instant::now();
     supplies.set_status("u1", "OB DISCHRG", 97, 1_700);
-    let notice = station.notice("ON_BATTERY", SOON).await;
+    let notice = station.notice("ON_BATTERY", PATIENCE).await;
     eprintln!("mains lost to the notice at a workstation of another node: {:?}", lost.elapsed());
     assert!(notice.text_ru.contains("батаре"), "{}", notice.text_ru);
     assert!(ready(&cluster, 1).await.contains("ON_BATTERY"));
@@ -72,11 +71,11 @@ async fn a_mains_loss_is_reported_everywhere_and_a_low_battery_stops_the_node_cl
 
     // Mains is back: all clear.
     supplies.set_status("u1", "OL CHRG", 95, 1_700);
-    station.notice("ALARM_OVER", SOON).await;
+    station.notice("ALARM_OVER", PATIENCE).await;
 
     // During calibration the UPS deliberately runs its battery low. The node must keep running.
     supplies.set_status("u1", "OB LB CAL", 4, 20);
-    eventually("it is known", SOON, async || {
+    eventually("it is known", PATIENCE, async || {
         let output = ready(&cluster, 1).await;
         if output.contains("UPS_BATTERY_WEAK") { Ok(()) } else { Err(output) }
     })
@@ -90,7 +89,7 @@ async fn a_mains_loss_is_reported_everywhere_and_a_low_battery_stops_the_node_cl
 
     // The battery is low: nothing new is begun, what was begun is completed, and the process leaves.
     supplies.set_status("u1", "OB LB", 7, 60);
-    let reason = eventually("intake stops", SOON, async || {
+    let reason = eventually("intake stops", PATIENCE, async || {
         match officer.once(okno_e2e::desk::open(people::QUIET_OFFICE, 2)).await {
             Ok(_) => Err("a case was opened".to_owned()),
             Err(error) if error.reason() == "POWER_FAILING" => Ok(error.to_string()),
@@ -108,7 +107,7 @@ async fn a_mains_loss_is_reported_everywhere_and_a_low_battery_stops_the_node_cl
 
     // Started again while mains is away it waits with its data closed; when mains is back it starts by itself.
     cluster.start_node(1);
-    eventually("the start waits", SOON, async || {
+    eventually("the start waits", PATIENCE, async || {
         if cluster.log(1).contains("the start waits") { Ok(()) } else { Err("not yet") }
     })
     .await;
@@ -116,20 +115,20 @@ async fn a_mains_loss_is_reported_everywhere_and_a_low_battery_stops_the_node_cl
     let logins = || supplies.query("GET NUMLOGINS u1");
     assert_eq!(logins(), "NUMLOGINS u1 0", "the primary must not wait for a node that has left");
     supplies.set_status("u1", "OL CHRG", 15, 200);
-    eventually("the node serves again", SOON * 2, async || {
+    eventually("the node serves again", PATIENCE, async || {
         let output = ready(&cluster, 1).await;
         if output.contains("[+] phase ok") { Ok(()) } else { Err(output) }
     })
     .await;
     cluster.assert_running();
-    eventually("the primary waits for it", SOON, async || {
+    eventually("the primary waits for it", PATIENCE, async || {
         if logins() == "NUMLOGINS u1 1" { Ok(()) } else { Err(logins()) }
     })
     .await;
 
     // The replicated journal records all power events in order, whichever node was the leader.
     let admin = cluster.desk_at(2, "admin", "dev");
-    let reported = eventually("the journal has mains back", SOON, async || {
+    let reported = eventually("the journal has mains back", PATIENCE, async || {
         let events = admin.client.call(proto::ListSystemEventsRequest::default()).await;
         let events = events.map_err(|error| error.to_string())?.response.events;
         let power: Vec<proto::JournalEvent> =
@@ -200,17 +199,17 @@ async fn systemd_is_notified_of_readiness_and_pings_stop_when_raft_stalls() {
         .env("WATCHDOG_USEC", "4000000");
     cluster.set_launch(1, launch);
     cluster.start_all();
-    listener.wait_for("EXTEND_TIMEOUT_USEC=", SOON).await.expect("a start asks for patience");
-    listener.wait_for("READY=1", SOON * 2).await.expect("READY comes");
+    listener.wait_for("EXTEND_TIMEOUT_USEC=", PATIENCE).await.expect("a start asks for patience");
+    listener.wait_for("READY=1", PATIENCE).await.expect("READY comes");
     cluster.wait_ready().await;
-    listener.wait_for("STATUS=serving", SOON).await.expect("a line for systemctl status");
+    listener.wait_for("STATUS=serving", PATIENCE).await.expect("a line for systemctl status");
     for _ in 0..3 {
-        listener.wait_for("WATCHDOG=1", SOON).await.expect("the watchdog is fed");
+        listener.wait_for("WATCHDOG=1", PATIENCE).await.expect("the watchdog is fed");
     }
 
     // Freeze the raft thread while the rest of the process runs.
     let held = HeldThread::hold(cluster.pid(1).expect("it runs"), "okno-raft").await;
-    listener.wait_for("STATUS=standing still: the raft thread", SOON).await.expect("it is said");
+    listener.wait_for("STATUS=standing still: the raft thread", PATIENCE).await.expect("it is said");
     listener.drain();
     let fed = listener.wait_for("WATCHDOG=1", Duration::from_secs(6)).await;
     assert!(fed.is_none(), "a node whose raft thread stands still feeds the watchdog");
@@ -219,7 +218,7 @@ async fn systemd_is_notified_of_readiness_and_pings_stop_when_raft_stalls() {
 
     // When the thread resumes, so do the watchdog pings.
     drop(held);
-    listener.wait_for("WATCHDOG=1", SOON).await.expect("fed again");
+    listener.wait_for("WATCHDOG=1", PATIENCE).await.expect("fed again");
     let status = cluster.terminate(1).await;
     assert!(status.success(), "{status}");
     listener.wait_for("STOPPING=1", Duration::from_secs(2)).await.expect("the end is said");

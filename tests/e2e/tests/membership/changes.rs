@@ -1,10 +1,11 @@
 //! The members change under load: the cluster grows and shrinks, machines are replaced and come back wiped, and every
 //! refusal says why.
 
-use super::{WATCHED, WITHIN, WRITERS, check, quorum, retire_removed, short, start, stop_and_verify, voters};
+use super::{WATCHED, WRITERS, check, quorum, retire_removed, short, start, stop_and_verify, voters};
 use futures::future::{Either, select};
 use okno_client::{CallOptions, Class, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     cluster::okno,
     desk::reference,
     eventually,
@@ -41,7 +42,7 @@ async fn one_grows_to_five_and_shrinks_to_one_under_load() {
 
     for id in 2..=5 {
         cluster.start_node(id);
-        let took = cluster.add_voter(id, WITHIN).await;
+        let took = cluster.add_voter(id, PATIENCE).await;
         println!("node {id} votes {took:?} after it was added");
         load.progress(50).await;
     }
@@ -58,7 +59,7 @@ async fn one_grows_to_five_and_shrinks_to_one_under_load() {
 
     // A node joins that knows nobody but a founder that is gone.
     cluster.start_node(6);
-    cluster.add_voter(6, WITHIN).await;
+    cluster.add_voter(6, PATIENCE).await;
     load.progress(50).await;
 
     // And down to one.
@@ -124,7 +125,7 @@ async fn impossible_member_changes_are_refused_with_a_reason() {
     let followers: Vec<u64> = cluster.ids().into_iter().filter(|node| *node != leader).collect();
     let (down, up) = (followers[0], followers[1].to_string());
     cluster.kill(down);
-    let () = eventually("it is missed", WITHIN, async || {
+    let () = eventually("it is missed", PATIENCE, async || {
         let refused = oknoctl(&cluster, &["member", "remove", &up, "--dry-run"]).await;
         if refused.reason == "QUORUM_WOULD_BE_LOST" { Ok(()) } else { Err(format!("{refused:?}")) }
     })
@@ -173,7 +174,7 @@ async fn impossible_member_changes_are_refused_with_a_reason() {
 async fn a_follower_forwards_member_changes_to_the_leader() {
     let mut cluster = start(&Plan::of(3)).await;
     for node in cluster.ids() {
-        eventually("every node is at the level from which on the leader is asked", WITHIN, async || {
+        eventually("every node is at the level from which on the leader is asked", PATIENCE, async || {
             let status = cluster.status(node).await.map_err(|error| error.to_string())?;
             if status.level >= 3 { Ok(()) } else { Err(format!("node {node}: level {}", status.level)) }
         })
@@ -189,7 +190,7 @@ async fn a_follower_forwards_member_changes_to_the_leader() {
     };
     // Leadership may move on a busy machine, so retry until a follower received the call and the leader
     // served it.
-    let (follower, dry) = eventually("the leader plans it for another", WITHIN, async || {
+    let (follower, dry) = eventually("the leader plans it for another", PATIENCE, async || {
         let follower = cluster.follower().await;
         let dry = run_at(&cluster, follower, &[&add[..], &["--dry-run"]].concat()).await.done();
         if dry["served_by"].as_u64() == Some(follower) { Err(dry) } else { Ok((follower, dry)) }
@@ -227,7 +228,7 @@ async fn a_wiped_machine_comes_back_under_a_new_id_only() {
     load.progress(200).await;
 
     // With an empty directory it does not start.
-    let (status, stderr) = cluster.start_refused(lost, WITHIN);
+    let (status, stderr) = cluster.start_refused(lost, PATIENCE);
     assert!(!status.success() && stderr.contains("never used"), "{status}: {stderr}");
     // Joining under its old id is refused: the list of founders has it.
     let entry = cluster.entry(lost).clone();
@@ -238,12 +239,12 @@ async fn a_wiped_machine_comes_back_under_a_new_id_only() {
     let made = okno(&["init", "--config", settings, "--members", cluster.founders()]);
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
     cluster.start_node(lost);
-    let (reason, remedy) = cluster.wait_closed(lost, WITHIN).await;
+    let (reason, remedy) = cluster.wait_closed(lost, PATIENCE).await;
     assert!(reason.contains("incarnation") && remedy.contains("never used"), "{reason}; {remedy}");
     cluster.terminate(lost).await;
     // It stays closed after a restart.
     cluster.start_node(lost);
-    cluster.wait_closed(lost, WITHIN).await;
+    cluster.wait_closed(lost, PATIENCE).await;
     cluster.terminate(lost).await;
 
     // Under a new id, at the old address.
@@ -258,7 +259,7 @@ async fn a_wiped_machine_comes_back_under_a_new_id_only() {
     let replaced = oknoctl(&cluster, &replace).await;
     assert_eq!((replaced.code, replaced.answers.len()), (0, 2), "{replaced:?}");
     println!("replaced within {:?}", replaced.took);
-    cluster.wait_voter(4, WITHIN).await;
+    cluster.wait_voter(4, PATIENCE).await;
     assert!(!voters(&cluster).await.contains(&lost));
     // Repeating the command reports that the change is already in force.
     let again = oknoctl(&cluster, &replace).await;
@@ -271,7 +272,7 @@ async fn a_wiped_machine_comes_back_under_a_new_id_only() {
     cluster.wipe(4);
     cluster.init_joiner(&cluster.entry(4).clone()).expect("nothing here says that the id is used");
     cluster.start_node(4);
-    let (reason, remedy) = cluster.wait_closed(4, WITHIN).await;
+    let (reason, remedy) = cluster.wait_closed(4, PATIENCE).await;
     assert!(reason.contains("incarnation") && remedy.contains("never used"), "{reason}; {remedy}");
     load.progress(50).await;
     cluster.terminate(4).await;
@@ -298,7 +299,7 @@ async fn the_leaders_machine_is_replaced_under_load() {
     println!("replaced within {:?}", replaced.took);
     retire_removed(&mut cluster, old).await;
     load.progress(100).await;
-    cluster.wait_installed(4, WITHIN).await;
+    cluster.wait_installed(4, PATIENCE).await;
     check(&mut cluster, load).await;
 
     // The one that was taken out stays out: it closed itself for good.
@@ -318,14 +319,14 @@ async fn a_node_removed_while_down_learns_of_its_removal() {
     load.progress(100).await;
     let gone = cluster.follower().await;
     cluster.kill(gone);
-    let () = eventually("it is taken out", WITHIN, async || {
+    let () = eventually("it is taken out", PATIENCE, async || {
         let removed = cluster.remove_member(gone).await;
         if removed.code == 0 { Ok(()) } else { Err(format!("{removed:?}")) }
     })
     .await;
     load.progress(50).await;
     cluster.start_node(gone);
-    let (reason, _) = cluster.wait_closed(gone, WITHIN).await;
+    let (reason, _) = cluster.wait_closed(gone, PATIENCE).await;
     assert!(reason.starts_with("removed"), "{reason}");
     let options = CallOptions { deadline: Some(WATCHED), once: true, ..CallOptions::default() };
     let read = proto::ListServicesRequest { page_size: 1, ..Default::default() };
@@ -352,7 +353,7 @@ async fn a_node_removed_while_paused_learns_of_its_removal() {
     let still = cluster.follower().await;
     cluster.pause(still);
     let dry = ["member", "remove", &still.to_string(), "--dry-run"];
-    let () = eventually("it is missed", WITHIN, async || {
+    let () = eventually("it is missed", PATIENCE, async || {
         let tried = oknoctl(&cluster, &dry).await.done();
         if tried["before"]["able"] == 2 { Ok(()) } else { Err(tried) }
     })
@@ -370,7 +371,7 @@ async fn a_node_removed_while_paused_learns_of_its_removal() {
 async fn a_node_unaware_of_the_feature_level_does_not_refuse_calls_for_it() {
     let mut cluster = start(&Plan::of(1)).await;
     let at_level = async |cluster: &okno_e2e::cluster::Cluster, node: u64| {
-        eventually("the newest level", WITHIN, async || {
+        eventually("the newest level", PATIENCE, async || {
             let status = cluster.status(node).await.map_err(|error| error.to_string())?;
             if status.level >= NOTES_LEVEL {
                 Ok(())
@@ -387,7 +388,7 @@ async fn a_node_unaware_of_the_feature_level_does_not_refuse_calls_for_it() {
     cluster.make_joiner(2);
     cluster.start_node(2);
     let admin = cluster.desk_at(2, "admin", "dev");
-    let level = eventually("it answers", WITHIN, async || match admin.status().await {
+    let level = eventually("it answers", PATIENCE, async || match admin.status().await {
         Ok(status) => Ok(status.level),
         Err(error) => Err(error.to_string()),
     })
@@ -405,7 +406,7 @@ async fn a_node_unaware_of_the_feature_level_does_not_refuse_calls_for_it() {
     // Whether the node or the client times out first, the caller may retry elsewhere.
     assert_ne!(error.class(), Class::Refused, "{error}");
 
-    cluster.add_voter(2, WITHIN).await;
+    cluster.add_voter(2, PATIENCE).await;
     at_level(&cluster, 2).await;
     isolated.call(note()).await.expect("it has heard of the level");
     // The office's people see the note, a kiosk does not.

@@ -7,6 +7,7 @@ mod recovery;
 mod snapshots;
 
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     eventually,
     load::{Ledger, Load},
@@ -16,8 +17,6 @@ use okno_e2e::{
 use serde_json::Value;
 use std::time::Duration;
 
-/// For a node to join, catch up and vote, or to close itself, on a machine that does other things as well.
-const WITHIN: Duration = Duration::from_secs(60);
 const WRITERS: usize = 4;
 /// How long a node that must stay outside is watched.
 const WATCHED: Duration = Duration::from_secs(3);
@@ -34,7 +33,7 @@ async fn start(plan: &Plan) -> Cluster {
     cluster.wait_ready().await;
     cluster.fill().await;
     let admin = cluster.admin();
-    eventually("the new cluster has reached its level", WITHIN, async || {
+    eventually("the new cluster has reached its level", PATIENCE, async || {
         let status = admin.status().await.map_err(|error| error.to_string())?;
         if status.level >= 2 { Ok(()) } else { Err(format!("level {}", status.level)) }
     })
@@ -60,7 +59,7 @@ async fn stop_and_verify(cluster: &mut Cluster) {
 
 /// Checks that a removed node reports its removal, then stops it and drops it from the harness.
 async fn retire_removed(cluster: &mut Cluster, node: u64) {
-    let (reason, remedy) = cluster.wait_closed(node, WITHIN).await;
+    let (reason, remedy) = cluster.wait_closed(node, PATIENCE).await;
     assert!(reason.starts_with("removed") && remedy.contains("okno init --join"), "{reason}; {remedy}");
     cluster.terminate(node).await;
     cluster.retire(node);

@@ -1,7 +1,8 @@
 //! Members get new addresses: one while the cluster serves, and all of them at once, when no leader can be had.
 
-use super::{WITHIN, WRITERS, check, start, stop_and_verify};
+use super::{WRITERS, check, start, stop_and_verify};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, okno},
     eventually,
     load::Load,
@@ -15,7 +16,7 @@ const MOVES_LEVEL: u32 = 4;
 
 async fn start_three() -> Cluster {
     let cluster = start(&Plan::of(3)).await;
-    eventually("members can be moved", WITHIN, async || {
+    eventually("members can be moved", PATIENCE, async || {
         let status = cluster.admin().status().await.map_err(|error| error.to_string())?;
         if status.level >= MOVES_LEVEL { Ok(()) } else { Err(format!("level {}", status.level)) }
     })
@@ -38,7 +39,7 @@ fn relocate(cluster: &mut Cluster, node: u64) -> String {
 async fn wait_at(cluster: &Cluster) {
     let wanted: Vec<(u64, String)> =
         cluster.file.nodes.iter().map(|entry| (entry.id, entry.peers.to_string())).collect();
-    eventually("all know and reach all", WITHIN, async || {
+    eventually("all know and reach all", PATIENCE, async || {
         for node in cluster.running() {
             let status = cluster.status(node).await.map_err(|error| error.to_string())?;
             let found: Vec<_> = status.members.iter().map(|m| (m.node_id, m.address.clone())).collect();
@@ -102,7 +103,7 @@ async fn all_members_move_while_they_are_stopped() {
     // A joiner is initialised with the founders' original addresses, which are no longer in use.
     cluster.make_joiner(4);
     cluster.start_node(4);
-    cluster.add_voter(4, WITHIN).await;
+    cluster.add_voter(4, PATIENCE).await;
     let load = Load::start(&cluster, WRITERS);
     load.progress(50).await;
     check(&mut cluster, load).await;

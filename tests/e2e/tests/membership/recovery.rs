@@ -1,9 +1,10 @@
 //! Tests forced recovery: a new cluster is made offline from the only surviving data directory, after
 //! confirmation, and then grown again. It must reject the old cluster's members.
 
-use super::{WATCHED, WITHIN, WRITERS, check, short, start, stop_and_verify};
+use super::{WATCHED, WRITERS, check, short, start, stop_and_verify};
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     eventually,
     load::Load,
@@ -66,7 +67,7 @@ async fn refound(cluster: &mut Cluster, node: u64, at_least: u64) -> (Uuid, u64)
     let id: Uuid = made["cluster"].as_str().and_then(|id| id.parse().ok()).expect("a cluster id");
     assert_ne!(id.to_string(), old);
     // Settings of the old cluster do not start it.
-    let (status, stderr) = cluster.start_refused(node, WITHIN);
+    let (status, stderr) = cluster.start_refused(node, PATIENCE);
     assert!(!status.success() && stderr.contains("belongs to cluster"), "{status}: {stderr}");
     cluster.refound(node, id);
     cluster.assert_verified(node);
@@ -84,7 +85,7 @@ async fn grow(cluster: &mut Cluster, ids: [u64; 2]) {
     let load = Load::start(cluster, WRITERS);
     for id in ids {
         cluster.start_node(id);
-        let took = cluster.add_voter(id, WITHIN).await;
+        let took = cluster.add_voter(id, PATIENCE).await;
         println!("node {id} votes {took:?} after it was added");
     }
     load.progress(100).await;
@@ -125,8 +126,8 @@ async fn one_survivor_becomes_a_cluster_and_grows_again_twice() {
     cluster.file.nodes.push(old_entry.clone());
     cluster.start_node(old_entry.id);
     let old = cluster.desk_at(old_entry.id, "admin", "dev");
-    eventually("it answers", WITHIN, async || old.status().await.map_err(|error| error.to_string())).await;
-    eventually("it says why nobody speaks with it", WITHIN, async || {
+    eventually("it answers", PATIENCE, async || old.status().await.map_err(|error| error.to_string())).await;
+    eventually("it says why nobody speaks with it", PATIENCE, async || {
         let log = cluster.log(old_entry.id);
         (log.contains("cluster") && log.contains("no link to peer")).then_some(()).ok_or("nothing is said")
     })

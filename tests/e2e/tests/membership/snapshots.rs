@@ -1,8 +1,9 @@
 //! Tests snapshots for nodes that lag behind the compacted log: after a long absence, twice in a row, and
 //! interrupted at any point.
 
-use super::{WITHIN, WRITERS, check, short, start, stop_and_verify};
+use super::{WRITERS, check, short, start, stop_and_verify};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, okno},
     eventually,
     load::Load,
@@ -25,7 +26,7 @@ const KILLS: u64 = 4;
 /// Keeps writing until the log is compacted past index `away_has`.
 async fn outrun(cluster: &Cluster, load: &Load, away_has: u64) {
     load.progress(150).await;
-    cluster.wait_truncated(away_has, WITHIN).await;
+    cluster.wait_truncated(away_has, PATIENCE).await;
 }
 
 #[tokio::test]
@@ -46,10 +47,10 @@ async fn a_lagging_node_gets_a_snapshot_twice_in_a_row() {
         let now = load.ledger().index_highest;
         cluster.wait_applied(away, now).await;
         println!("round {round}: caught up {:?} after its start", began.elapsed());
-        cluster.wait_installed(away, WITHIN).await;
+        cluster.wait_installed(away, PATIENCE).await;
         load.progress(50).await;
         // The old database goes as soon as nobody reads it any more.
-        let left = eventually("one database is left", WITHIN, async || {
+        let left = eventually("one database is left", PATIENCE, async || {
             let left = cluster.databases(away);
             if left.len() == 1 { Ok(left) } else { Err(left) }
         })
@@ -89,7 +90,7 @@ async fn reach(cluster: &Cluster, node: u64, moment: Moment) {
     match moment {
         Moment::After(time) => tokio::time::sleep(time).await,
         Moment::Incoming => {
-            eventually("files come in", WITHIN, async || {
+            eventually("files come in", PATIENCE, async || {
                 let files = names(&data.join("incoming"));
                 if files.len() > 2 { Ok(()) } else { Err(files) }
             })
@@ -97,8 +98,8 @@ async fn reach(cluster: &Cluster, node: u64, moment: Moment) {
         }
         Moment::Whole(time) => {
             // Once the node responds, it has cleaned up after the previous kill.
-            eventually("it is up", WITHIN, async || cluster.metric(node, INSTALLED).await).await;
-            eventually("all files are here", WITHIN, async || {
+            eventually("it is up", PATIENCE, async || cluster.metric(node, INSTALLED).await).await;
+            eventually("all files are here", PATIENCE, async || {
                 let (now, installed) = (cluster.databases(node), cluster.metric(node, INSTALLED).await);
                 if now.len() > 1 || installed == Ok(1.0) { Ok(()) } else { Err(now) }
             })
@@ -155,7 +156,7 @@ async fn a_snapshot_receiver_killed_at_any_moment_stays_intact_and_finishes() {
     cluster.wait_ready().await;
     let now = load.ledger().index_highest;
     cluster.wait_applied(node, now).await;
-    cluster.wait_installed(node, WITHIN).await;
+    cluster.wait_installed(node, PATIENCE).await;
     load.progress(50).await;
     check(&mut cluster, load).await;
     assert_eq!(cluster.databases(node).len(), 1, "nothing is left behind");

@@ -3,8 +3,8 @@
 use crate::support::sale::{self, FEE_KOPECKS};
 use okno_client::v1 as proto;
 use okno_e2e::{
-    eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    PATIENCE, eventually,
+    office::{self, OfficeServer, Setup},
     people::QUIET_OFFICE as OFFICE,
 };
 use proto::advance_case_request::Step;
@@ -67,7 +67,7 @@ async fn an_offline_office_takes_a_sale_and_the_cluster_gets_all_of_it() {
     server.link.restore();
     server.settled().await;
     let file = application.print.unwrap().file.unwrap().id;
-    let sheet = eventually("the cluster has the printed application", WITHIN, async || {
+    let sheet = eventually("the cluster has the printed application", PATIENCE, async || {
         at_centre.call(proto::GetSheetRequest { read: None, file: file.clone() }).await
     })
     .await;

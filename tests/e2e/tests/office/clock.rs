@@ -2,8 +2,8 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
-    desk, eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    PATIENCE, desk, eventually,
+    office::{self, OfficeServer, Setup},
     people::QUIET_OFFICE as OFFICE,
 };
 use std::{collections::BTreeSet, time::Duration};
@@ -48,7 +48,7 @@ async fn a_clock_that_jumps_changes_no_date_and_the_cases_of_that_time_are_liste
     server.settled().await;
     let (centre, request) =
         (cluster.officer(), proto::ListOfficeTasksRequest { office: OFFICE.into(), ..Default::default() });
-    eventually("each doubted case has a task", WITHIN, async || {
+    eventually("each doubted case has a task", PATIENCE, async || {
         let tasks = centre.call(request.clone()).await.map_err(|error| error.to_string())?.tasks;
         let listed: BTreeSet<_> = tasks.iter().map(|task| task.case_id.clone()).collect();
         let named = tasks.iter().all(|task| task.why == "CLOCK_WRONG" && !task.case_number.is_empty());

@@ -2,10 +2,11 @@
 
 use okno_client::v1::{self as proto, advance_case_request::Step, case_filter::By};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, bare, sibling},
     desk::Desk,
     eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    office::{self, OfficeServer, Setup},
     people::{self, BUSY_OFFICE as FAR, QUIET_OFFICE as HOME},
 };
 
@@ -31,7 +32,7 @@ async fn issue(desk: &Desk, case: &str) -> Option<String> {
 async fn go_offline(cluster: &Cluster, server: &OfficeServer) {
     server.link.cut();
     server.wait("alone").await;
-    eventually("the cluster knows that the office is offline", WITHIN, async || {
+    eventually("the cluster knows that the office is offline", PATIENCE, async || {
         office::machines(&cluster.admin(), HOME).await.alone_since.ok_or("not yet")
     })
     .await;
@@ -125,7 +126,7 @@ async fn a_result_is_issued_only_where_its_paper_is() {
     assert_eq!((credited("accepted"), credited("issued")), (vec![HOME], vec![FAR]));
     let inquiry =
         proto::ListAuditRecordsRequest { case: id, principal: people::writer(0), ..Default::default() };
-    eventually("the search is in the audit trail", WITHIN, async || {
+    eventually("the search is in the audit trail", PATIENCE, async || {
         let records = auditor.call(inquiry.clone()).await.unwrap().records;
         records.iter().any(|record| record.method.ends_with("/SearchRegion")).then_some(()).ok_or(records)
     })

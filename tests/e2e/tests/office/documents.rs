@@ -3,11 +3,12 @@
 
 use okno_client::{Board, BoardWatch, CallError, QueueWatch, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     channel::{self, Policy},
     cluster::Cluster,
     desk::Desk,
     eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    office::{self, OfficeServer, Setup},
     people::{self, BUSY_OFFICE, QUIET_OFFICE as OFFICE},
 };
 use proto::{
@@ -70,7 +71,7 @@ fn unfinished(cluster: &Cluster) -> u64 {
 }
 
 async fn recorded(cluster: &Cluster, texts: &[&str]) {
-    eventually(&format!("a line with {texts:?} in the security log"), WITHIN, async || {
+    eventually(&format!("a line with {texts:?} in the security log"), PATIENCE, async || {
         let log = std::fs::read_to_string(cluster.entry(1).data.join("security.log")).unwrap();
         log.lines().any(|line| texts.iter().all(|text| line.contains(text))).then_some(()).ok_or("none")
     })
@@ -137,7 +138,7 @@ async fn offline_documents_sync_byte_for_byte_over_a_link_that_fails_again() {
     server.link.restore();
     server.wait("linked").await;
     assert_eq!(centre.case(&late.case_id).await.unwrap().number, late.number);
-    eventually("the scan is awaited", WITHIN, async || {
+    eventually("the scan is awaited", PATIENCE, async || {
         let found =
             centre.call(proto::GetFileRequest { id: large_scan.id.clone(), ..Default::default() }).await;
         let why = reason(found);
@@ -146,13 +147,13 @@ async fn offline_documents_sync_byte_for_byte_over_a_link_that_fails_again() {
     .await;
     assert_eq!(officer.client.download_file(&large_scan.id).await.unwrap().1, large);
     // A file that a command needs is uploaded before older ones.
-    eventually("the third scan is added", WITHIN, async || {
+    eventually("the third scan is added", PATIENCE, async || {
         add_scan(&officer, &late.case_id, 3, &unnamed_scan).await
     })
     .await;
 
     // The link breaks in the middle of the large file; the upload resumes without resending data.
-    eventually("half of the scan", WITHIN, async || {
+    eventually("half of the scan", PATIENCE, async || {
         let bytes = unfinished(&cluster);
         (bytes > 300_000).then_some(()).ok_or(bytes)
     })
@@ -173,13 +174,13 @@ async fn offline_documents_sync_byte_for_byte_over_a_link_that_fails_again() {
     let scans = proto::ListScansRequest { case_id: late.case_id.clone(), ..Default::default() };
     assert_eq!(centre.call(scans).await.unwrap().scans.len(), 3);
     for id in [&early_scan.id, &large_scan.id, &unnamed_scan.id, &file_of(&late_receipt)] {
-        let kept = eventually("the file is held", WITHIN, async || {
+        let kept = eventually("the file is held", PATIENCE, async || {
             let file =
                 centre.call(proto::GetFileRequest { id: id.clone(), ..Default::default() }).await.unwrap();
             file.goes_at.map_or(Ok(file), Err)
         });
         assert_eq!(kept.await.holders, [1]);
-        eventually("the office's copy is gone", WITHIN, async || {
+        eventually("the office's copy is gone", PATIENCE, async || {
             let copy = server.data.join("blobs").join(&id[..2]).join(id);
             if copy.exists() { Err(copy) } else { Ok(()) }
         })
@@ -206,12 +207,12 @@ async fn shows(watch: &mut BoardWatch, board: &mut Board, tickets: &[&proto::Tic
             }
         }
     };
-    tokio::time::timeout(WITHIN, frames).await.expect("the board shows the tickets");
+    tokio::time::timeout(PATIENCE, frames).await.expect("the board shows the tickets");
     anew
 }
 
 async fn window_is(desk: &Desk, so: impl Fn(&proto::Desk) -> bool) {
-    eventually("window 2 is so", WITHIN, async || {
+    eventually("window 2 is so", PATIENCE, async || {
         let all =
             desk.call(proto::ListDesksRequest { office: OFFICE.into(), ..Default::default() }).await.unwrap();
         if all.desks.iter().any(|one| one.window == "2" && so(one)) { Ok(()) } else { Err(all.desks) }
@@ -347,7 +348,7 @@ async fn an_offline_request_waits_and_is_sent_once_unchanged() {
         messages: 8,
         ..Default::default()
     };
-    let taken = eventually("the request is in the channel", WITHIN, async || {
+    let taken = eventually("the request is in the channel", PATIENCE, async || {
         let taken = connector.call(pull()).await.unwrap().deliveries;
         if taken.is_empty() { Err("none") } else { Ok(taken) }
     })

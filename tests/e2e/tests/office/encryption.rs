@@ -2,9 +2,10 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::{bare, sibling},
     desk::{self, Desk},
-    office::{self, OfficeServer, PASSWORD, Setup, WITHIN},
+    office::{self, OfficeServer, PASSWORD, Setup},
     people::{self, QUIET_OFFICE as OFFICE},
 };
 use proto::advance_case_request::Step;
@@ -166,7 +167,7 @@ async fn after_ten_days_offline_the_server_drops_its_key_and_refuses_work_until_
 
     // The key is only in the process's memory, so exiting discards it.
     time.forward(DAY / 12);
-    assert_eq!(server.ended(WITHIN).await.expect("it ends by itself").code(), Some(75));
+    assert_eq!(server.ended(PATIENCE).await.expect("it ends by itself").code(), Some(75));
     server.run();
     server.wait("locked").await;
     let output = server.unlock(&server.recovery).await.expect_err("the code does not begin ten more days");

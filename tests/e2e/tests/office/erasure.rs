@@ -2,10 +2,11 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     desk::{self, Desk},
     eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    office::{self, OfficeServer, Setup},
     people::{self, QUIET_OFFICE as OFFICE},
 };
 use okno_sealed::{Keys, STORE_NAME, SealedError, ServerIdentity};
@@ -98,12 +99,12 @@ async fn an_erased_person_is_on_no_disk_and_an_offline_office_does_not_bring_the
     server.link.restore();
     server.settled().await;
     for node in cluster.ids() {
-        eventually("the search finds the person", WITHIN, async || {
+        eventually("the search finds the person", PATIENCE, async || {
             traces(&cluster.entry(node).data).pop().ok_or("not yet")
         })
         .await;
     }
-    assert!(eventually("the store is read", WITHIN, async || store_holds_person(&server)).await);
+    assert!(eventually("the store is read", PATIENCE, async || store_holds_person(&server)).await);
 
     server.link.cut();
     server.wait("alone").await;
@@ -127,7 +128,7 @@ async fn an_erased_person_is_on_no_disk_and_an_offline_office_does_not_bring_the
         assert_eq!(traces(&cluster.entry(node).data), [] as [String; 0]);
         assert!(!holds_person(cluster.log(node).as_bytes()));
     }
-    eventually("the office purges its store", WITHIN, async || match store_holds_person(&server) {
+    eventually("the office purges its store", PATIENCE, async || match store_holds_person(&server) {
         Ok(false) => Ok(()),
         other => Err(other),
     })

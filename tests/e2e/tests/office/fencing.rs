@@ -3,11 +3,12 @@
 
 use okno_client::{CallError, OnBehalf, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, Pair, bare, shipped_catalogue, sibling},
     desk::{self, Desk},
     eventually,
     members::oknoctl,
-    office::{self, OfficeServer, Receipt, Setup, WITHIN},
+    office::{self, OfficeServer, Receipt, Setup},
     people::{self, BUSY_OFFICE, QUIET_OFFICE},
 };
 use okno_proto::metadata;
@@ -32,11 +33,11 @@ async fn listed(cluster: &Cluster) -> proto::OfficeMachines {
 /// Waits until the cluster gives tickets itself.
 async fn the_hall_is_the_clusters(cluster: &Cluster) {
     let officer = cluster.officer();
-    eventually("a ticket from the cluster", WITHIN, async || {
+    eventually("a ticket from the cluster", PATIENCE, async || {
         officer.take_ticket(QUIET_OFFICE, people::SERVICE).await
     })
     .await;
-    eventually("the office is not alone", WITHIN, async || {
+    eventually("the office is not alone", PATIENCE, async || {
         listed(cluster).await.alone_since.map_or(Ok(()), Err)
     })
     .await;
@@ -53,7 +54,7 @@ fn recorded(cluster: &Cluster, text: &str) -> usize {
 }
 
 async fn is_recorded(cluster: &Cluster, text: &str) {
-    eventually(text, WITHIN, async || (recorded(cluster, text) > 0).then_some(()).ok_or("no such line"))
+    eventually(text, PATIENCE, async || (recorded(cluster, text) > 0).then_some(()).ok_or("no such line"))
         .await;
 }
 
@@ -119,13 +120,13 @@ impl RawProxy {
         // A node that has not heard from the leader in time reports only NO_LEADER, so retry.
         let refused =
             async || self.ticket().await.err().filter(|reason| reason != "NO_LEADER").ok_or("not refused");
-        assert_eq!(eventually("a refusal", WITHIN, refused).await, expected);
+        assert_eq!(eventually("a refusal", PATIENCE, refused).await, expected);
     }
 
     async fn board(&self) -> tonic::Streaming<proto::WatchBoardResponse> {
         let message = proto::WatchBoardRequest { office: QUIET_OFFICE.into(), ..Default::default() };
         let open = async || self.queues.clone().watch_board(self.request(message.clone())).await;
-        eventually("the board's stream", WITHIN, open).await.into_inner()
+        eventually("the board's stream", PATIENCE, open).await.into_inner()
     }
 }
 
@@ -166,7 +167,7 @@ async fn an_office_has_one_active_server_that_only_its_staff_may_use() {
     first.join(&okno_client::new_code(24)).await.unwrap_err();
     first.join(&code.to_lowercase().replace('-', " ")).await.unwrap();
     second.join(code).await.unwrap_err();
-    eventually("three refusals of a code", WITHIN, async || {
+    eventually("three refusals of a code", PATIENCE, async || {
         match recorded(&cluster, "OFFICE_INVITATION_WRONG") {
             3.. => Ok(()),
             fewer => Err(fewer),
@@ -196,7 +197,7 @@ async fn an_office_has_one_active_server_that_only_its_staff_may_use() {
     let lapses = || {
         cluster.ids().iter().map(|node| cluster.log(*node).matches("counts as alone").count()).sum::<usize>()
     };
-    eventually("a lease's time with the line up and no lapse", WITHIN, async || {
+    eventually("a lease's time with the line up and no lapse", PATIENCE, async || {
         first.settled().await;
         let before = lapses();
         tokio::time::sleep(PAST_A_LEASE).await;
@@ -209,7 +210,8 @@ async fn an_office_has_one_active_server_that_only_its_staff_may_use() {
     // With the pass, the office's own staff can work, and the response gives the index that the replica must
     // reach.
     let own = RawProxy::new(&cluster, &first.pair, &first, &officer.session);
-    let (index, header) = eventually("a ticket through the pass", WITHIN, async || own.ticket().await).await;
+    let (index, header) =
+        eventually("a ticket through the pass", PATIENCE, async || own.ticket().await).await;
     assert_eq!(header, Some(index.to_string()));
     RawProxy::new(&cluster, &first.pair, &first, &stranger.session)
         .is_refused("OFFICE_ACCOUNT_FOREIGN")
@@ -240,7 +242,7 @@ async fn an_office_has_one_active_server_that_only_its_staff_may_use() {
     clone.run();
     clone.settled().await;
     first.wait("fenced").await;
-    let ended = tokio::time::timeout(WITHIN, async {
+    let ended = tokio::time::timeout(PATIENCE, async {
         loop {
             if let Err(status) = board.message().await.map(|frame| frame.expect("it ends with a reason")) {
                 return why(&status);
@@ -278,8 +280,8 @@ async fn a_retired_server_changes_nothing_until_admitted() {
 
     // When the lease lapses, the office server owns the queue, and operators get an alarm after some minutes.
     let centre = cluster.officer();
-    eventually("the office is alone", WITHIN, async || listed(&cluster).await.alone_since.ok_or(())).await;
-    eventually("the hall is the machine's", WITHIN, async || {
+    eventually("the office is alone", PATIENCE, async || listed(&cluster).await.alone_since.ok_or(())).await;
+    eventually("the hall is the machine's", PATIENCE, async || {
         match centre.take_ticket(QUIET_OFFICE, people::SERVICE).await {
             Err(error) if error.reason() == "OFFICE_ALONE" => Ok(()),
             other => Err(other),
@@ -288,7 +290,7 @@ async fn a_retired_server_changes_nothing_until_admitted() {
     .await;
     assert_eq!(alarm(&cluster, "OFFICE_WORKS_ALONE").await, Err(()));
     time.forward(Duration::from_secs(600));
-    let text = eventually("the alarm", WITHIN, async || alarm(&cluster, "OFFICE_WORKS_ALONE").await).await;
+    let text = eventually("the alarm", PATIENCE, async || alarm(&cluster, "OFFICE_WORKS_ALONE").await).await;
     assert!(text.contains("tikhaya for 1"), "{text}");
 
     // It is stolen. The head gives it up, and the hall works at the cluster.
@@ -333,7 +335,7 @@ async fn a_retired_server_changes_nothing_until_admitted() {
     for _ in 0..2 {
         old.until("it has told everything", |status| status.ready && status.line_up && status.untold == 0)
             .await;
-        eventually("all is in its cases", WITHIN, async || {
+        eventually("all is in its cases", PATIENCE, async || {
             Some(listed(&cluster).await).filter(|now| now.unsettled == 0).ok_or(())
         })
         .await;
@@ -382,19 +384,19 @@ async fn a_retired_server_changes_nothing_until_admitted() {
     assert_eq!((&page.tasks[..], page.open), (&found.tasks[1..2], found.open));
 
     time.forward(Duration::from_secs(3 * 24 * 3600));
-    eventually("the alarm of tasks", WITHIN, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await).await;
+    eventually("the alarm of tasks", PATIENCE, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await).await;
     for task in &found.tasks {
         let number = task.number.to_string();
         let close = ["office", "close-task", QUIET_OFFICE, &number, "--note", "ведомство примет"];
         oknoctl(&cluster, &close).await.done();
         assert_eq!(oknoctl(&cluster, &close).await.refused(), "OFFICE_TASK_UNKNOWN");
     }
-    eventually("no alarm", WITHIN, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await.map_or(Ok(()), Err))
+    eventually("no alarm", PATIENCE, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await.map_or(Ok(()), Err))
         .await;
 
     // The readmission expires by itself.
     time.forward(Duration::from_secs(5 * 24 * 3600));
-    eventually("the admission ends", WITHIN, async || {
+    eventually("the admission ends", PATIENCE, async || {
         let stages: Vec<_> =
             listed(&cluster).await.machines.iter().map(proto::OfficeMachine::stage).collect();
         (stages == [MachineStage::InCharge, MachineStage::GivenUp]).then_some(()).ok_or(stages)

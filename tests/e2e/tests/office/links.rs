@@ -6,8 +6,8 @@ use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_drills::load::visitors::{Ledger, Receptions};
 use okno_e2e::cluster::Cluster;
 use okno_e2e::members::oknoctl;
-use okno_e2e::office::{self, Hall, OfficeServer, Setup, Time, WITHIN, Window};
-use okno_e2e::{desk, eventually, queue};
+use okno_e2e::office::{self, Hall, OfficeServer, Setup, Time, Window};
+use okno_e2e::{PATIENCE, desk, eventually, queue};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
@@ -134,13 +134,13 @@ async fn a_node_and_then_the_cluster_are_restored_from_a_backup_older_than_the_d
     server.settled().await;
     server.link.cut();
     server.wait("alone").await;
-    eventually("a backup", WITHIN, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
+    eventually("a backup", PATIENCE, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
     ledger.receive_all(&windows, 3).await;
 
     // A restored node responds at its old address, with old data and a new cluster id but no quorum. At first
     // no other node responds.
     restore(&mut cluster, &target, &[1]).await;
-    eventually("the restored node", WITHIN, async || cluster.status(1).await).await;
+    eventually("the restored node", PATIENCE, async || cluster.status(1).await).await;
     [2, 3].into_iter().for_each(|node| cluster.pause(node));
     server.link.restore();
     let believed = server.within(Duration::from_secs(3), "a node is heard", |status| status.line_up).await;
@@ -192,7 +192,7 @@ async fn after_nine_days_a_request_in_flight_at_link_loss_applies_once_with_its_
     let (document, receipt) = tokio::join!(officer.add(&added_to, "через обрыв"), accept(&accepted));
     assert_eq!(document.unwrap(), 1);
     ledger.record(&receipt);
-    eventually("both requests in the cluster", WITHIN, async || {
+    eventually("both requests in the cluster", PATIENCE, async || {
         let (one, other) = (auditor.case(&added_to).await.unwrap(), auditor.case(&accepted).await.unwrap());
         if one.documents.len() == 1 && other.state() == proto::CaseState::Accepted {
             Ok(())

@@ -2,10 +2,11 @@
 
 use okno_client::{Class, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, shipped_catalogue},
     desk::{self, Desk},
     eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    office::{self, OfficeServer, Setup},
     people::{self, QUIET_OFFICE as OFFICE},
     queue,
 };
@@ -59,7 +60,7 @@ async fn is_offered(desk: &Desk) -> bool {
 /// Submits the form on the page of a locked office server.
 async fn type_code(server: &OfficeServer, code: &str) -> http::Response<String> {
     let request = http::Request::post("/unlock").header("content-type", "application/x-www-form-urlencoded");
-    okno_e2e::http::send(server.web, request, &format!("code={code}"), WITHIN).await.unwrap()
+    okno_e2e::http::send(server.web, request, &format!("code={code}"), PATIENCE).await.unwrap()
 }
 
 /// Extracts the fields of a case that a visitor's receipt and the legal deadlines depend on.
@@ -101,7 +102,7 @@ async fn a_reception_continues_when_the_link_fails_and_syncs_exactly_once() {
     let case = officer.call(open.clone()).await.unwrap().case_id;
     assert_eq!(officer.add(&case, "паспорт").await.unwrap(), 1);
     server.settled().await;
-    eventually("the cluster has the case", WITHIN, async || at_centre.case(&case).await).await;
+    eventually("the cluster has the case", PATIENCE, async || at_centre.case(&case).await).await;
 
     // The worst moment: the cluster gets the next command, and its answer never comes.
     server.link.deafen();
@@ -168,7 +169,7 @@ async fn a_reception_continues_when_the_link_fails_and_syncs_exactly_once() {
     server.link.restore();
     server.settled().await;
     for paper in [&first, &second.case, &issued] {
-        eventually("the case as the office gave it", WITHIN, async || {
+        eventually("the case as the office gave it", PATIENCE, async || {
             let stored = at_centre.case(&paper.case_id).await.map_err(|error| error.to_string())?;
             if receipt_fields(&stored) == receipt_fields(paper) {
                 Ok(())
@@ -191,7 +192,7 @@ async fn a_reception_continues_when_the_link_fails_and_syncs_exactly_once() {
     );
 
     // Both conflicts become tasks for staff, and the session that began offline stays valid.
-    let tasks = eventually("tasks", WITHIN, async || {
+    let tasks = eventually("tasks", PATIENCE, async || {
         let request = proto::ListOfficeTasksRequest { office: OFFICE.into(), ..Default::default() };
         let tasks = head.call(request).await.map_err(|error| error.to_string())?.tasks;
         if tasks.len() >= 3 { Ok(tasks) } else { Err(format!("{tasks:?}")) }
@@ -274,14 +275,14 @@ async fn an_office_server_reports_its_faults_and_survives_a_node_loss() {
     );
     cluster.kill(leader);
     server.settled().await;
-    eventually("the cluster has every document once", WITHIN, async || {
+    eventually("the cluster has every document once", PATIENCE, async || {
         match cluster.officer().case(&case).await {
             Ok(case) if case.documents.len() == 5 => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })
     .await;
-    eventually("the catalogue is read from the copy", WITHIN, async || {
+    eventually("the catalogue is read from the copy", PATIENCE, async || {
         is_offered(&officer).await;
         server
             .metrics()
@@ -326,7 +327,7 @@ async fn an_office_server_reports_its_faults_and_survives_a_node_loss() {
     let opened = type_code(&server, &server.recovery).await;
     assert_eq!(opened.status(), 303, "{opened:?}");
     server.wait("alone").await;
-    eventually("the pages are back", WITHIN, async || {
+    eventually("the pages are back", PATIENCE, async || {
         match okno_e2e::http::get_response(server.web, "/nodes").await {
             Ok(page) if page.status() == 200 => Ok(()),
             other => Err(format!("{other:?}")),

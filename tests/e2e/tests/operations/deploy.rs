@@ -1,6 +1,7 @@
 //! The programs that read the output of `oknoctl deploy render` accept it. `scripts/deploy` runs the playbooks.
 
 use okno_e2e::{
+    PATIENCE,
     cluster::{bare, binary_path},
     eventually,
 };
@@ -9,7 +10,6 @@ use std::{
     os::unix::{fs::PermissionsExt as _, net::UnixStream},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    time::Duration,
 };
 
 const EXAMPLE: &str = include_str!("../../../../ops/ansible/topology.toml");
@@ -149,7 +149,7 @@ async fn the_shipped_topology_renders_files_that_every_program_accepts() {
     let mut serve = operator.command(&signer, "--config node-1/etc/okno-signer/signer.toml");
     let _signer = Signer(serve.stderr(Stdio::null()).spawn().expect("the signer starts"));
     let socket = operator.path("node-1/run/okno-signer/signer.sock");
-    eventually("the signer listens", Duration::from_secs(60), async || UnixStream::connect(&socket)).await;
+    eventually("the signer listens", PATIENCE, async || UnixStream::connect(&socket)).await;
     operator.accept(&binary_path("okno-smev"), "--check --config node-1/etc/okno/smev.toml");
 
     // Only an installed HAProxy has its own user.

@@ -4,13 +4,12 @@ use okno_client::v1 as proto;
 use okno_e2e::cluster::{Cluster, bare, sibling};
 use okno_e2e::members::oknoctl;
 use okno_e2e::plan::Plan;
-use okno_e2e::{POLL, eventually, queue};
+use okno_e2e::{PATIENCE, POLL, eventually, queue};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-const WITHIN: Duration = Duration::from_secs(150);
 /// The operator's commands. The test acts as the service manager: it publishes process ids and starts nodes on request.
 const FAULT: &str = r#"case $DRILL_FAULT in kill) s=KILL;; pause) s=STOP;; stop) s=TERM;; esac
     kill -$s "$(cat pid-$OKNO_NODE)""#;
@@ -63,7 +62,7 @@ impl Drill {
     async fn says(&self, text: &str) {
         eventually(
             text,
-            WITHIN,
+            PATIENCE,
             async || if self.output().contains(text) { Ok(()) } else { Err(self.output()) },
         )
         .await;
@@ -71,7 +70,7 @@ impl Drill {
 
     /// Starts nodes on request until the drill ends, asserts its exit code, and returns its reports.
     async fn ends(&mut self, cluster: &mut Cluster, code: i32) -> Value {
-        let until = Instant::now() + WITHIN;
+        let until = Instant::now() + PATIENCE;
         while self.child.try_wait().unwrap().is_none() {
             assert!(Instant::now() < until, "{}", self.output());
             start_requested_nodes(cluster).await;
@@ -92,7 +91,7 @@ async fn start_requested_nodes(cluster: &mut Cluster) -> bool {
     let mut started = false;
     for node in cluster.ids() {
         if std::fs::remove_file(cluster.scratch().join(format!("start-{node}"))).is_ok() {
-            cluster.ended(node, WITHIN).await.expect("the node has ended");
+            cluster.ended(node, PATIENCE).await.expect("the node has ended");
             cluster.start_node(node);
             publish(cluster, node);
             started = true;
@@ -155,13 +154,13 @@ async fn a_live_drill_measures_its_fault_and_always_undoes_it() {
     let mut stopped = Drill::fault(&cluster, &["stop-one-node"], "5m");
     stopped.says("the fault has taken effect").await;
     stopped.child.kill().unwrap();
-    let until = Instant::now() + WITHIN;
+    let until = Instant::now() + PATIENCE;
     while !start_requested_nodes(&mut cluster).await {
         assert!(Instant::now() < until, "nobody asked for the node's start");
         tokio::time::sleep(POLL).await;
     }
     for node in cluster.ids() {
-        eventually("every node answers", WITHIN, async || cluster.status(node).await).await;
+        eventually("every node answers", PATIENCE, async || cluster.status(node).await).await;
     }
     cluster.assert_alike().await;
 }
@@ -186,7 +185,7 @@ async fn a_rehearsal_recovers_a_copy_and_leaves_the_cluster_and_its_target_alone
     cluster.start_all();
     cluster.wait_ready().await;
     queue::wait_level(&cluster).await;
-    eventually("a backup", WITHIN, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
+    eventually("a backup", PATIENCE, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
     let before = names(&target);
 
     let places = [

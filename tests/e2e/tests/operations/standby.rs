@@ -2,11 +2,12 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     erased, eventually, http,
     office::{OfficeServer, Setup},
     people, queue,
-    sites::{Site, WITHIN},
+    sites::Site,
 };
 use std::{fs, net::SocketAddr, os::unix::fs::symlink, path::Path};
 
@@ -18,7 +19,7 @@ fn mount(way: &Path, directory: &Path) {
 }
 
 async fn wait_connector(cluster: &Cluster, node: u64, running: f64) {
-    eventually(&format!("the connector of node {node}"), WITHIN, async || {
+    eventually(&format!("the connector of node {node}"), PATIENCE, async || {
         let found = cluster.metric(node, "okno_connector_running").await;
         if found == Ok(running) { Ok(()) } else { Err(found) }
     })
@@ -27,7 +28,7 @@ async fn wait_connector(cluster: &Cluster, node: u64, running: f64) {
 
 /// Waits until a load balancer would, or would not, send browsers to a node for this reason.
 async fn wait_readiness(cluster: &Cluster, node: u64, ready: bool, reason: &str) {
-    eventually(&format!("the readiness of node {node}"), WITHIN, async || {
+    eventually(&format!("the readiness of node {node}"), PATIENCE, async || {
         let (is_ready, text) = cluster.readiness(node).await?;
         if is_ready == ready && text.contains(reason) { Ok(()) } else { Err(text) }
     })
@@ -68,9 +69,9 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     let (kept, person) = (officer.open(1).await.unwrap(), erased::open(&officer).await);
     let scan = cluster.test_file(1, 100_000).await;
     cluster.wait_standby().await;
-    eventually("the scan", WITHIN, async || cluster.has_replica(11, &scan).then_some(()).ok_or(())).await;
+    eventually("the scan", PATIENCE, async || cluster.has_replica(11, &scan).then_some(()).ok_or(())).await;
     wait_readiness(&cluster, 11, false, "standby, following").await;
-    eventually("the public pages", WITHIN, async || match http::get_response(public, "/alive").await {
+    eventually("the public pages", PATIENCE, async || match http::get_response(public, "/alive").await {
         Ok(response) if response.status() == 204 => Ok(()),
         other => Err(other),
     })
@@ -122,7 +123,7 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     // The old site reaches the target again. It stays closed, and the new site learns of its last erasure.
     mount(&way, &cluster.shared_target());
     cluster.check_fenced(1, &kept).await.unwrap();
-    eventually("the person is erased again", WITHIN, async || match officer.case(&person).await {
+    eventually("the person is erased again", PATIENCE, async || match officer.case(&person).await {
         Err(error) if error.class() == okno_client::Class::Refused => Ok(()),
         other => Err(other.map(drop)),
     })
@@ -159,7 +160,7 @@ async fn a_witness_keeps_the_site_open_and_a_switchover_carries_the_audit_trail(
     cluster.wait_standby().await;
 
     mount(&way, &nothing);
-    cluster.wait_for_alarm(1, "SITE_UNARCHIVED", WITHIN).await;
+    cluster.wait_for_alarm(1, "SITE_UNARCHIVED", PATIENCE).await;
     let case = cluster.officer().open(1).await.expect("the site serves without its target");
     cluster.kill(11);
     wait_readiness(&cluster, 1, false, "may have been promoted").await;

@@ -1,7 +1,7 @@
 //! Tests that spans reach a collector, as one trace across both nodes that handled a call, and that a hanging
 //! collector loses only spans.
 
-use okno_e2e::{cluster::Cluster, eventually, http};
+use okno_e2e::{PATIENCE, cluster::Cluster, eventually, http};
 use opentelemetry_proto::tonic::{
     collector::trace::v1::{
         ExportTraceServiceRequest, ExportTraceServiceResponse,
@@ -18,7 +18,6 @@ use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
 
-const SOON: Duration = Duration::from_secs(30);
 /// How long the hanging collector stalls; far longer than a node's export timeout.
 const HANG: Duration = Duration::from_secs(600);
 
@@ -108,7 +107,7 @@ async fn one_call_is_one_trace_over_both_nodes_and_a_collector_that_hangs_slows_
 
     let officer = cluster.desk_at(follower, "operator", okno_e2e::people::OFFICER);
     officer.open(1).await.expect("opened by way of a follower");
-    let (received, forwarded) = eventually("both spans are at the collector", SOON, async || {
+    let (received, forwarded) = eventually("both spans are at the collector", PATIENCE, async || {
         let seen = well.seen.lock().expect("never poisoned").clone();
         let received = seen
             .iter()

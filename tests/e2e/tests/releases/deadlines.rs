@@ -2,8 +2,8 @@
 
 use super::erasure::cases;
 use okno_client::v1;
-use okno_e2e::{cluster::Cluster, eventually, people};
-use std::{collections::BTreeMap, time::Duration};
+use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people};
+use std::collections::BTreeMap;
 
 /// Raises the feature level, and waits for the backfill and for a recount by today's rules.
 pub async fn survive_the_migrations(cluster: &Cluster) {
@@ -19,7 +19,7 @@ pub async fn survive_the_migrations(cluster: &Cluster) {
     // A new office makes the leader recount all open cases.
     let office = Some(v1::Office { code: "new".into(), kiosks: Vec::new(), ..people::offices().remove(0) });
     admin.call(v1::PutOfficeRequest { office, ..Default::default() }).await.expect("an office");
-    eventually("both migrations end", Duration::from_secs(120), async || {
+    eventually("both migrations end", PATIENCE, async || {
         (completed("days") > recounts && completed("what came") > 0)
             .then_some(())
             .ok_or_else(|| cluster.log(1))

@@ -1,14 +1,12 @@
 //! Erases the cases that a release recorded. The tests of `released` call this on their clusters.
 
 use okno_client::v1 as proto;
-use okno_e2e::{cluster::Cluster, eventually, people};
+use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people};
 use std::{
     fs,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-const SOON: Duration = Duration::from_secs(60);
 /// The issuer and the date of the passports in the recorded cases. Compression splits the longer text in most tables.
 const PASSPORT: [&str; 2] = ["Вымышленным отделом", "2010-03-01"];
 
@@ -54,7 +52,7 @@ pub async fn every_case_can_be_erased(cluster: &mut Cluster) {
         before.iter().find(|case| case.state() == proto::CaseState::Issued).expect("the release left one");
     let term = Some(proto::RetentionTerm { kind: "case".into(), term: "0d".into(), ..Default::default() });
     admin.call(proto::PutRetentionTermRequest { meta: None, term, confirmed: true }).await.expect("a term");
-    eventually("the term erases an issued case", SOON, async || {
+    eventually("the term erases an issued case", PATIENCE, async || {
         match cluster.officer().case(&issued.case_id).await {
             Err(error) if error.reason() == "RECORD_ERASED" => Ok(()),
             other => Err(other.map(|case| case.state())),

@@ -7,7 +7,7 @@
 use flate2::read::GzDecoder;
 use okno_client::v1 as proto;
 use okno_e2e::{
-    channel,
+    PATIENCE, channel,
     cluster::{Cluster, binary},
     desk, eventually,
     files::TestFile,
@@ -25,8 +25,7 @@ use std::{
 };
 use tonic::Code;
 
-const WITHIN: Duration = Duration::from_secs(300);
-const SOON: Duration = Duration::from_secs(30);
+const RUN_MAX: Duration = Duration::from_secs(300);
 /// The feature level of 636c2b4.
 const RELEASED_LEVEL: u32 = 3;
 /// How long the reply to a mutating call is remembered, in seconds.
@@ -81,7 +80,7 @@ async fn a_portal_of_8841e53_keeps_its_rights_under_an_alarm_until_it_is_narrowe
     let own = portal.open(78).await.expect("its own case");
     portal.case(&foreign).await.expect("at the release's level");
     let alarm_is = async |active: bool| {
-        eventually("the alarm follows the mode", SOON, async || {
+        eventually("the alarm follows the mode", PATIENCE, async || {
             let alarms = admin.call(proto::ListAlarmsRequest {}).await.expect("alarms").alarms;
             if alarms.iter().any(|alarm| alarm.kind == "ACCESS_LEGACY") == active {
                 Ok(())
@@ -196,7 +195,7 @@ impl Release {
         // The test harness names the thread after the test.
         let test = std::thread::current().name().expect("a test's thread has a name").to_owned();
         let again = ["--exact", &test, "--nocapture"];
-        let output = released::at(self.record.moment, &again, WITHIN).await;
+        let output = released::at(self.record.moment, &again, RUN_MAX).await;
         let output = output.unwrap_or_else(|output| panic!("{output}"));
         assert!(output.contains("ok. 1 passed"), "{test} did not run: {output}");
         false
@@ -377,7 +376,7 @@ async fn the_channel_goes_on(cluster: &Cluster, answers: &[RecordedExchange]) {
     assert_eq!((after.live, after.dead, after.ended_total), (0, 0, before.ended_total + 4));
     let case = text("case");
     let case = case.strip_prefix("case/").unwrap_or(&case);
-    eventually("the case goes on", SOON, async || {
+    eventually("the case goes on", PATIENCE, async || {
         let state = officer.case(case).await.map_err(|error| error.to_string())?.state();
         if state == CaseState::Accepted { Ok(()) } else { Err(format!("{state:?}")) }
     })
@@ -411,7 +410,7 @@ async fn older_cases_get_numbers(cluster: &Cluster) {
         page_size: 200,
         ..proto::ListCasesRequest::default()
     };
-    eventually("every accepted case has its number", SOON, async || {
+    eventually("every accepted case has its number", PATIENCE, async || {
         let cases = officer.call(request.clone()).await.map_err(|error| error.to_string())?.cases;
         let accepted: Vec<_> = cases.iter().filter(|case| case.deadline.is_some()).collect();
         let numbers: BTreeSet<_> = accepted.iter().map(|case| &case.number).collect();
@@ -429,7 +428,7 @@ async fn weeks_later(cluster: &mut Cluster) {
     cluster.start_all();
     cluster.wait_ready().await;
     let officer = cluster.officer();
-    eventually("the day is over", SOON, async || {
+    eventually("the day is over", PATIENCE, async || {
         let tickets = officer.tickets(OFFICE).await.map_err(|error| error.to_string())?;
         if tickets.is_empty() { Ok(()) } else { Err(format!("{} tickets", tickets.len())) }
     })

@@ -7,6 +7,7 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, binary},
     eventually,
     files::TestFile,
@@ -19,7 +20,6 @@ use std::{
 };
 
 const WRITERS: usize = 4;
-const WITHIN: Duration = Duration::from_secs(60);
 
 fn start_with(cluster: &mut Cluster, node: u64, program: &Path, next: bool) {
     let launch = if next { Launch::default().env("OKNO_NEXT_RELEASE", "1") } else { Launch::default() };
@@ -44,7 +44,7 @@ async fn roll(
         assert!(status.success(), "SIGTERM is a clean end: node {node} ended with {status}");
         files.push(cluster.test_file(files.len() as u64, 100_000).await);
         start_with(cluster, node, program, next);
-        longest = longest.max(load.first_write_after(began, WITHIN).await);
+        longest = longest.max(load.first_write_after(began, PATIENCE).await);
         cluster.wait_ready().await;
         load.progress(50).await;
     }
@@ -53,7 +53,7 @@ async fn roll(
 
 /// Waits until every member has reported its supported feature level, and returns the levels.
 async fn member_levels(cluster: &Cluster) -> Vec<u32> {
-    eventually("every member has said what it understands", WITHIN, async || {
+    eventually("every member has said what it understands", PATIENCE, async || {
         let status = cluster.status(1).await.map_err(|error| error.to_string())?;
         let levels: Vec<u32> = status.members.iter().map(|member| member.feature_level).collect();
         if levels.iter().all(|level| *level > 0) { Ok(levels) } else { Err(format!("{levels:?}")) }
@@ -71,7 +71,7 @@ async fn a_cluster_is_upgraded_rolled_back_and_upgraded_for_good() {
     let mut cluster = Cluster::start(3).await;
     let admin = cluster.admin();
     // A new cluster is at its release's level by itself.
-    let level = eventually("the new cluster has reached its level", WITHIN, async || {
+    let level = eventually("the new cluster has reached its level", PATIENCE, async || {
         let status = admin.status().await.map_err(|error| error.to_string())?;
         let known = status.members.iter().map(|member| member.feature_level).max().unwrap_or_default();
         if known > 0 && status.level == known {
@@ -106,7 +106,7 @@ async fn a_cluster_is_upgraded_rolled_back_and_upgraded_for_good() {
     assert_eq!((raised.from, raised.to), (level, newest));
     load.progress(100).await;
     for node in cluster.ids() {
-        eventually("the level is raised everywhere", WITHIN, async || {
+        eventually("the level is raised everywhere", PATIENCE, async || {
             let status = cluster.status(node).await.map_err(|error| error.to_string())?;
             if status.level == newest { Ok(()) } else { Err(format!("level {}", status.level)) }
         })
@@ -119,7 +119,7 @@ async fn a_cluster_is_upgraded_rolled_back_and_upgraded_for_good() {
     let node = cluster.follower().await;
     cluster.terminate(node).await;
     start_with(&mut cluster, node, &older, false);
-    let status = eventually("the older program has closed itself", WITHIN, async || {
+    let status = eventually("the older program has closed itself", PATIENCE, async || {
         let status = cluster.status(node).await.map_err(|error| error.to_string())?;
         if status.phase() == proto::NodePhase::Quarantined { Ok(status) } else { Err(format!("{status:?}")) }
     })

@@ -8,6 +8,7 @@ use crate::support::region;
 use day::day;
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     desk::Desk,
     eventually,
@@ -17,9 +18,7 @@ use okno_e2e::{
     queue, receipts,
 };
 use serde_json::Value;
-use std::{collections::BTreeMap, fs, path::Path, process::Command, time::Duration};
-
-const SOON: Duration = Duration::from_secs(90);
+use std::{collections::BTreeMap, fs, path::Path, process::Command};
 
 /// Builds a query from 30 days ago to tomorrow, because the test may run past midnight.
 fn query(report: &str, group: &str) -> proto::ReportQuery {
@@ -429,7 +428,7 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_each_mailing_once() {
         "REPORT_UNKNOWN"
     );
     let delivery_state = async |cluster: &Cluster, wanted: &str| {
-        eventually(wanted, SOON, async || {
+        eventually(wanted, PATIENCE, async || {
             let delivery_state =
                 oknoctl(cluster, &["report", "files", "schedule"]).await.result()?["settings"][0]["fate"]
                     .to_string();

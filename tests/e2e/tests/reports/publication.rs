@@ -2,12 +2,13 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     eventually, http, people, queue,
     receipts::{accepted, issued, rating},
 };
 use serde_json::{Value, json};
-use std::{net::SocketAddr, time::Duration};
+use std::net::SocketAddr;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpSocket,
@@ -109,7 +110,7 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
 
     let month = okno_e2e::calendars::day(0).strftime("%Y-%m");
     let numbers = format!("/public/data/figures.json?month={month}");
-    let figures = eventually("the numbers", Duration::from_secs(90), async || {
+    let figures = eventually("the numbers", PATIENCE, async || {
         let got = get(pages, 2, &numbers, "").await;
         if got.status == 503 { Err(got.body) } else { Ok(got.json()) }
     })

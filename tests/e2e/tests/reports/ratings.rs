@@ -3,7 +3,7 @@
 
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::{
-    channel,
+    PATIENCE, channel,
     cluster::Cluster,
     desk::Desk,
     eventually,
@@ -14,7 +14,6 @@ use okno_e2e::{
     receipts::{accepted, issued, rating, rating_rules, rating_summary},
     rig::Rig,
 };
-use std::time::Duration;
 
 fn refused<T: std::fmt::Debug>(answer: Result<T, CallError>) -> String {
     answer.expect_err("refused").reason().to_owned()
@@ -110,7 +109,7 @@ async fn a_rating_given_before_the_channel_existed_reaches_the_monitoring() {
     assert_eq!(admin.call(rating_summary("")).await.unwrap().waiting, 1);
 
     rig.connect(&cluster).await;
-    eventually("the mark at the monitoring", Duration::from_secs(150), async || {
+    eventually("the mark at the monitoring", PATIENCE, async || {
         let summary = admin.call(rating_summary("")).await.map_err(|error| error.to_string())?;
         if summary.passed == 1 { Ok(()) } else { Err(format!("{summary:?}\n{}", rig.log("okno-smev"))) }
     })

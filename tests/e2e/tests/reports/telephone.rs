@@ -3,7 +3,7 @@
 
 use okno_client::{PATHS, v1 as proto};
 use okno_e2e::{
-    channel,
+    PATIENCE, channel,
     cluster::{Cluster, bare, sibling},
     desk, eventually, http,
     members::oknoctl,
@@ -16,12 +16,10 @@ use std::{
     io::Write,
     net::SocketAddr,
     path::{Path, PathBuf},
-    time::Duration,
 };
 use tonic::{Request, client::Grpc};
 use tonic_prost::ProstCodec;
 
-const SOON: Duration = Duration::from_secs(90);
 const ANNA: &str = "79000000001";
 
 fn shipped(name: &str) -> String {
@@ -57,7 +55,7 @@ fn phone(
 /// Posts to the voice menu as the dial plan does and returns the response, retrying if the cluster was too
 /// slow.
 async fn query_menu(menu: SocketAddr, path: &str, form: &str) -> String {
-    eventually("an answer of the menu", SOON, async || {
+    eventually("an answer of the menu", PATIENCE, async || {
         let line = http::post(menu, path, form).await.map_err(|error| error.to_string())?;
         if line.starts_with("away|") { Err(line) } else { Ok(line) }
     })
@@ -137,7 +135,7 @@ async fn a_caller_hears_case_status_and_guessing_is_refused() {
     let pair = cluster.identity("telephone", "centre");
     let (_menu, log) =
         phone(&cluster, "menu", (&pair.certificate, &pair.key), ("127.0.0.1:7480", "127.0.0.1:0"));
-    let menu: SocketAddr = eventually("the menu's address", SOON, async || {
+    let menu: SocketAddr = eventually("the menu's address", PATIENCE, async || {
         let log = fs::read_to_string(&log).unwrap();
         log.split_once("answered at http://")
             .and_then(|(_, rest)| rest.split_once('\n')?.0.parse().ok())
@@ -176,7 +174,7 @@ async fn a_caller_hears_case_status_and_guessing_is_refused() {
 /// it is empty. Returns the file's text.
 async fn dialled(spool: &Path, status: &str, report: &str) -> String {
     let next = async || fs::read_dir(spool.join("outgoing")).unwrap().next().ok_or("none");
-    let file = eventually("a call file", SOON, next).await.unwrap();
+    let file = eventually("a call file", PATIENCE, next).await.unwrap();
     let text = fs::read_to_string(file.path()).unwrap();
     let append = |path: &Path, line: &str| {
         fs::File::options().append(true).open(path).unwrap().write_all(line.as_bytes()).unwrap();
@@ -212,7 +210,7 @@ async fn an_applicant_is_called_and_the_case_records_the_outcome() {
     let choose =
         async |number: &str| oknoctl(&cluster, &["notify", "choose", &case.number, "--call", number]).await;
     let ended = async |count: usize| {
-        eventually("the end of the call", SOON, async || {
+        eventually("the end of the call", PATIENCE, async || {
             let request = proto::ListCaseNoticesRequest { read: None, case_id: case.case_id.clone() };
             let mut notices = officer.call(request).await.unwrap().notices;
             let over =

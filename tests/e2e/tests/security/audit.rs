@@ -1,10 +1,7 @@
 //! What people do is recorded, and only a security officer or an auditor finds it.
 
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use okno_e2e::{accounts, cluster::Cluster, desk::Desk, eventually, people, queue};
-use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(30);
+use okno_e2e::{PATIENCE, accounts, cluster::Cluster, desk::Desk, eventually, people, queue};
 
 /// Waits for a record that `request` finds, with this action and method and with `subject` in its subject.
 async fn recorded(
@@ -12,7 +9,7 @@ async fn recorded(
     request: &proto::ListAuditRecordsRequest,
     (action, method, subject): (&str, &str, &str),
 ) -> proto::AuditRecord {
-    eventually(&format!("a record of {action} by {method} with {subject:?}"), SOON, async || {
+    eventually(&format!("a record of {action} by {method} with {subject:?}"), PATIENCE, async || {
         let records = reader.call(request.clone()).await.map_err(|error| error.to_string())?.records;
         let wanted = |one: &&proto::AuditRecord| {
             one.action == action
@@ -96,7 +93,7 @@ async fn rights_refusals_and_reads_leave_records_that_an_auditor_finds() {
     );
 
     officer.open(2).await.unwrap();
-    eventually("two cases without a ticket", SOON, async || {
+    eventually("two cases without a ticket", PATIENCE, async || {
         let request = proto::ListUnusualActivityRequest { period: None, cases_without_ticket: 1 };
         let findings = auditor.call(request).await.unwrap().findings;
         let found = findings.iter().any(|one| one.pattern == "cases_without_ticket" && one.count == 2);

@@ -2,6 +2,7 @@
 
 use okno_client::{CallError, CaseWatch, Class, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     channel::{self, CHANNEL, Policy},
     cluster::Cluster,
     desk::Desk,
@@ -12,9 +13,6 @@ use okno_e2e::{
     queue,
 };
 use proto::{advance_case_request::Step, watch_cases_response::Change};
-use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(30);
 
 fn refused<T: std::fmt::Debug>(result: Result<T, CallError>) -> String {
     let error = result.expect_err("it is refused");
@@ -77,7 +75,7 @@ async fn a_connector_reaches_only_the_cases_that_asked_its_channel() {
     }
     assert_eq!(refused(own.call(mail(&asking)).await), "ACCESS_DENIED");
     own.add(&asking, "выписка").await.unwrap();
-    let number = eventually("the case's number", SOON, async || {
+    let number = eventually("the case's number", PATIENCE, async || {
         Some(officer.case(&foreign).await.unwrap().number)
             .filter(|number| !number.is_empty())
             .ok_or("none yet")
@@ -100,7 +98,7 @@ async fn a_connector_reaches_only_the_cases_that_asked_its_channel() {
     admin.call(revoke).await.unwrap();
     assert_eq!(refused(own.call(channel::pull(1, 0)).await), "ACCESS_DENIED");
     let later = officer.open(3).await.unwrap();
-    let ended = tokio::time::timeout(SOON, async {
+    let ended = tokio::time::timeout(PATIENCE, async {
         loop {
             match next_case(&mut watch).await {
                 Ok(case) => assert_ne!(case, later),

@@ -2,9 +2,10 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     desk, eventually,
-    office::{self, OfficeServer, Setup, WITHIN},
+    office::{self, OfficeServer, Setup},
     people::{self, QUIET_OFFICE},
 };
 use proto::advance_case_request::Step;
@@ -99,7 +100,7 @@ async fn a_hall_has_one_owner_while_only_responses_fail() {
     centre.call(receipt).await.unwrap();
 
     // Both sides name the office in an alarm, and only the office issues tickets.
-    let reason = eventually("the cluster's alarm", WITHIN, async || alarm(&cluster).await).await;
+    let reason = eventually("the cluster's alarm", PATIENCE, async || alarm(&cluster).await).await;
     assert!(reason.contains(QUIET_OFFICE) && reason.contains("receives no responses"), "{reason}");
     let status = server.until("the server's alarm", |status| status.alarm.contains(QUIET_OFFICE)).await;
     assert_eq!(status.state, "alone");
@@ -110,11 +111,11 @@ async fn a_hall_has_one_owner_while_only_responses_fail() {
     // With the link repaired, the full case reaches the office, the numbers continue and the alarms end.
     faulty.store(false, Relaxed);
     assert_eq!(server.settled().await.alarm, "");
-    let online = eventually("a ticket from the cluster", WITHIN, async || {
+    let online = eventually("a ticket from the cluster", PATIENCE, async || {
         centre.take_ticket(QUIET_OFFICE, people::SERVICE).await
     })
     .await;
     assert_ne!(online.number, offline.number);
     assert_eq!(clerk.case(&case).await.unwrap().documents.len(), 40);
-    eventually("the end of the alarm", WITHIN, async || alarm(&cluster).await.map_or(Ok(()), Err)).await;
+    eventually("the end of the alarm", PATIENCE, async || alarm(&cluster).await.map_or(Ok(()), Err)).await;
 }

@@ -2,6 +2,7 @@
 
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, bare, sibling},
     desk::{self, Desk},
     eventually, people, queue,
@@ -10,10 +11,8 @@ use std::{
     fs,
     io::{BufRead, BufReader},
     process::Stdio,
-    time::Duration,
 };
 
-const SOON: Duration = Duration::from_secs(90);
 /// More cases than the leader erases in one batch.
 const OLD_CASES: u32 = 70;
 
@@ -49,7 +48,7 @@ async fn accept(officer: &Desk, case: &str) {
 }
 
 async fn number(officer: &Desk, case: &str) -> String {
-    eventually("the case's number", SOON, async || {
+    eventually("the case's number", PATIENCE, async || {
         Some(officer.case(case).await.unwrap().number).filter(|number| !number.is_empty()).ok_or("none")
     })
     .await
@@ -63,7 +62,7 @@ async fn ended(officer: &Desk, visitor: u32) -> String {
 }
 
 async fn wait_erased(admin: &Desk, count: u32) {
-    eventually("the term is applied", SOON, async || {
+    eventually("the term is applied", PATIENCE, async || {
         let request = proto::ListErasuresRequest { page_size: 1_000, ..Default::default() };
         let erased = admin.call(request).await.map_err(|error| error.to_string())?.records.len();
         if erased == count as usize { Ok(()) } else { Err(format!("{erased} are erased")) }
@@ -206,7 +205,7 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
     let person = people::snils(1).replace(' ', "");
 
     privacy(&cluster, &format!("request add block --person {person} --reference вх-1")).unwrap();
-    eventually("the block", SOON, async || {
+    eventually("the block", PATIENCE, async || {
         officer.case(&own).await.unwrap().blocked.then_some(()).ok_or("none")
     })
     .await;
@@ -218,13 +217,13 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
     let block = newest().await;
     assert!(block.deadline.is_some_and(|deadline| deadline.date > block.received_on));
     privacy(&cluster, &format!("request close {} --answer исх-1", block.number)).unwrap();
-    eventually("the block's end", SOON, async || {
+    eventually("the block's end", PATIENCE, async || {
         officer.step(&own, Step::SendToAuthority(Default::default())).await
     })
     .await;
     officer.step(&own, Step::ReceiveResult(Default::default())).await.unwrap();
     let entries = proto::ListRegisterEntriesRequest { register: "permits".into(), ..Default::default() };
-    eventually("the entry", SOON, async || {
+    eventually("the entry", PATIENCE, async || {
         officer.call(entries.clone()).await.unwrap().entries.pop().ok_or("none")
     })
     .await;
@@ -234,7 +233,7 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
     privacy(&cluster, &format!("request add consent-withdrawal --person {neighbour} --reference вх-2 --yes"))
         .unwrap();
     let export = format!("request export {}", newest().await.number);
-    eventually("the withdrawal", SOON, async || {
+    eventually("the withdrawal", PATIENCE, async || {
         officer.case(&joint).await.unwrap().consent_withdrawn.then_some(()).ok_or("none")
     })
     .await;
@@ -289,7 +288,7 @@ async fn a_person_learns_blocks_and_erases_their_own_data_and_nobody_elses() {
     assert_has(&admin.call(act).await.unwrap().act, &[&number, "Жалоба №", "Запись № 1"], &["Посетителев"]);
 
     let auditor = cluster.desk("auditor", "revizor");
-    eventually("the audit trail", SOON, async || {
+    eventually("the audit trail", PATIENCE, async || {
         let request =
             proto::ListAuditRecordsRequest { case: own.clone(), page_size: 500, ..Default::default() };
         let records = auditor.call(request).await.unwrap().records;
@@ -310,7 +309,7 @@ async fn a_connectors_stream_tells_only_that_a_case_is_blocked() {
     officer.add(&case, "паспорт Посетителева").await.unwrap();
     let person = people::snils(1).replace(' ', "");
     privacy(&cluster, &format!("request add block --person {person} --reference вх-1")).unwrap();
-    eventually("the block", SOON, async || {
+    eventually("the block", PATIENCE, async || {
         officer.case(&case).await.unwrap().blocked.then_some(()).ok_or("none")
     })
     .await;
@@ -341,7 +340,7 @@ async fn a_purge_names_an_absent_member_before_it_waits() {
     let mut cluster = Cluster::start(3).await;
     let absent = cluster.leader().await % 3 + 1;
     cluster.kill(absent);
-    eventually("the member is missed", SOON, async || {
+    eventually("the member is missed", PATIENCE, async || {
         let members = cluster.admin().call(proto::ListMembersRequest::default()).await.unwrap().members;
         if members.iter().any(|member| member.node_id == absent && !member.connected) {
             Ok(())

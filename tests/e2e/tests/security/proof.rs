@@ -2,15 +2,14 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     eventually,
     members::{CtlOutput, names, oknoctl},
     people, queue,
 };
 use serde_json::{Value, json};
-use std::{fs, path::Path, time::Duration};
-
-const WITHIN: Duration = Duration::from_secs(60);
+use std::{fs, path::Path};
 
 fn text(path: &Path) -> &str {
     path.to_str().expect("temporary folders have plain names")
@@ -18,7 +17,7 @@ fn text(path: &Path) -> &str {
 
 async fn export(cluster: &Cluster, node: u64, case: &str) -> Value {
     let arguments = ["--node", &node.to_string(), "case", "proof", case];
-    eventually("an export", WITHIN, async || oknoctl(cluster, &arguments).await.result()).await
+    eventually("an export", PATIENCE, async || oknoctl(cluster, &arguments).await.result()).await
 }
 
 async fn verify(cluster: &Cluster, history: &Value, realm: &str, more: &[&str]) -> CtlOutput {
@@ -65,7 +64,7 @@ async fn a_history_is_proved_to_an_outsider() {
 
     // Only the leader raises the alarm, and only for a checkpoint of its own.
     let mut signed_by = 0;
-    eventually("the alarm for the missing GOST signature", WITHIN, async || {
+    eventually("the alarm for the missing GOST signature", PATIENCE, async || {
         let leader = cluster.leader().await;
         if std::mem::replace(&mut signed_by, leader) != leader {
             officer.add(&other, "more").await.expect("added");

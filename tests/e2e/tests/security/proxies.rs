@@ -2,6 +2,7 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     accounts::{self, PASSWORD},
     cluster::{Cluster, Pair},
     desk, eventually, people,
@@ -17,7 +18,6 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
     sync::Arc,
-    time::Duration,
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -26,7 +26,6 @@ use tokio::{
 };
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-const WITHIN: Duration = Duration::from_secs(60);
 /// The folder into which `scripts/setup.sh` unpacks the proxies on a host that does not have them.
 const UNPACKED: &str = "/usr/local/lib/proxies";
 const FORM: &str = "content-type: application/x-www-form-urlencoded\r\n";
@@ -115,7 +114,7 @@ struct Client {
 impl Client {
     async fn new(cluster: &Cluster, proxy: u8, name: &'static str, host: u8) -> Self {
         let proxy = beside(cluster, 1, proxy);
-        eventually("the proxy's port", WITHIN, async || TcpStream::connect(proxy).await.map(drop)).await;
+        eventually("the proxy's port", PATIENCE, async || TcpStream::connect(proxy).await.map(drop)).await;
         let mut roots = rustls::RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(authority(cluster)).unwrap()).unwrap();
         let config =
@@ -147,7 +146,7 @@ impl Client {
         let (mut stream, mut response) =
             (self.open(&format!("{request} HTTP/1.0"), headers, body).await, Vec::new());
         // A proxy may close the connection without ending TLS.
-        drop(timeout(WITHIN, stream.read_to_end(&mut response)).await.unwrap());
+        drop(timeout(PATIENCE, stream.read_to_end(&mut response)).await.unwrap());
         String::from_utf8_lossy(&response).split_once(' ').unwrap_or_default().1.to_lowercase()
     }
 
@@ -163,7 +162,7 @@ impl Client {
     /// Waits until some node's security log has a record of `method` from this client's address.
     async fn is_recorded(&self, cluster: &Cluster, method: &str) {
         let remote = format!("\"127.0.0.{}:", self.host);
-        eventually("the browser's address in the security log", WITHIN, async || {
+        eventually("the browser's address in the security log", PATIENCE, async || {
             let read = |node| std::fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap();
             let logs: String = cluster.ids().into_iter().map(read).collect();
             logs.lines()
@@ -208,7 +207,7 @@ async fn a_clerk_works_through_the_gateway(cluster: &Cluster, host: u8) {
     let (mut socket, mut frames) =
         (clerk.open("GET /live HTTP/1.1", &format!("{own}{upgrade}"), b"").await, Vec::new());
     while !String::from_utf8_lossy(&frames).contains("\"parts\"") {
-        let read = timeout(WITHIN, socket.read_buf(&mut frames)).await.unwrap().unwrap();
+        let read = timeout(PATIENCE, socket.read_buf(&mut frames)).await.unwrap().unwrap();
         assert!(read > 0, "{}", String::from_utf8_lossy(&frames));
     }
 
@@ -281,7 +280,7 @@ async fn pages_work_behind_nginx_and_haproxy() {
         let visitor = Client::new(&cluster, PUBLIC_PROXY, "localhost", host).await;
         visitor.send("GET /public/booking/s3cret/move", "", b"").await;
         let log = cluster.scratch().join(if program == "nginx" { "okno-public.log" } else { "haproxy.log" });
-        okno_e2e::eventually("the request is logged", std::time::Duration::from_secs(10), async || {
+        okno_e2e::eventually("the request is logged", PATIENCE, async || {
             let text = std::fs::read_to_string(&log).unwrap_or_default();
             assert!(!text.contains("s3cret"), "{text}");
             if text.contains("GET /public/booking/- ") { Ok(()) } else { Err(text) }

@@ -3,8 +3,8 @@
 use super::table::fixture::certificate;
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::{
-    accounts,
-    channel::{self, CHANNEL, Policy, SOON},
+    PATIENCE, accounts,
+    channel::{self, CHANNEL, Policy},
     cluster::Cluster,
     desk::{self, Desk},
     office::{self, OfficeServer, Setup},
@@ -49,7 +49,7 @@ async fn watch_through(cluster: &Cluster, watcher: &Desk, change: impl AsyncFnOn
     change().await;
     cluster.officer().take_ticket(QUIET_OFFICE, people::SERVICE).await.unwrap();
     loop {
-        match tokio::time::timeout(SOON, stream.message()).await.expect("the stream ends") {
+        match tokio::time::timeout(PATIENCE, stream.message()).await.expect("the stream ends") {
             Ok(message) => assert_eq!(message.expect("a reason").ticket, None),
             Err(status) => return okno_client::read_error(&status).reason().to_owned(),
         }

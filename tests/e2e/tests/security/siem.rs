@@ -1,6 +1,7 @@
 //! Tests the security log's output to a real rsyslog, which runs with the configuration from the manual.
 
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, Pair},
     desk, eventually,
     pki::{self, Leaf},
@@ -11,10 +12,8 @@ use std::{
     net::TcpListener,
     path::{Path, PathBuf},
     process::Command,
-    time::Duration,
 };
 
-const WITHIN: Duration = Duration::from_secs(90);
 /// The folder into which `scripts/setup.sh` unpacks rsyslog on a host that does not have it.
 const UNPACKED: &str = "/usr/local/lib/rsyslog";
 
@@ -67,7 +66,7 @@ fn identify(message: &str) -> Option<(u64, u64)> {
 async fn read_everywhere(cluster: &Cluster, case: &str, reads: usize) {
     for node in cluster.ids() {
         cluster.desk_at(node, "auditor", "revizor").case(case).await.unwrap();
-        eventually("the read in the log", WITHIN, async || {
+        eventually("the read in the log", PATIENCE, async || {
             let log = std::fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap();
             let found = log.lines().filter(|line| line.contains("revizor") && line.contains(case)).count();
             if found >= reads { Ok(()) } else { Err(found) }
@@ -83,7 +82,7 @@ async fn all_received(cluster: &Cluster) -> String {
         let log = std::fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap();
         wanted.extend((1..=log.matches('\n').count() as u64).map(|sequence| (node, sequence)));
     }
-    eventually("every record at rsyslog", WITHIN, async || {
+    eventually("every record at rsyslog", PATIENCE, async || {
         let text = std::fs::read_to_string(cluster.scratch().join("received.log")).unwrap_or_default();
         let received: BTreeSet<_> = text.lines().filter_map(identify).collect();
         let missing: Vec<_> = wanted.difference(&received).copied().collect();

@@ -1,10 +1,8 @@
 //! The audit trail outlives a node, and a node's log cannot be cut unnoticed.
 
 use okno_client::v1 as proto;
-use okno_e2e::{cluster::Cluster, eventually, members::oknoctl, people, queue};
-use std::{collections::BTreeSet, fs, time::Duration};
-
-const WITHIN: Duration = Duration::from_secs(60);
+use okno_e2e::{PATIENCE, cluster::Cluster, eventually, members::oknoctl, people, queue};
+use std::{collections::BTreeSet, fs};
 
 async fn read_case(cluster: &Cluster, node: u64, case: &str) {
     let request = proto::GetCaseRequest { case_id: case.into(), ..Default::default() };
@@ -14,7 +12,7 @@ async fn read_case(cluster: &Cluster, node: u64, case: &str) {
 /// Waits until `node` finds that the case was read through each of the three nodes.
 async fn finds_all_reads(cluster: &Cluster, node: u64, case: &str) {
     let auditor = cluster.desk_at(node, "auditor", "revizor");
-    eventually(&format!("node {node} finds the reads of all nodes"), WITHIN, async || {
+    eventually(&format!("node {node} finds the reads of all nodes"), PATIENCE, async || {
         let request = proto::ListAuditRecordsRequest {
             case: case.into(),
             actions: vec!["read".into()],
@@ -56,7 +54,7 @@ async fn the_trail_outlives_a_node_and_a_cut_tail_is_detected() {
     let text = fs::read_to_string(&path).expect("the log is readable");
     let is_read = |line: &str| line.contains("/GetCase\"") && line.contains(&case);
     let before_read = text.lines().position(is_read).expect("the read is recorded");
-    eventually("the read is committed, and nothing is wrong", WITHIN, async || {
+    eventually("the read is committed, and nothing is wrong", PATIENCE, async || {
         let logs = check(&cluster, 1).await?;
         let committed = logs.iter().any(|log| log.node == 3 && log.committed_sequence > before_read as u64);
         let sound = logs.len() == 3 && logs.iter().all(|log| log.problems.is_empty());
@@ -74,7 +72,7 @@ async fn the_trail_outlives_a_node_and_a_cut_tail_is_detected() {
     cluster.start_node(3);
     cluster.wait_ready().await;
     for node in [3, 1] {
-        eventually(&format!("node {node} reports the loss"), WITHIN, async || {
+        eventually(&format!("node {node} reports the loss"), PATIENCE, async || {
             let logs = check(&cluster, node).await?;
             let says =
                 |log: &proto::AuditLogStatus, what| log.problems.iter().any(|problem| problem.contains(what));
@@ -86,7 +84,7 @@ async fn the_trail_outlives_a_node_and_a_cut_tail_is_detected() {
         })
         .await;
     }
-    eventually("the alarm is raised", WITHIN, async || {
+    eventually("the alarm is raised", PATIENCE, async || {
         let alarms = format!("{:?}", oknoctl(&cluster, &["alarm", "list"]).await);
         alarms.contains("AUDIT_TRAIL_CUT").then_some(()).ok_or(alarms)
     })

@@ -1,11 +1,10 @@
 //! The shipped GOST tunnel, run by stunnel (R-S4).
 
-use okno_e2e::{cluster::Cluster, desk::Desk, eventually, people, process::Process};
+use okno_e2e::{PATIENCE, cluster::Cluster, desk::Desk, eventually, people, process::Process};
 use std::{
     fs,
     net::{SocketAddr, TcpListener, TcpStream},
     process::Command,
-    time::Duration,
 };
 
 /// Starts one end from a shipped file, and returns it with its address.
@@ -25,7 +24,7 @@ async fn start(cluster: &Cluster, shipped: &str, certificate: &str, to: SocketAd
     fs::write(&file, text).unwrap();
     command.arg(file);
     let process = Process::start(command, "stunnel4").unwrap();
-    eventually("the tunnel listens", Duration::from_secs(30), async || TcpStream::connect(address)).await;
+    eventually("the tunnel listens", PATIENCE, async || TcpStream::connect(address)).await;
     (process, address)
 }
 
@@ -55,7 +54,7 @@ async fn calls_pass_through_the_gost_tunnel_and_not_to_an_impostor() {
                 .await;
         entry.clients = office.1;
         if name == "impostor" {
-            eventually("a refusal", Duration::from_secs(30), async || {
+            eventually("a refusal", PATIENCE, async || {
                 log().contains("Rejected by CERT").then_some(()).ok_or_else(log)
             })
             .await;

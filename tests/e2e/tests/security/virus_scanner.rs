@@ -1,11 +1,10 @@
 //! Tests uploads against a real clamd, which listens on a private socket and knows one made-up signature.
 
 use okno_client::v1 as proto;
-use okno_e2e::{cluster::Cluster, eventually, people::QUIET_OFFICE, plan::Plan, queue};
-use std::{fs, path::Path, process::Stdio, time::Duration};
+use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people::QUIET_OFFICE, plan::Plan, queue};
+use std::{fs, path::Path, process::Stdio};
 use tokio::process::{Child, Command};
 
-const SOON: Duration = Duration::from_secs(90);
 const INFECTION: &str = "made-up infection";
 
 /// Starts clamd with its files in `folder`. Its own limits are lower than the node's.
@@ -32,7 +31,7 @@ fn clamd(folder: &Path) -> Child {
 }
 
 async fn wait_alarm(cluster: &Cluster, kind: &str, expected: bool) {
-    eventually(kind, SOON, async || {
+    eventually(kind, PATIENCE, async || {
         let alarms = cluster.admin().call(proto::ListAlarmsRequest::default()).await.expect("alarms").alarms;
         if alarms.iter().any(|alarm| alarm.kind == kind) == expected { Ok(()) } else { Err(alarms) }
     })
@@ -67,7 +66,7 @@ async fn no_file_is_stored_unless_the_scanner_finds_it_clean() {
     assert!(refused.to_string().contains("Okno.Test.Sample"), "{refused}");
     let sent = portal.client.upload_file("", "paper.txt", infected.as_bytes()).await;
     assert_eq!(sent.unwrap_err().reason(), "FILE_INFECTED");
-    eventually("the record of the infected file", SOON, async || {
+    eventually("the record of the infected file", PATIENCE, async || {
         let log = fs::read_to_string(cluster.entry(1).data.join("security.log")).unwrap_or_default();
         if log.contains("FILE_INFECTED Okno.Test.Sample") { Ok(()) } else { Err(log) }
     })

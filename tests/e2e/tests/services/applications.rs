@@ -4,7 +4,7 @@
 use crate::support::sale::{self, FEE_KOPECKS, SALE};
 use okno_client::v1 as proto;
 use okno_e2e::{
-    channel,
+    PATIENCE, channel,
     cluster::{Cluster, bare, sibling},
     desk::{self, Desk},
     eventually,
@@ -13,9 +13,7 @@ use okno_e2e::{
 };
 use proto::{CaseState as State, FeeStatus, Route, advance_case_request::Step};
 use serde_json::{Value, json};
-use std::{io::Write as _, process::Stdio, time::Duration};
-
-const SOON: Duration = Duration::from_secs(30);
+use std::{io::Write as _, process::Stdio};
 
 #[tokio::test]
 async fn a_sale_keeps_its_edition_through_a_failover_and_every_route_ends() {
@@ -184,7 +182,7 @@ async fn its_set_reaches_the_authority(cluster: &Cluster, case: &str) {
         json!([2, "Учебный отдел", "buyer", "paid"])
     );
     connector.call(channel::settle(vec![channel::complete(&delivery, b"{}")])).await.unwrap();
-    eventually("the authority has the case", SOON, async || {
+    eventually("the authority has the case", PATIENCE, async || {
         let state = officer.case(case).await.map_err(|error| error.to_string())?.state();
         if state == State::AtAuthority { Ok(()) } else { Err(format!("{state:?}")) }
     })
@@ -362,7 +360,7 @@ async fn the_command_line_takes_an_example(cluster: &Cluster) {
     let case = opened.split(' ').nth(1).unwrap();
     let fee = oknoctl(cluster, &format!("case fee {case} --exemption veteran"), "");
     assert!(fee.contains("exempt; exemption veteran"), "{fee}");
-    eventually("the number is reserved", SOON, async || {
+    eventually("the number is reserved", PATIENCE, async || {
         let request = proto::GetCaseHistoryRequest { case_id: case.into(), ..Default::default() };
         let events = cluster.officer().call(request).await.map_err(|error| error.to_string())?.events;
         if events.iter().any(|event| event.kind == "number_given") {

@@ -2,12 +2,8 @@
 //! affected deadlines, even across a change of leader.
 
 use okno_client::v1 as proto;
-use okno_e2e::{calendars::with_holiday, cluster::Cluster, desk::Desk, eventually, people};
+use okno_e2e::{PATIENCE, calendars::with_holiday, cluster::Cluster, desk::Desk, eventually, people};
 use proto::{advance_case_request::Step, case_filter::By};
-use std::time::Duration;
-
-/// Two passes over all cases, and the pause between them.
-const SOON: Duration = Duration::from_secs(60);
 
 async fn due_on(desk: &Desk, day: &str) -> Vec<String> {
     let by = proto::case_filter::DeadlineFilter {
@@ -34,7 +30,7 @@ async fn open_case_deadlines_are_recalculated_when_the_calendar_changes() {
     assert_eq!(due_on(&officer, &before).await.len(), cases.len());
 
     cluster.admin().load_catalogue(&with_holiday(&before)).await.expect("a good calendar");
-    eventually("nothing is due on a holiday", SOON, async || {
+    eventually("nothing is due on a holiday", PATIENCE, async || {
         let left = due_on(&officer, &before).await;
         if left.is_empty() { Ok(()) } else { Err(format!("{} are", left.len())) }
     })

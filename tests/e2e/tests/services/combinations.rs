@@ -4,15 +4,12 @@ use crate::documents::registers::{accepted, oknoctl, why};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use okno_client::v1::{self, advance_case_request::Step, applicant::Kind};
 use okno_e2e::{
-    accounts,
+    PATIENCE, accounts,
     cluster::Cluster,
     desk, eventually,
     people::{self, BUSY_OFFICE, QUIET_OFFICE, SERVICE},
     queue, receipts,
 };
-use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(60);
 
 fn issue(party_id: u32) -> Step {
     Step::Issue(v1::IssueStep { received_by: "Получатель".into(), paper_copy: false, party_id })
@@ -130,7 +127,7 @@ async fn internal_texts_stay_inside(cluster: &Cluster) {
 async fn the_trail_of_an_erased_case_has_its_handover(cluster: &Cluster) {
     let officer = cluster.officer();
     let id = accepted(&officer, 6).await;
-    let number = eventually("the case's number", SOON, async || {
+    let number = eventually("the case's number", PATIENCE, async || {
         Some(officer.case(&id).await.unwrap().number).filter(|number| !number.is_empty()).ok_or("none yet")
     })
     .await;
@@ -154,7 +151,7 @@ async fn the_trail_of_an_erased_case_has_its_handover(cluster: &Cluster) {
         .await
         .unwrap();
     oknoctl(cluster, "--yes privacy erase --reason 1/2026", &[&id]).unwrap();
-    eventually("the handover is in the trail", SOON, async || {
+    eventually("the handover is in the trail", PATIENCE, async || {
         let trail = oknoctl(cluster, "-o json audit records --case", &[&number])?;
         trail.contains("HandOverTransfer").then_some(()).ok_or(trail)
     })

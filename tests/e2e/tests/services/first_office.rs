@@ -3,6 +3,7 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, sibling},
     eventually, people,
 };
@@ -10,7 +11,6 @@ use std::{
     fs,
     path::Path,
     process::{Command, Output},
-    time::Duration,
 };
 
 /// The feature level that allows special opening hours for single days.
@@ -40,7 +40,7 @@ fn run(cluster: &Cluster, script: &str) -> String {
 /// Waits for `LEVEL`. A new cluster raises its level by itself about a second after its founders connect.
 async fn at_level(cluster: &Cluster) {
     let node = cluster.leader().await;
-    eventually("the cluster's level", Duration::from_secs(10), async || match cluster.status(node).await {
+    eventually("the cluster's level", PATIENCE, async || match cluster.status(node).await {
         Ok(status) if status.level >= LEVEL => Ok(()),
         other => Err(format!("{other:?}")),
     })

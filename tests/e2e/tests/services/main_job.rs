@@ -3,12 +3,9 @@
 use okno_client::{CaseWatch, v1 as proto};
 use okno_e2e::cluster::Cluster;
 use okno_e2e::desk::{self, Desk};
-use okno_e2e::{eventually, people};
+use okno_e2e::{PATIENCE, eventually, people};
 use proto::CaseState as State;
 use proto::advance_case_request::Step;
-use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(10);
 
 /// The steps from the first document to the archive, each with the state it leads to.
 fn remaining_steps(interagency: u32) -> Vec<(Step, State)> {
@@ -60,7 +57,7 @@ fn ten_days() -> Option<proto::Term> {
 }
 
 async fn wait_linked(officer: &Desk, case: &str) {
-    eventually("ticket and case know each other", SOON, async || {
+    eventually("ticket and case know each other", PATIENCE, async || {
         let found = officer.case(case).await.map_err(|error| error.to_string())?;
         if found.ticket_link == "linked" { Ok(()) } else { Err(found.ticket_link) }
     })
@@ -69,7 +66,7 @@ async fn wait_linked(officer: &Desk, case: &str) {
 
 /// Checks that a case is found by its receipt number as people type it, and that a typo is detected.
 async fn finds_by_number(officer: &Desk, case: &str) {
-    eventually("the accepted case shows its number", SOON, async || {
+    eventually("the accepted case shows its number", PATIENCE, async || {
         let found = officer.case(case).await.map_err(|error| error.to_string())?;
         if found.number.is_empty() { Err(format!("{found:?}")) } else { Ok(()) }
     })
@@ -214,7 +211,7 @@ async fn cases_are_listed_watched_and_denied_to_strangers() {
     // The watch tells of each, in order.
     let mut seen = Vec::new();
     while seen.len() < 6 {
-        let update = tokio::time::timeout(SOON, watch.next()).await.expect("changes arrive").unwrap();
+        let update = tokio::time::timeout(PATIENCE, watch.next()).await.expect("changes arrive").unwrap();
         if let Some(proto::watch_cases_response::Change::Changed(changed)) = update.change {
             let change = (changed.case_id.clone(), changed.state());
             // A case changes again when its number is reserved.

@@ -2,13 +2,14 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, bare, sibling},
     eventually,
     people::{QUIET_OFFICE, SERVICE},
     queue,
 };
 use serde_json::Value;
-use std::{process::Command, time::Duration};
+use std::process::Command;
 
 const CASES: u64 = 500;
 
@@ -70,7 +71,7 @@ async fn a_region_moves_in_once_and_its_export_is_read_back() {
 
     let officer = cluster.officer();
     let mut interrupted = command(&cluster, "import cases cases.csv").spawn().unwrap();
-    eventually("the first case is imported", Duration::from_secs(20), async || {
+    eventually("the first case is imported", PATIENCE, async || {
         let filter =
             Some(proto::CaseFilter { by: Some(proto::case_filter::By::Number("мфц 1-26".into())) });
         officer.call(proto::ListCasesRequest { filter, ..Default::default() }).await

@@ -3,6 +3,7 @@
 
 use okno_client::{Board, BoardWatch, CallError, Class, v1 as proto};
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, bare, sibling},
     desk::{Desk, meta, reference},
     eventually, people,
@@ -11,15 +12,8 @@ use okno_e2e::{
 };
 use proto::{BoardState, OutsideKind, TicketState};
 use serde_json::Value;
-use std::{
-    collections::BTreeSet,
-    path::Path,
-    process::Command,
-    time::{Duration, SystemTime},
-};
+use std::{collections::BTreeSet, path::Path, process::Command, time::SystemTime};
 use uuid::Uuid;
-
-const SOON: Duration = Duration::from_secs(30);
 
 fn refused<T: std::fmt::Debug>(result: Result<T, CallError>) -> String {
     let error = result.expect_err("a rule says no");
@@ -294,7 +288,8 @@ async fn closing_a_day_reports_affected_bookings() {
     let displayed: Vec<_> = listed.iter().map(|one| (one.booking.clone(), one.hindrance())).collect();
     assert_eq!(displayed, [(booked.clone(), proto::BookingHindrance::Closed)]);
     let mut next = async || loop {
-        let response = tokio::time::timeout(SOON, events.message()).await.expect("soon").expect("it goes on");
+        let response =
+            tokio::time::timeout(PATIENCE, events.message()).await.expect("soon").expect("it goes on");
         if let Some(booking) = response.expect("a message").booking {
             return booking;
         }
@@ -509,9 +504,9 @@ async fn an_external_queue_system_sends_and_receives_events() {
 
     // The outbound stream has the same kinds of events, once each.
     let mut kinds = Vec::new();
-    let events = eventually("the connector is told", SOON, async || {
+    let events = eventually("the connector is told", PATIENCE, async || {
         while kinds.len() < 4 {
-            match tokio::time::timeout(SOON, events.message()).await {
+            match tokio::time::timeout(PATIENCE, events.message()).await {
                 Ok(Ok(Some(response))) => kinds.extend(response.event.map(|event| event.kind())),
                 other => return Err(format!("{other:?}")),
             }

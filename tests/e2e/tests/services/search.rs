@@ -3,14 +3,13 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, bare, sibling},
     desk::{self, Desk},
     eventually, people,
 };
 use proto::{CaseFilter, applicant::Kind, case_filter::By};
-use std::{fs, time::Duration};
-
-const SOON: Duration = Duration::from_secs(10);
+use std::fs;
 
 fn by_name(office: &str, text: &str) -> By {
     By::Name(proto::case_filter::TextFilter { office: office.into(), text: text.into() })
@@ -68,7 +67,7 @@ async fn a_case_is_found_by_name_and_its_applicant_corrected() {
     }
     let newest: Vec<_> = cases.iter().rev().cloned().collect();
     // One that was opened in the first second of the cluster is brought up to date in the background.
-    eventually("all cases are found by name", SOON, async || {
+    eventually("all cases are found by name", PATIENCE, async || {
         match list(&officer, by_name(people::QUIET_OFFICE, "семен")).await {
             Ok(found) if found == newest => Ok(()),
             other => Err(format!("{other:?}")),
@@ -111,7 +110,7 @@ async fn a_case_is_found_by_name_and_its_applicant_corrected() {
     assert_eq!(list(&officer, by_phone("нет")).await.unwrap_err().reason(), "FIELD_INVALID");
 
     // The security log records who searched, but not the names searched for.
-    let logs = eventually("the reads are recorded", SOON, async || {
+    let logs = eventually("the reads are recorded", PATIENCE, async || {
         let log =
             |node| fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap_or_default();
         let logs: String = cluster.ids().into_iter().map(log).collect();
@@ -160,7 +159,7 @@ async fn a_report_gives_the_topics_and_lengths_of_consultations() {
             &["queue", "consult", "--office", people::QUIET_OFFICE, "--topic", topic, "--minutes", minutes],
         );
     }
-    eventually("the report", SOON, async || {
+    eventually("the report", PATIENCE, async || {
         let text = oknoctl(&cluster, &["report", "show", "consultations"]);
         let row = text.lines().find(|line| line.contains("topic-fee")).unwrap_or_default();
         let numbers = Vec::from_iter(row.split_whitespace().filter_map(|word| word.parse::<f64>().ok()));
@@ -180,7 +179,7 @@ async fn consultations_are_recorded_listed_and_counted() {
         note: note.into(),
         ..Default::default()
     };
-    eventually("the cluster has reached its level", SOON, async || {
+    eventually("the cluster has reached its level", PATIENCE, async || {
         officer.call(request("сроки")).await.map(drop).map_err(|error| error.to_string())
     })
     .await;

@@ -3,13 +3,11 @@
 
 use futures::StreamExt;
 use okno_client::v1 as proto;
-use okno_e2e::{cluster::Cluster, eventually, people, queue, station::StationProcess};
+use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people, queue, station::StationProcess};
 use proto::{attach_request, attach_response};
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
-
-const SOON: Duration = Duration::from_secs(20);
 
 fn request(message: attach_request::Message) -> proto::AttachRequest {
     proto::AttachRequest { message: Some(message) }
@@ -31,7 +29,7 @@ async fn a_lease_is_renewed_and_a_node_loss_is_reported() {
     let mut down = station.client.attach(None, ReceiverStream::new(outbound)).await.unwrap();
 
     let next = async |down: &mut tonic::Streaming<proto::AttachResponse>| {
-        let response = tokio::time::timeout(SOON, down.next()).await.expect("the node speaks");
+        let response = tokio::time::timeout(PATIENCE, down.next()).await.expect("the node speaks");
         response.expect("the stream goes on").expect("the stream is healthy").message.expect("a message")
     };
     let lease = loop {
@@ -53,7 +51,7 @@ async fn a_lease_is_renewed_and_a_node_loss_is_reported() {
 
     // The leader is lost: the workstation attached to another node learns of it.
     cluster.kill(leader);
-    let notice_received = tokio::time::timeout(SOON, async {
+    let notice_received = tokio::time::timeout(PATIENCE, async {
         let mut sequence = 1;
         loop {
             match next(&mut down).await {
@@ -132,7 +130,7 @@ async fn a_killed_workstation_leaves_its_window_to_others_and_takes_it_up_again(
     let until = std::time::Instant::now() + LEASE * 3;
     while std::time::Instant::now() < until {
         assert!(!window(&cluster).await.unattended, "the workstation never went away");
-        station.wait_for("beat", SOON);
+        station.wait_for("beat", PATIENCE);
     }
     cluster.start_node(leader);
     cluster.wait_ready().await;
@@ -172,7 +170,7 @@ async fn a_killed_workstation_leaves_its_window_to_others_and_takes_it_up_again(
 
     // It returns, at another node: the window is free and open as it was.
     let station = StationProcess::start(&cluster, program, WORKSTATION, &[leader]);
-    station.wait_for("attached", SOON);
+    station.wait_for("attached", PATIENCE);
     let back = window_is(&cluster, "the window is attended", |desk| desk.attached && !desk.unattended).await;
     assert_eq!((back.state(), back.ticket), (proto::DeskState::Open, None));
     let next = officer.call_next(people::QUIET_OFFICE, WINDOW).await.expect("the second still waits");
@@ -195,7 +193,7 @@ async fn a_half_open_workstation_keeps_its_visitor_and_goes_on_where_it_was() {
     let lost = window_is(&cluster, "the window is marked unattended", |desk| desk.unattended).await;
     assert_eq!(lost.ticket.as_ref().map(|ticket| &ticket.number), Some(&served.number));
     station.resume();
-    station.wait_for("attached", SOON);
+    station.wait_for("attached", PATIENCE);
     let back = window_is(&cluster, "the window is attended", |desk| desk.attached && !desk.unattended).await;
     // The visitor who was being served is still in service.
     let ticket = back.ticket.expect("the visitor is still there");

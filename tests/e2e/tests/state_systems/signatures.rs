@@ -6,7 +6,7 @@ use okno_client::{
     v1::{self as proto, SignatureCheck, advance_case_request::Step},
 };
 use okno_e2e::{
-    accounts,
+    PATIENCE, accounts,
     cluster::Cluster,
     desk::Desk,
     eventually,
@@ -16,9 +16,7 @@ use okno_e2e::{
     rig::{ANSWERED_WITHIN, Rig},
     signer::{OFFICER_SNILS, enter_head, revoke, sign},
 };
-use std::{path::Path, time::Duration};
-
-const SOON: Duration = Duration::from_secs(60);
+use std::path::Path;
 
 async fn upload(desk: &Desk, name: &str, bytes: &[u8]) -> proto::NamedFile {
     proto::NamedFile {
@@ -241,7 +239,7 @@ async fn decision_signatures_are_verified_on_submission_and_again_later() {
     // seconds, so wait for the next one.
     cluster.kill(cluster.leader().await);
     let last = all.last().unwrap().at.unwrap().seconds;
-    eventually("a later second", SOON, async || {
+    eventually("a later second", PATIENCE, async || {
         (jiff::Timestamp::now().as_second() > last).then_some(()).ok_or(())
     })
     .await;
@@ -291,7 +289,7 @@ async fn decision_signatures_are_verified_on_submission_and_again_later() {
     );
     for file in [&all[3].content, &all[3].signature] {
         let asked = proto::GetFileRequest { id: file.clone().unwrap().id, ..Default::default() };
-        eventually("the case holds it", SOON, async || {
+        eventually("the case holds it", PATIENCE, async || {
             head.call(asked.clone()).await.unwrap().goes_at.map_or(Ok(()), Err)
         })
         .await;

@@ -1,10 +1,9 @@
 //! Accounts of the people and devices that work through an office server. They are created in the cluster,
 //! before the link is cut.
 
-use super::WITHIN;
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
-use crate::harness::{eventually, people, queue};
+use crate::harness::{PATIENCE, eventually, people, queue};
 use okno_client::{CallError, OnBehalf, v1 as proto};
 use proto::AccountKind;
 use std::sync::Arc;
@@ -40,7 +39,7 @@ impl Factor {
     /// Returns an unused code for the cluster's current time. A third code within 30 seconds must wait for
     /// the next period.
     pub async fn code(&self) -> String {
-        let period = eventually("the authenticator's next code", WITHIN, async || {
+        let period = eventually("the authenticator's next code", PATIENCE, async || {
             let since = desk::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
             let now = since.as_secs() / PERIOD_SECONDS;
             let next = now.max(self.last_period.load(Ordering::Relaxed) + 1);

@@ -9,7 +9,7 @@
 use crate::drill::Need;
 use crate::harness::cluster::Cluster;
 use crate::harness::pki::{self, Leaf};
-use crate::harness::{eventually, office::WITHIN};
+use crate::harness::{PATIENCE, eventually};
 use crate::net::proxy::{self, Dial, Proxy, State};
 use crate::net::wire::{End, Wire};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -152,7 +152,7 @@ async fn add_node_address(cluster: &Cluster, host: Ipv4Addr) {
     }
     for node in cluster.file.nodes.iter().filter(|node| running.contains(&node.id)) {
         let renewed = pki::der(&std::fs::read_to_string(&node.server.certificate).expect("just written"));
-        eventually("a node's renewed certificate", WITHIN, async || {
+        eventually("a node's renewed certificate", PATIENCE, async || {
             let presented =
                 pki::presented(&cluster.file, cluster.identity("admin", "dev"), node.clients).await?;
             if presented == renewed { Ok(()) } else { Err("the old one".to_owned()) }

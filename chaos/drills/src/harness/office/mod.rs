@@ -15,7 +15,7 @@ pub use accounts::{Account, Factor, PASSWORD, account, account_with_factor, boar
 pub use hall::{Hall, Window};
 pub use link::{WanLink, namespaces_here};
 pub use reception::{Receipt, apply, apply_by_portal, receipt, receive, serve};
-pub use server::{OfficeServer, PROGRAM, Setup, Status, WITHIN, invite, machines};
+pub use server::{OfficeServer, PROGRAM, Setup, Status, invite, machines};
 pub use time::Time;
 
 use crate::harness::cluster::Cluster;

@@ -1,10 +1,10 @@
 //! Takes a visitor from the kiosk to the receipt, at an office server or at the cluster.
 
-use super::{Hall, WITHIN};
+use super::Hall;
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
 use crate::harness::pki::{self, Leaf};
-use crate::harness::{POLL, people};
+use crate::harness::{PATIENCE, POLL, people};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;
 use std::time::{Duration, Instant};
@@ -85,11 +85,11 @@ async fn accept(
 
 /// Reads a newly accepted case and returns its receipt.
 pub async fn receipt(officer: &Desk, case_id: &str, accepted_in: Duration) -> Result<Receipt, CallError> {
-    let until = Instant::now() + WITHIN;
+    let until = Instant::now() + PATIENCE;
     let mut case = officer.case(case_id).await?;
     // In the cluster, the case number arrives asynchronously in a message.
     while case.number.is_empty() {
-        assert!(Instant::now() < until, "case {case_id} got no number within {WITHIN:?}");
+        assert!(Instant::now() < until, "case {case_id} got no number within {PATIENCE:?}");
         tokio::time::sleep(POLL).await;
         case = officer.case(case_id).await?;
     }

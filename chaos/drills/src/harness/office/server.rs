@@ -12,7 +12,7 @@ use crate::harness::desk::{self, Desk};
 use crate::harness::pki::{self, Leaf};
 use crate::harness::plan::path_value;
 use crate::harness::process::Process;
-use crate::harness::{eventually, http, in_time, members, people, queue};
+use crate::harness::{PATIENCE, eventually, http, in_time, members, people, queue};
 use crate::tools;
 use okno_client::{CallError, TlsFiles, v1 as proto};
 use serde::Deserialize;
@@ -24,8 +24,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 pub const PROGRAM: &str = "okno-office";
-/// The timeout for any wait on an office server, allowing for a busy two-core host.
-pub const WITHIN: Duration = Duration::from_secs(90);
 const LOG_LINES_SHOWN: usize = 60;
 
 /// Options for an office server. The default serves the quiet office over an unlimited link proxied by this
@@ -218,7 +216,7 @@ impl OfficeServer {
         twin.generation = self.generation;
         if let Some(process) = &self.process {
             process.signal(libc::SIGSTOP);
-            eventually("the machine stands still", WITHIN, async || {
+            eventually("the machine stands still", PATIENCE, async || {
                 process.is_stopped().then_some(()).ok_or(())
             })
             .await;
@@ -268,9 +266,9 @@ impl OfficeServer {
         command.args(arguments).stdin(File::open(&typed).expect("just written"));
         command.stdout(create(&out)).stderr(create(&errors));
         let mut process = Process::start(command, PROGRAM).expect("okno-office can be started");
-        let status = process.ended(WITHIN).await;
+        let status = process.ended(PATIENCE).await;
         let status =
-            status.unwrap_or_else(|| panic!("{PROGRAM} {arguments:?} did not end within {WITHIN:?}"));
+            status.unwrap_or_else(|| panic!("{PROGRAM} {arguments:?} did not end within {PATIENCE:?}"));
         let [stdout, stderr] = [out, errors].map(|path| std::fs::read(path).expect("made above"));
         Output { status, stdout, stderr }
     }
@@ -340,12 +338,12 @@ impl OfficeServer {
     }
 
     pub async fn metrics(&self) -> String {
-        eventually("the machine's figures", WITHIN, async || self.get("/metrics").await).await
+        eventually("the machine's figures", PATIENCE, async || self.get("/metrics").await).await
     }
 
-    /// Waits up to [`WITHIN`] for the status to satisfy `holds`. Panics on timeout.
+    /// Waits up to [`PATIENCE`] for the status to satisfy `holds`. Panics on timeout.
     pub async fn until(&self, what: &str, holds: impl Fn(&Status) -> bool) -> Status {
-        self.within(WITHIN, what, holds).await.unwrap_or_else(|error| panic!("{error}"))
+        self.within(PATIENCE, what, holds).await.unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// Like [`OfficeServer::until`], but with a given timeout, after which it returns an error with the last
@@ -407,7 +405,7 @@ impl OfficeServer {
 
     /// Waits until the cluster has synced more than `before` entries.
     pub async fn wait_synced(&self, cluster: &Cluster, before: u64) -> u64 {
-        eventually("a telling", WITHIN, async || match self.synced(cluster).await {
+        eventually("a telling", PATIENCE, async || match self.synced(cluster).await {
             synced if synced > before => Ok(synced),
             synced => Err(synced),
         })

@@ -9,15 +9,15 @@ use okno_client::v1::{
     self, CaseState, DocumentNeed, ReceiverKind, advance_case_request::Step, applicant::Kind,
 };
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     desk::{self, Desk},
     in_time,
     people::{self, QUIET_OFFICE},
 };
-use std::{fmt::Display, time::Duration};
+use std::fmt::Display;
 
 const WINDOW: &str = "1";
-const SOON: Duration = Duration::from_secs(30);
 
 fn failed<E: Display>(what: &str) -> impl Fn(E) -> String {
     move |error| format!("{what}: {error}")
@@ -93,7 +93,7 @@ pub async fn accept(
     }
     officer.step(&case, Step::Accept(v1::AcceptStep::default())).await.map_err(failed("accepting"))?;
     // The number arrives in a message after the acceptance.
-    in_time("the case's number", SOON, async || match officer.case(&case).await {
+    in_time("the case's number", PATIENCE, async || match officer.case(&case).await {
         Ok(found) if !found.number.is_empty() => Ok(()),
         other => Err(other.map(|found| found.state())),
     })

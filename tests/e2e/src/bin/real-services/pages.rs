@@ -2,10 +2,9 @@
 
 use okno_application::Form;
 use okno_client::v1;
-use okno_e2e::{accounts, cluster::Cluster, people};
-use std::{io, net::SocketAddr, time::Duration};
+use okno_e2e::{PATIENCE, accounts, cluster::Cluster, people};
+use std::{io, net::SocketAddr};
 
-const WITHIN: Duration = Duration::from_secs(30);
 const BODY_BYTES_MAX: usize = 8 << 20;
 const EDITOR: &str = "metodist";
 
@@ -48,7 +47,7 @@ impl Pages {
             .header("accept-encoding", "gzip");
         let request = request.body(Default::default()).map_err(|error| error.to_string())?;
         let response =
-            self.client.fetch(request, WITHIN, BODY_BYTES_MAX).await.map_err(|error| error.to_string())?;
+            self.client.fetch(request, PATIENCE, BODY_BYTES_MAX).await.map_err(|error| error.to_string())?;
         if response.status() != http::StatusCode::OK {
             return Err(format!("{path}: {}", response.status()));
         }

@@ -1,7 +1,7 @@
 //! Cases of made-up people: some that have grown old, and some in every state.
 
-use crate::{SOON, recorder::Recorder};
-use okno_e2e::{eventually, people};
+use crate::recorder::Recorder;
+use okno_e2e::{PATIENCE, eventually, people};
 use serde_json::{Value, json};
 
 pub const OFFICER: &str = "operator/lipova";
@@ -120,7 +120,7 @@ pub async fn long_ago(recorder: &Recorder<'_>) -> [String; 3] {
 
 /// Waits until timers have flagged the old cases' deadline and suspension as over.
 pub async fn have_aged(recorder: &Recorder<'_>, [late, suspended, _]: &[String; 3]) {
-    eventually("the cases are marked", SOON, async || {
+    eventually("the cases are marked", PATIENCE, async || {
         let mut cases = Vec::new();
         for case in [late, suspended] {
             let read = recorder.read(OFFICER, "CaseService/GetCase", json!({"case_id": case})).await;

@@ -1,11 +1,10 @@
 //! The hall of the quiet office: a day that is over, and one in its middle with tickets, bookings and windows in every state.
 
 use crate::{
-    SOON,
     cases::{self, OFFICER},
     recorder::Recorder,
 };
-use okno_e2e::{eventually, people, people::QUIET_OFFICE as OFFICE, station::Station};
+use okno_e2e::{PATIENCE, eventually, people, people::QUIET_OFFICE as OFFICE, station::Station};
 use serde_json::{Value, json};
 
 pub const YESTERDAY: &str = "2026-11-23";
@@ -104,7 +103,7 @@ pub async fn yesterday(recorder: &Recorder<'_>) {
 
 /// Waits until the day's end has closed what was left.
 pub async fn yesterday_is_over(recorder: &Recorder<'_>) {
-    eventually("yesterday is counted", SOON, async || {
+    eventually("yesterday is counted", PATIENCE, async || {
         let period = json!({"office": OFFICE, "from": YESTERDAY, "to": YESTERDAY});
         let counted = recorder.read(OFFICER, "QueueService/GetQueueStatistics", period).await;
         let tally = &counted["all"];
@@ -179,7 +178,7 @@ pub async fn today(recorder: &Recorder<'_>) {
     recorder.mutate(OFFICER, "QueueService/OpenWindow", open("6")).await;
     recorder.mutate(OFFICER, "QueueService/CloseWindow", open("6")).await;
     drop(station);
-    eventually("the workstation is lost", 2 * SOON, async || {
+    eventually("the workstation is lost", PATIENCE, async || {
         let read = recorder.read(OFFICER, "QueueService/ListDesks", open("3")).await;
         if read["desks"][0]["unattended"] == true { Ok(()) } else { Err(read.to_string()) }
     })

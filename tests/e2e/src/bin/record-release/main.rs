@@ -17,6 +17,7 @@ mod queries;
 mod recorder;
 
 use okno_e2e::{
+    PATIENCE,
     cluster::{Cluster, binary},
     eventually,
     plan::Plan,
@@ -32,8 +33,7 @@ use std::{
 
 /// A Monday, when the centre opens; the office is seven hours ahead.
 const FOUNDED: &str = "2026-11-09T02:10:00Z";
-const WITHIN: Duration = Duration::from_secs(600);
-const SOON: Duration = Duration::from_secs(30);
+const RUN_MAX: Duration = Duration::from_secs(600);
 /// Files omitted from the recorded data directory: RocksDB's own log, the lock file and the reserved space.
 const LEFT_OUT: [&str; 3] = ["LOG", "lock", "reserve"];
 
@@ -50,7 +50,7 @@ async fn main() -> ExitCode {
         ["at-work", name, folder, "young"] => record(name, Path::new(folder), true).await,
         [_, _] | [_, _, "young"] => {
             let again = [&["at-work"], &arguments[..]].concat();
-            match at(moment(FOUNDED), &again, WITHIN).await {
+            match at(moment(FOUNDED), &again, RUN_MAX).await {
                 Ok(said) => print!("{said}"),
                 Err(said) => {
                     eprintln!("{said}");
@@ -130,7 +130,7 @@ async fn fortnight_of_the_young(recorder: &Recorder<'_>) {
 /// first second.
 async fn stay_young(cluster: &mut Cluster) {
     cluster.start_all();
-    eventually("the cluster is founded", SOON, async || {
+    eventually("the cluster is founded", PATIENCE, async || {
         let status = cluster.status(1).await.map_err(|error| error.to_string())?;
         if status.cluster_time.is_some() { Ok(()) } else { Err(format!("{status:?}")) }
     })

@@ -2,16 +2,15 @@
 //! get the same response.
 
 use okno_e2e::{
+    PATIENCE,
     cluster::Cluster,
     eventually,
     released::{Callers, RecordedCall, RecordedExchange},
 };
 use prost_reflect::DescriptorPool;
 use serde_json::Value;
-use std::{cell::RefCell, time::Duration};
+use std::cell::RefCell;
 use tonic::Code;
-
-const SOON: Duration = Duration::from_secs(30);
 
 pub struct Recorder<'a> {
     callers: Callers<'a>,
@@ -34,7 +33,7 @@ impl<'a> Recorder<'a> {
 
     /// Makes a change; it must succeed.
     pub async fn mutate(&self, who: &str, method: &str, request: Value) -> Value {
-        let answered = eventually(method, SOON, async || {
+        let answered = eventually(method, PATIENCE, async || {
             match self.callers.change(who, method, request.clone()).await {
                 // The call was not applied: cluster time has not yet caught up with a clock that was just
                 // set.

@@ -3,7 +3,7 @@
 use super::{call, fixture, requests::Values};
 use okno_client::v1;
 use okno_domain::method::{Disclosure, Method};
-use okno_e2e::{channel::SOON, cluster::Cluster, desk, eventually, queue};
+use okno_e2e::{PATIENCE, cluster::Cluster, desk, eventually, queue};
 use prost_reflect::DescriptorPool;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -42,7 +42,7 @@ async fn every_method_that_discloses_a_person_reaches_both_reports() {
         }
         if answered { readers.push(principal) } else { refused.push(name) }
     }
-    eventually("every reader in both reports", SOON, async || {
+    eventually("every reader in both reports", PATIENCE, async || {
         let unusual = v1::ListUnusualActivityRequest { period: None, cases_without_ticket: 1 };
         let (findings, mut missing) = (auditor.call(unusual).await.unwrap().findings, Vec::new());
         for principal in &readers {

@@ -2,8 +2,8 @@
 
 use okno_client::v1 as proto;
 use okno_e2e::{
-    accounts,
-    channel::{self, CHANNEL, Policy, SOON},
+    PATIENCE, accounts,
+    channel::{self, CHANNEL, Policy},
     cluster::{Cluster, Pair},
     desk::{self, Desk},
     eventually, office,
@@ -213,7 +213,7 @@ async fn objects(cluster: &Cluster, opener: &Desk, office: &'static str) -> Obje
     officer.call(proto::AddScanRequest { meta: None, case_id: case_id(), document: 1, files }).await.unwrap();
     let print =
         proto::PrintCaseFormRequest { case_id: case_id(), form: "consent".into(), ..Default::default() };
-    let print = eventually("the sheet is kept", SOON, async || {
+    let print = eventually("the sheet is kept", PATIENCE, async || {
         let made = officer.call(print.clone()).await.map_err(|error| error.to_string())?;
         made.print.ok_or(made.not_kept)
     })

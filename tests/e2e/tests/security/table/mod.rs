@@ -12,7 +12,7 @@ use self::{
     requests::Values,
 };
 use futures::future::join_all;
-use okno_e2e::{channel::SOON, cluster::Cluster, desk, eventually, queue, wire::Raw};
+use okno_e2e::{PATIENCE, cluster::Cluster, desk, eventually, queue, wire::Raw};
 use prost::{Message, bytes::Bytes};
 use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor, Value};
 use std::{collections::BTreeMap, fmt::Write as _, path::Path, time::Duration};
@@ -102,12 +102,14 @@ async fn call(channel: &Channel, method: &MethodDescriptor, request: &DynamicMes
     if let Some(meta) = request.get_field_by_name_mut("meta").and_then(Value::as_message_mut) {
         meta.set_field_by_name("request_id", Value::String(desk::request_id().to_string()));
     }
-    eventually(method.name(), SOON, async || match attempt(channel, method, request.encode_to_vec()).await {
-        Ok(received) => Ok(Outcome { refusal: None, received }),
-        Err(status) if PASSING.contains(&reason(&status).as_str()) => Err(status),
-        Err(status) => {
-            let received = [status.message().as_bytes(), status.details()].concat();
-            Ok(Outcome { refusal: Some(status), received })
+    eventually(method.name(), PATIENCE, async || {
+        match attempt(channel, method, request.encode_to_vec()).await {
+            Ok(received) => Ok(Outcome { refusal: None, received }),
+            Err(status) if PASSING.contains(&reason(&status).as_str()) => Err(status),
+            Err(status) => {
+                let received = [status.message().as_bytes(), status.details()].concat();
+                Ok(Outcome { refusal: Some(status), received })
+            }
         }
     })
     .await

@@ -2,10 +2,7 @@
 //! connection.
 
 use futures::StreamExt;
-use okno_e2e::{
-    eventually,
-    office::{OfficeServer, WITHIN},
-};
+use okno_e2e::{PATIENCE, eventually, office::OfficeServer};
 use std::{
     cell::{Cell, RefCell},
     net::SocketAddr,
@@ -93,7 +90,7 @@ impl Tab {
 
     /// Presses a button of the strip, as soon as it is there.
     pub async fn press(&mut self, action: &str) {
-        self.page = eventually(action, WITHIN, async || {
+        self.page = eventually(action, PATIENCE, async || {
             let strip = self.strip.borrow().clone();
             if strip.contains(action) { Ok(strip) } else { Err(strip) }
         })
