@@ -22,7 +22,7 @@ pub const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
 /// The maximum number of pending reads and waits for an index. Each takes about 100 bytes.
 pub const READS_MAX: usize = 65_536;
 /// The maximum number of ReadIndex rounds in flight: one in transit and one about to leave. More would only
-/// add heartbeats.
+/// add heartbeats. Overdue rounds do not count.
 pub const READ_ROUNDS_MAX: usize = 2;
 /// The number of committed but unapplied entries above which a leader admits no proposals and a follower
 /// drops MsgAppend. It is twice the in-flight limit, so a healthy leader never reaches it.
@@ -151,7 +151,7 @@ pub struct ClusterSettings {
     /// The longest time that proposals are parked during a leadership transfer.
     pub transfer_park: Duration,
     /// The time after which an unconfirmed ReadIndex round is retried with a new context, since raft may have
-    /// dropped it.
+    /// dropped it. A late answer still counts.
     pub read_round: Duration,
     /// The timeout of a shard's request to confirm leadership.
     pub read_timeout: Duration,

@@ -5,7 +5,9 @@
 //!   are never reused.
 //! - A shard's leadership check succeeds only on a node that has led throughout, in one term.
 //! - Raft silently drops a ReadIndex if there is no leader or the leader has committed nothing in its term.
-//!   Such requests wait, and a round that times out is retried with a new context.
+//!   Such requests wait, and an overdue round is followed by another with a new context.
+//! - An answer, however late, serves its own round and all earlier ones, whose requests arrived earlier still.
+//! - An overdue round stays only while it or an earlier round has a request, so deadlines bound their number.
 
 use super::{
     driver::Driver,
@@ -81,9 +83,12 @@ impl Driver {
         }
     }
 
-    /// Starts a ReadIndex round for the waiting requests, if raft can serve one now.
+    /// Starts a ReadIndex round for the waiting and overdue requests, if raft can serve one now.
     pub(super) fn start_read_round(&mut self, fx: &mut Effects) {
-        if self.reads.waiting.is_empty() || self.reads.rounds.len() >= READ_ROUNDS_MAX {
+        let (now, timeout) = (self.now_ms, self.read_round_ms());
+        let recent = self.reads.rounds.iter().rev().take_while(|r| now < r.sent_at_ms + timeout).count();
+        let must_retry = recent == 0 && self.reads.rounds.iter().any(|r| !r.requests.is_empty());
+        if (self.reads.waiting.is_empty() && !must_retry) || recent >= READ_ROUNDS_MAX {
             return;
         }
         let can_serve = match self.leading {
@@ -122,11 +127,9 @@ impl Driver {
     }
 
     pub(super) fn read_confirmed(&mut self, context: &[u8], index: u64, fx: &mut Effects) {
-        if let Some(at) = self.reads.rounds.iter().position(|r| r.context == context)
-            && let Some(round) = self.reads.rounds.remove(at)
-            && !round.requests.is_empty()
-        {
-            fx.reads.push((index, round.requests));
+        if let Some(at) = self.reads.rounds.iter().position(|r| r.context == context) {
+            let served = self.reads.rounds.drain(..=at).filter(|r| !r.requests.is_empty());
+            fx.reads.extend(served.map(|r| (index, r.requests)));
         }
     }
 
@@ -135,9 +138,8 @@ impl Driver {
         let late = self.reads.take_if(|r| r.deadline_ms <= now);
         fx.reads_failed.extend(late.into_iter().map(|r| (r, ReadError::TimedOut)));
         let timeout = self.read_round_ms();
-        while let Some(round) = self.reads.rounds.pop_front_if(|r| now >= r.sent_at_ms + timeout) {
-            self.reads.waiting.extend(round.requests);
-        }
+        let is_useless = |r: &mut Round| r.requests.is_empty() && now >= r.sent_at_ms + timeout;
+        while self.reads.rounds.pop_front_if(is_useless).is_some() {}
     }
 
     pub(super) fn fail_shard_reads(&mut self, fx: &mut Effects) {

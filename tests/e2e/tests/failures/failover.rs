@@ -1,11 +1,13 @@
 //! Nodes are lost and come back under load; nothing acknowledged is lost or doubled (R-R1, R-R2, R-R3, R-O3).
 
 use okno_client::{CallError, CaseWatch, v1 as proto};
+use okno_drills::net::proxy::Proxy;
 use okno_e2e::cluster::Cluster;
 use okno_e2e::desk;
 use okno_e2e::eventually;
 use okno_e2e::load::Load;
 use okno_e2e::people;
+use okno_e2e::plan::Plan;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -123,6 +125,29 @@ async fn a_stalled_leader_is_replaced_and_serves_nothing_stale() {
     assert_eq!(references, ["до остановки", "без него"]);
     cluster.wait_ready().await;
     cluster.assert_alike().await;
+}
+
+#[tokio::test]
+async fn every_node_serves_current_reads_over_slow_links() {
+    let mut proxies = [Proxy::bind(1).await, Proxy::bind(2).await, Proxy::bind(3).await];
+    let plan = Plan::of(3).setting("raft", "election_min", "2s").setting("raft", "election_max", "3s");
+    let plan = proxies.iter().zip(1..).fold(plan, |plan, (proxy, node)| plan.through(node, proxy.address));
+    let mut cluster = Cluster::prepare_as(&plan);
+    for (proxy, node) in proxies.iter_mut().zip(1..) {
+        proxy.forward(cluster.entry(node).peers);
+    }
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    let case = cluster.officer().open(1).await.unwrap();
+    for proxy in &proxies {
+        proxy.link.set(Duration::from_millis(300), Duration::ZERO, 0);
+    }
+    for node in cluster.ids() {
+        cluster.officer().add(&case, &node.to_string()).await.unwrap();
+        let read = cluster.desk_at(node, "operator", people::OFFICER).case(&case).await.unwrap();
+        assert_eq!(read.documents.len() as u64, node);
+    }
 }
 
 /// A node cut off from the others reports why it cannot serve before the client's attempt times out.
