@@ -84,11 +84,13 @@ pub fn pull(
 ) -> Result<Outcome, BackupError> {
     let progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Store, done: 0, total: 0 };
     let mut puller = Puller { from, to, options, progress, outcome: Outcome::default() };
-    if to.clusters()?.into_iter().any(|cluster| to.folder(cluster).record::<Policy>().is_some()) {
-        return Err(BackupError::Refused(format!(
-            "{} is a target that nodes write to, and no copy: are --from and --to swapped?",
-            to.root().display()
-        )));
+    for cluster in to.clusters()? {
+        if to.folder(cluster).try_record::<Policy>()?.is_some() {
+            return Err(BackupError::Refused(format!(
+                "{} is a target that nodes write to, and no copy: are --from and --to swapped?",
+                to.root().display()
+            )));
+        }
     }
     // No backup may arrive before the erasures and generations that its restore must know.
     puller.ledger()?;
@@ -202,7 +204,7 @@ impl Puller<'_> {
     }
 
     fn folder(&mut self, source: &Folder, copy: &Folder) -> Result<(), BackupError> {
-        let mut arrivals: Arrivals = copy.record().unwrap_or_default();
+        let mut arrivals: Arrivals = copy.try_record()?.unwrap_or_default();
         let (listed, is_first) = (manifest::readable(source)?, arrivals.0.is_empty());
         let (present, mut new) = (copy.backup_ids()?, Vec::new());
         for backup in

@@ -308,7 +308,16 @@ impl Folder {
 
     /// Reads a record. Returns `None` if it is missing or unreadable.
     pub fn record<T: Record>(&self) -> Option<T> {
-        serde_json::from_slice(&self.medium.read(&self.path.join(T::FILE), RECORD_BYTES_MAX).ok()??).ok()
+        self.try_record().ok()?
+    }
+
+    /// Reads a record that decides what is deleted. Returns `None` only if it is missing.
+    pub fn try_record<T: Record>(&self) -> Result<Option<T>, BackupError> {
+        let path = self.path.join(T::FILE);
+        let Some(bytes) = self.medium.read(&path, RECORD_BYTES_MAX)? else { return Ok(None) };
+        serde_json::from_slice(&bytes).map(Some).map_err(|error| {
+            BackupError::damaged(path.display().to_string(), format!("is unreadable: {error}"))
+        })
     }
 
     pub fn put_record<T: Record>(&self, record: &T) -> Result<(), BackupError> {

@@ -1,8 +1,9 @@
 //! Tests backups of a running cluster, and restoring after all its nodes are lost (R-R6, R-R7).
 
 use okno_client::{CallOptions, v1 as proto};
-use okno_e2e::{cluster::Cluster, desk, eventually, load::Load, people};
+use okno_e2e::{PATIENCE, cluster::Cluster, desk, eventually, load::Load, members::names, people};
 use serde_json::Value;
+use sha2::{Digest, Sha256};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -185,4 +186,83 @@ async fn a_follower_backs_up_by_itself_and_another_goes_on_with_the_archive() {
     assert_eq!(backups["backups"].as_array().map(Vec::len), Some(1), "nobody made a second one: {backups}");
     let verify = ["backup", "verify", "--target", text(&room.target), "--identity", text(&room.secret)];
     oknoctl(&room.cluster, &verify).await.expect("whole, without a gap");
+}
+
+/// Starts one node that keeps 30 unencrypted backups. Returns it, its target, and its folder there.
+async fn single_node() -> (Cluster, PathBuf, PathBuf) {
+    let mut cluster = Cluster::prepare(1);
+    let target = cluster.scratch().join("target");
+    cluster.set("backup", "target", text(&target));
+    cluster.set("backup", "same_medium", true);
+    cluster.set("backup", "rate", "0B");
+    cluster.set("backup", "keep_last", 30);
+    oknoctl(&cluster, &["backup", "init", "--target", text(&target)]).await.expect("prepared");
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    let folder = target.join(cluster.file.cluster_id.to_string());
+    (cluster, target, folder)
+}
+
+async fn back_up(cluster: &Cluster) {
+    eventually("a backup", PATIENCE, async || oknoctl(cluster, &["backup", "now"]).await).await;
+}
+
+#[tokio::test]
+async fn nothing_is_pruned_while_the_policy_is_unreadable() {
+    let (mut cluster, target, folder) = single_node().await;
+    for visitor in 0..4 {
+        cluster.officer().open(visitor).await.unwrap();
+        back_up(&cluster).await;
+    }
+    cluster.terminate(1).await;
+    let (policy, copy) = (folder.join("policy.json"), cluster.scratch().join("copy"));
+    oknoctl(&cluster, &["backup", "init", "--target", text(&copy)]).await.unwrap();
+    let backups = names(&folder.join("backups"));
+    let assert_refused = async || {
+        let prune = ["backup", "prune", "--target", text(&target)];
+        let swapped = ["backup", "pull", "--from", text(&copy), "--to", text(&target)];
+        for command in [&prune[..], &swapped] {
+            let error = oknoctl(&cluster, command).await.unwrap_err();
+            assert!(error.contains(text(&policy)), "{error}");
+            assert_eq!(names(&folder.join("backups")), backups);
+        }
+    };
+    fs::write(&policy, &fs::read(&policy).unwrap()[..20]).unwrap();
+    assert_refused().await;
+    // Reading a folder fails even for root.
+    fs::remove_file(&policy).unwrap();
+    fs::create_dir(&policy).unwrap();
+    assert_refused().await;
+
+    // A record that is missing, or wrong but readable, deletes nothing until the operator states a policy.
+    fs::remove_dir(&policy).unwrap();
+    let prune = ["backup", "prune", "--target", text(&target)];
+    assert!(oknoctl(&cluster, &prune).await.unwrap_err().contains("policy.json"));
+    fs::write(&policy, r#"{"last": 0, "daily": 7, "weekly": 5, "monthly": 12}"#).unwrap();
+    assert!(oknoctl(&cluster, &prune).await.unwrap_err().contains("policy.json"));
+    assert_eq!(names(&folder.join("backups")), backups);
+    oknoctl(&cluster, &[&prune[..], &["--keep-last", "3"]].concat()).await.unwrap();
+    assert_eq!(names(&folder.join("backups")).len(), 3);
+}
+
+#[tokio::test]
+async fn a_large_index_of_files_keeps_its_entries() {
+    let (cluster, _, folder) = single_node().await;
+    let content = "Заявление".as_bytes();
+    let id = hex::encode(Sha256::digest(content));
+    let partition = folder.join("files/plain").join(&id[..2]);
+    // Leading zeros give two entries the size of half a million, at a fraction of the cost.
+    let old = [1, 2].map(|n| format!("{}{n:062}", &id[..2]));
+    let lines =
+        old.each_ref().map(|id| format!("{id} {}1000000 whole 1 {id}\n", "0".repeat(33 << 20))).concat();
+    fs::create_dir_all(&partition).unwrap();
+    let (staged, index) = (cluster.scratch().join("index"), partition.join("index"));
+    fs::write(&staged, format!("{lines}{}\n", hex::encode(Sha256::digest(&lines)))).unwrap();
+    fs::rename(staged, &index).unwrap();
+
+    cluster.officer().client.upload_file(people::QUIET_OFFICE, "1.txt", content).await.unwrap();
+    back_up(&cluster).await;
+    let index = fs::read_to_string(index).unwrap();
+    assert_eq!([&old[0], &old[1], &id].map(|id| index.contains(id)), [true; 3]);
 }

@@ -99,7 +99,7 @@ impl TargetArgs {
     }
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, PartialEq, Eq, Args)]
 pub struct KeepArgs {
     /// Number of most recent backups to keep [built in: 2]
     #[arg(long)]
@@ -450,11 +450,20 @@ fn scrub_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
 fn prune_target(args: &PruneArgs, format: Format, yes: bool) -> Result<(), Failure> {
     let folder = args.place.folder()?;
     let held = folder.lock_exclusive(Work::Backup, &format!("oknoctl, process {}", std::process::id()))?;
-    let recorded: Option<Policy> = folder.record();
+    let recorded: Option<Policy> = folder.try_record()?;
     let policy @ Policy { last, daily, weekly, monthly } = args.keep.over(recorded.unwrap_or_default());
     let doomed =
         if args.dry_run { Vec::new() } else { prune(&folder, &held, &policy, true, &NoObserver)?.backups };
     if !doomed.is_empty() {
+        // A node records its policy after it has pruned by it, so a sound record leaves no backup to delete.
+        if args.keep == KeepArgs::default() && !yes {
+            return Err(BackupError::Refused(format!(
+                "nothing was deleted: {} backups that were kept until now would go, so policy.json may be missing or wrong. \
+                 See them with --dry-run, and then state the policy with the --keep flags, or add --yes",
+                doomed.len()
+            ))
+            .into());
+        }
         let whose = if recorded == Some(policy) {
             "the cluster's policy"
         } else {

@@ -21,9 +21,6 @@ use sha2::{Digest, Sha256};
 use std::{collections::BTreeMap, fmt::Write as _, path::PathBuf};
 
 const INDEX: &str = "index";
-/// The maximum size of an index; a larger one is treated as damaged. It fits about 400,000 lines, or a
-/// hundred million files over all partitions.
-const INDEX_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// For more files than this, one listing of the partition is cheaper than asking for each.
 const ASKED_SINGLY_MAX: usize = 32;
 
@@ -113,12 +110,12 @@ impl Partition {
         self.path.join(format!("{}{}", hex::encode(id), if self.encrypted { ".age" } else { "" }))
     }
 
-    /// Reads the partition's index. A missing index counts as empty.
+    /// Reads the partition's index. A missing index counts as empty. It grows with the files, so no size means damage.
     pub fn index(&self) -> Result<Index, BackupError> {
         let path = self.path.join(INDEX);
         let damaged = || BackupError::damaged(path.display().to_string(), "does not match its SHA-256");
         self.medium
-            .read(&path, INDEX_BYTES_MAX)?
+            .read(&path, u64::MAX)?
             .map_or(Ok(Index::new()), |bytes| decode(&bytes).ok_or_else(damaged))
     }
 
