@@ -63,6 +63,10 @@ ifndef SOURCE_COMMIT
 export SOURCE_COMMIT := $(shell git describe --always --dirty --abbrev=7 --exclude '*' 2>/dev/null)
 endif
 
+# The seed of generated tests. It derives from the commit, so that a second run repeats the first.
+SEED ?= $(shell printf %d 0x$$(git rev-parse HEAD 2>/dev/null | cut -c 1-8)0)
+export PROPTEST_RNG_SEED = $(SEED)
+
 # All development builds use one profile and one feature set, so that each crate is compiled once. They contain the
 # mutants (injected bugs), which stay off until a test or drill selects one in `okno-faulty`. `make dist` has none.
 FAULTS := --features okno-node/test-faults,okno-chaos/mutants
@@ -74,7 +78,8 @@ DOCTESTS := okno-settings okno-domain
 UNOPTIMISED_TESTS := env RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh
 # End-to-end tests mostly wait, so more of them run than the host has cores (.config/nextest.toml). They run at the
 # priority of a node's background threads, which other tests would otherwise starve.
-E2E := nice -n 10 $(NEXTEST) nextest run --test-threads 6
+CLUSTERS ?= $(shell echo $$((3 * $$(nproc))))
+E2E := nice -n 10 $(NEXTEST) nextest run --test-threads $(CLUSTERS)
 STAGE := bash scripts/stage.sh
 # Cargo enables the features that dev-dependencies need only if a test or an example is among the targets. This tiny
 # example makes a build of programs use the same dependencies as a build of tests.
@@ -140,25 +145,53 @@ check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check CR
 	$(UNOPTIMISED_TESTS) $(NEXTEST) nextest run $(ONLY) $(if $(CRATE),$(call only,$(addprefix okno-,$(CRATE:okno-%=%))) --tests,\
 		$(WORKSPACE) --lib --test integration -E 'not binary_id(=okno-sim::integration)')
 
-e2e test chromium firefox: export OKNO_AXE := $(AXE)
-e2e test: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
+e2e test-e2e test-limits chromium firefox: export OKNO_AXE := $(AXE)
+e2e test-e2e test-limits: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
 e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
 	$(E2E) $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
 
-# End-to-end tests sometimes leave the processors idle, so the other tests are compiled beside them at the lowest priority.
-# nextest gets a list of binaries, because it would otherwise wait for cargo's lock. A failed stage does not stop the others.
-test: setup-test $(NEXTEST) $(AXE) ## all tests, a minute of new simulator seeds, and three drills
-	$(STAGE) programs cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
+# End-to-end tests sometimes leave the processors idle, so the other tests are compiled beside them at the lowest priority, as
+# is the target BESIDE. Both end before the stages that measure. A failed stage does not stop the others.
+test: ## all tests, 1,000 simulator seeds and three drills; SEED=<number> replaces the commit's seed
+	@echo "test: SEED=$(SEED)"
+	@$(STAGE) programs $(MAKE) --no-print-directory test-programs
+	@failed=; make="$(MAKE) --no-print-directory -o setup -o setup-test -o build -o test-programs SEED=$(SEED)"; \
+	stages() { for name; do $(STAGE) $$name $$make $$name || failed="$$failed $$name"; done; }; \
+	$(if $(BESIDE),chrt --idle 0 $(STAGE) $(BESIDE) $$make -k $(BESIDE) >$(CARGO_TARGET_DIR)/beside.log 2>&1 & beside=$$!;) \
+	chrt --idle 0 $(STAGE) test-binaries $$make test-binaries & \
+	stages test-e2e; \
+	wait $$!; \
+	stages test-crates test-doc test-simulator; \
+	$(if $(BESIDE),wait $$beside || failed="$$failed $(BESIDE)"; cat $(CARGO_TARGET_DIR)/beside.log;) \
+	stages test-limits test-drills; \
+	[ -z "$$failed" ] || { echo "test: to repeat the failed stages: make -k$$failed SEED=$(SEED)" >&2; exit 1; }
+
+.PHONY: test-programs test-binaries test-e2e test-crates test-doc test-simulator test-limits test-drills
+# nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
+test-programs: setup-test $(NEXTEST) $(AXE)
+	cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
-	@failed=; stage() { $(STAGE) "$$@" || failed="$$failed $$1"; }; \
-	$(STAGE) test-binaries $(UNOPTIMISED_TESTS) chrt --idle 0 cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet & \
-	stage end-to-end $(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json; \
-	wait; \
-	stage other-tests $(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'; \
-	stage doctests cargo test $(call only,$(DOCTESTS)) --doc; \
-	stage simulator $(BIN)/okno-chaos sim --for 60s --seeds 500; \
-	stage drills $(BIN)/okno-chaos drill $(DRILLS_CI); \
-	[ -z "$$failed" ] || { echo "test: these stages failed:$$failed" >&2; exit 1; }
+
+test-binaries: setup-test
+	$(UNOPTIMISED_TESTS) cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet
+
+test-e2e: test-programs ## a stage of `test`: the end-to-end tests without limits on time or memory
+	$(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not group(limits)'
+
+test-limits: test-programs ## a stage of `test`: the end-to-end tests with such limits, for an idle host
+	$(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'group(limits)'
+
+test-crates: test-binaries $(NEXTEST) ## a stage of `test`: the unit and integration tests of all crates
+	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'
+
+test-doc: setup ## a stage of `test`: doctests
+	cargo test $(call only,$(DOCTESTS)) --doc
+
+test-simulator: build ## a stage of `test`: 1,000 simulator seeds from SEED on
+	$(BIN)/okno-chaos sim --from $(SEED) --seeds 1000
+
+test-drills: setup-test build ## a stage of `test`: three drills, for an idle host
+	$(BIN)/okno-chaos drill --seed $(SEED) $(DRILLS_CI)
 
 test-extended: chromium firefox check-bucket check-ceph check-vips check-asterisk check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
@@ -180,7 +213,8 @@ $(TOOLS)/firefox-%/installed:
 	micromamba create --yes --quiet --prefix $(@D) --override-channels -c conda-forge firefox=$* geckodriver=$(GECKODRIVER_VERSION)
 	touch $@
 
-BUCKET_TESTS = $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
+# An outside server refuses requests that are signed at another time than its own.
+BUCKET_TESTS = env TEST_TIME=now $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
 check-bucket: setup-test build $(NEXTEST) ## run the tests of buckets against SeaweedFS from conda-forge, on loopback
 	@sh scripts/setup.sh extended
 	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(BUCKET_TESTS)
@@ -225,12 +259,14 @@ $(FUZZ):
 setup-drills: setup-test ## install the tools for the drills that need root
 	@sh scripts/setup.sh drills
 
-prove: setup-drills build ## all fault tests: every mutant, 20,000 seeds, every drill (as root: some need it)
+prove: SEED := $(shell date +%s)000000
+prove: setup-drills build ## all fault tests with new seeds: every mutant, properties, 20,000 simulations, every drill (as root: some need it)
 	$(BIN)/okno-chaos mutants --drills
-	$(BIN)/okno-chaos sim --seeds 20000
-	$(BIN)/okno-chaos histories --from 1 --seeds 20000
-	OKNO_RECOVERY_SEEDS=0..2000 cargo test $(call only,okno-ops) --lib every_claimed_moment
-	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
+	$(MAKE) test-crates SEED=$(SEED)
+	$(BIN)/okno-chaos sim --from $(SEED) --seeds 20000
+	$(BIN)/okno-chaos histories --from $(SEED) --seeds 20000
+	OKNO_RECOVERY_SEEDS=$(SEED)..$$(($(SEED) + 2000)) cargo test $(call only,okno-ops) --lib every_claimed_moment
+	$(BIN)/okno-chaos drill all --seed $(SEED) --wait 10s --report $(CACHE)/report
 
 bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 64 and 256 clients; 20 minutes
 	@sh scripts/setup.sh bench

@@ -4,6 +4,7 @@
 //! Invariants:
 //! - The library changes only that node's wall clock and uptime, and only while their offsets are non-zero.
 //! - The library counts the readings it altered, in the same memory-mapped file that holds the offset.
+//! - In an end-to-end test, offsets count from the time that `scripts/run-test.sh` gives to all its processes.
 
 use crate::tools;
 use std::fs::File;
@@ -16,8 +17,10 @@ const SOURCE: &str = include_str!("skew.c");
 /// of its altered readings, and the uptime's offset.
 const FILE_BYTES: u64 = 24;
 
-/// The environment variables that name the library and its control file.
-const PRELOADED: &str = "LD_PRELOAD";
+/// The environment variable that names the library. A test removes it for pip and npm, which need the real date to
+/// check a registry's certificate.
+pub const PRELOADED: &str = "LD_PRELOAD";
+/// The environment variable that names the control file.
 const FILE: &str = "SKEW_FILE";
 
 /// The compiled clock skew library.

@@ -1,11 +1,15 @@
 /* Preloaded into a node: its wall clock is off by what a mapped file says, in nanoseconds, at this very moment.
- * The monotonic clocks are left alone, and the uptime has its own offset. Without the file, or with one that cannot be mapped, nothing is changed. */
+ * The monotonic clocks are left alone, and the uptime has its own offset. Without the file, or with one that cannot be mapped, nothing is changed.
+ *
+ * SKEW_BASE_SECONDS moves a whole test to another date. That is no fault, so timed waits and the file times that Rust sees move too. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -19,10 +23,16 @@ struct skew {
 };
 
 static struct skew *skew;
+static int64_t base_seconds;
+static int (*real_timedwait)(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
 static int (*real_clock_gettime)(clockid_t, struct timespec *);
 
 __attribute__((constructor)) static void begin(void) {
-    const char *path = getenv("SKEW_FILE");
+    const char *path = getenv("SKEW_FILE"), *base = getenv("SKEW_BASE_SECONDS");
+    if (base != NULL) base_seconds = atoll(base);
+    /* Where glibc has two versions of this function, dlsym may return the obsolete one. */
+    real_timedwait = dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.3.2");
+    if (real_timedwait == NULL) real_timedwait = dlsym(RTLD_NEXT, "pthread_cond_timedwait");
     real_clock_gettime = (int (*)(clockid_t, struct timespec *))dlsym(RTLD_NEXT, "clock_gettime");
     if (path == NULL) return;
     int file = open(path, O_RDWR | O_CLOEXEC);
@@ -36,8 +46,10 @@ int clock_gettime(clockid_t clock, struct timespec *out) {
     /* Called before the constructor by other libraries' own. */
     int status = real_clock_gettime != NULL ? real_clock_gettime(clock, out)
                                             : (int)syscall(SYS_clock_gettime, clock, out);
-    if (status != 0 || skew == NULL) return status;
+    if (status != 0) return status;
     int wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
+    if (wall) out->tv_sec += base_seconds;
+    if (skew == NULL) return status;
     int64_t offset = wall ? skew->offset_ns : clock == CLOCK_BOOTTIME ? skew->uptime_ns : 0;
     if (offset == 0) return status;
     if (wall) skew->readings++;
@@ -47,6 +59,28 @@ int clock_gettime(clockid_t clock, struct timespec *out) {
     out->tv_sec += seconds;
     out->tv_nsec = nanoseconds;
     return status;
+}
+
+int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until) {
+    struct timespec real = *until;
+    if (real_timedwait == NULL) begin();
+    /* A condition does not reveal its clock. Smaller deadlines are monotonic, and larger ones mean "never". */
+    if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) real.tv_sec -= base_seconds;
+    return real_timedwait(condition, mutex, &real);
+}
+
+int statx(int folder, const char *path, int flags, unsigned mask, struct statx *out) {
+    int status = (int)syscall(SYS_statx, folder, path, flags, mask, out);
+    if (status != 0) return status;
+    out->stx_mtime.tv_sec += base_seconds;
+    out->stx_ctime.tv_sec += base_seconds;
+    return status;
+}
+
+int futimens(int file, const struct timespec times[2]) {
+    if (times == NULL) return (int)syscall(SYS_utimensat, file, NULL, NULL, 0);
+    struct timespec real[2] = {times[0], {times[1].tv_sec - base_seconds, times[1].tv_nsec}};
+    return (int)syscall(SYS_utimensat, file, NULL, real, 0);
 }
 
 int gettimeofday(struct timeval *restrict out, void *restrict zone) {

@@ -4,7 +4,7 @@
 //! - A cluster holds its share of the host until it is dropped.
 //! - No process outlives its test. It is killed on drop, on interruption, or by the kernel if the test
 //!   process dies.
-//! - A failing test prints the end of every node's log.
+//! - A failing test prints the end of every node's log, and copies the logs to the folder `TEST_LOGS`.
 
 use crate::cleanup;
 use crate::harness::desk::{self, Desk};
@@ -654,6 +654,15 @@ impl Drop for Cluster {
                 let lines: Vec<&str> = text.lines().collect();
                 let tail = lines[lines.len().saturating_sub(LOG_LINES_SHOWN)..].join("\n");
                 eprintln!("---- the end of node {node}'s log ----\n{tail}");
+            }
+            if let Some(folder) = std::env::var_os("TEST_LOGS") {
+                let kept = Path::new(&folder).join(self.scratch().file_name().unwrap_or_default());
+                // RocksDB's write-ahead logs have numbers for names.
+                let copy = r#"mkdir -p "$0" && find . -name '[a-z]*.log' -exec cp --parents -t "$0" {} +"#;
+                match Command::new("sh").args(["-c", copy]).arg(&kept).current_dir(self.scratch()).status() {
+                    Ok(status) if status.success() => eprintln!("The logs are kept in {}", kept.display()),
+                    failed => eprintln!("Not all logs were copied to {}: {failed:?}", kept.display()),
+                }
             }
         }
         // Kill the nodes before their directory is deleted.

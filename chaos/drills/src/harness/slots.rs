@@ -1,13 +1,13 @@
 //! Divides the host among the clusters that run on it at the same time.
 //!
-//! The host has six slots, each with a lock file and its own ports, so that one cluster cannot take the port of
+//! The host has 24 slots, each with a lock file and its own ports, so that one cluster cannot take the port of
 //! another cluster's stopped node. A test uses the slot that cargo-nextest gives it. Everything else, such as a
 //! drill or a measurement, takes all slots, so that its timings are meaningful.
 
 use std::{fs::File, ops::Range};
 
 /// The number of slots. It equals `max-threads` of the test group in `.config/nextest.toml`.
-const SLOTS: u16 = 6;
+const SLOTS: u16 = 24;
 /// The ports of all slots: above well-known services and below the ephemeral range.
 const PORTS: Range<u16> = 20_000..32_768;
 

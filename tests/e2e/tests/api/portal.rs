@@ -2,6 +2,7 @@
 
 use super::third_party::{context, tools};
 use okno_client::{CaseWatch, v1};
+use okno_drills::clock;
 use okno_drills::harness::station::HelperProcess;
 use okno_e2e::{
     PATIENCE,
@@ -19,26 +20,26 @@ use v1::{CaseState, advance_case_request::Step, watch_cases_response::Change};
 const PORTAL: (&str, &str) = ("portal", "region");
 const CONTRACT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../proto");
 
-/// Returns a command that runs a program of the package. The package is installed from a wheel that is built from a git URL.
+/// Returns a command that runs a program of the package. The package is installed from its folder, as in the tutorial.
+/// pip writes into that folder, so it gets a copy.
 fn python(program: &str) -> Command {
     let tools = tools("package");
     let lock = std::fs::File::create(tools.join("lock")).expect("made");
     lock.lock().expect("locked");
     let script = r#"
-        [ -e "$TOOLS/installed" ] && diff -rq okno "$TOOLS/git/proto/okno" && diff -rq python "$TOOLS/git/proto/python" && exit
-        rm -rf "$TOOLS/installed" "$TOOLS/git" "$TOOLS/wheel"
-        mkdir -p "$TOOLS/git/proto" && cp -r okno python "$TOOLS/git/proto" && cd "$TOOLS"
-        git -C git init -q && git -C git add . && git -C git -c user.name=test -c user.email=test@example.test commit -qm test
+        [ -d "$TOOLS/installed" ] && diff -rq okno "$TOOLS/installed/okno" && diff -rq python "$TOOLS/installed/python" && exit
+        rm -rf "$TOOLS/installed" "$TOOLS/sources" "$TOOLS/proto"
+        mkdir "$TOOLS/sources" && cp -r okno python "$TOOLS/sources" && cd "$TOOLS"
+        cp -r sources proto && rm -rf proto/python/build
         python3 -m venv venv
-        venv/bin/pip wheel -q --no-deps -w wheel "git+file://$TOOLS/git#subdirectory=proto/python"
-        venv/bin/pip uninstall -qy okno
-        venv/bin/pip install -q wheel/*.whl jsonschema==4.25.1
-        touch installed
+        venv/bin/pip install -q ./proto/python jsonschema==4.25.1
+        mv sources installed
     "#;
     let output = Command::new("sh")
         .args(["-euc", script])
         .current_dir(CONTRACT)
         .env("TOOLS", &tools)
+        .env_remove(clock::PRELOADED)
         .output()
         .expect("a shell");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -57,6 +58,7 @@ fn node(cluster: &Cluster) -> Command {
         .args(["-euc", script])
         .current_dir(&tools)
         .env("CONTRACT", CONTRACT)
+        .env_remove(clock::PRELOADED)
         .output()
         .expect("a shell");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -384,4 +386,24 @@ async fn watches_leave_room_for_calls_and_end_on_a_node_without_a_leader() {
         assert!(String::from_utf8_lossy(end.details()).contains("NO_LEADER"), "{end}");
     }
     assert!(!is_serving(&channel).await);
+}
+
+#[tokio::test]
+async fn a_python_client_of_4d322a4_still_works() {
+    let mut program = python("../../tests/frozen/python/frozen_client.py");
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let output = program.arg(context(&cluster, PORTAL, 1)).args([OFFICE, people::SERVICE]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(
+        Vec::from_iter(String::from_utf8_lossy(&output.stdout).lines()),
+        [
+            "unknown case: Refused CASE_UNKNOWN",
+            "cases: 2",
+            "watched: opened CASE_STATE_DRAFT",
+            "pages: 2",
+            "file: note.xml 140013",
+            "worth a retry: True"
+        ]
+    );
 }

@@ -77,7 +77,8 @@ impl Examples {
         "#;
         let mut command = Command::new("sh");
         command.args(["-euc", script]).current_dir(&folder).env("TOOLS", &tools).env("STUBS", stubs.path());
-        let output = command.output().expect("a shell can be started");
+        let output =
+            command.env_remove(okno_drills::clock::PRELOADED).output().expect("a shell can be started");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         Self { folder, tools, stubs }
     }

@@ -61,27 +61,10 @@ async fn follow_windows(cluster: &Cluster, closed_day: Option<&str>) {
     .await;
 }
 
-/// Moves the quiet office to another time zone if its day is about to end, so that its next slot is today. Returns
-/// its UTC offset in hours.
-async fn avoid_midnight(cluster: &Cluster) -> i32 {
-    if Timestamp::now().to_zoned(TimeZone::UTC).hour() != 16 {
-        return 7;
-    }
-    let office = people::offices().into_iter().find(|office| office.code == people::QUIET_OFFICE);
-    let office = office.map(|office| proto::Office {
-        time_zone: "Europe/Moscow".into(),
-        utc_offset_minutes: 180,
-        ..office
-    });
-    cluster.admin().call(proto::PutOfficeRequest { meta: None, office }).await.expect("an office");
-    3
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     let mut cluster = centre(3).await;
     follow_windows(&cluster, None).await;
-    let offset_hours = avoid_midnight(&cluster).await;
     let case = receipts::accepted(&cluster.officer(), 1, "").await;
     receipts::make_ready(&cluster.officer(), &case).await;
     // The doomed node is the leader, and the visitor begins at its pages.
@@ -121,11 +104,7 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     let calendar =
         evaluate(phone, "return fetch(document.querySelector('[download]').href).then((got) => got.text())")
             .await;
-    assert!(
-        calendar.starts_with("BEGIN:VCALENDAR\r\n")
-            && calendar.contains(&format!("T{:02}0000Z\r\n", 10 - offset_hours)),
-        "{calendar}"
-    );
+    assert!(calendar.starts_with("BEGIN:VCALENDAR\r\n") && calendar.contains("T030000Z\r\n"), "{calendar}");
     assert!(calendar.contains(&format!("\r\nURL:{second}/public/booking/")), "{calendar}");
     phone.press("Перенести запись").await;
     walk.check("h1", "На какое время").await;

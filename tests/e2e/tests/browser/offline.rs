@@ -89,9 +89,8 @@ impl Scene {
         cluster.wait_ready().await;
         cluster.fill().await;
         rig::install(&cluster).await;
-        // All five scenes within one day of the office, whenever the test runs: from 10:42 on.
-        let (day, now) = (24 * 3_600, seconds(desk::now().into()) + 7 * 3_600);
-        time.forward(Duration::from_secs((day + (10 * 60 + 42) * 60 - now % day).unsigned_abs()));
+        // The scenes begin at 10:42.
+        time.forward(Duration::from_secs(42 * 60));
         let marker = proto::PlaceMarkerRequest { meta: None };
         eventually("the cluster has taken the step", PATIENCE, async || {
             cluster.admin().call(marker.clone()).await

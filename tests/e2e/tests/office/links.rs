@@ -211,11 +211,10 @@ async fn after_nine_days_a_request_in_flight_at_link_loss_applies_once_with_its_
         time.forward(3 * DAY);
         // For comparison, get the deadline that the cluster computes on the same day for an office in the
         // same town.
-        let control = async || office::apply(&cluster.officer(), "tikhaya", ledger.visitor()).await.unwrap();
-        let (before, windows) = (control().await, hall.windows(&server.server()).await);
-        let (receipt, after) = (ledger.receive(&windows[0]).await.unwrap(), control().await);
-        // Midnight may lie between the two.
-        assert!([before, after].iter().any(|one| one.case.deadline == receipt.case.deadline), "{receipt:?}");
+        let control = office::apply(&cluster.officer(), "tikhaya", ledger.visitor()).await.unwrap();
+        let windows = hall.windows(&server.server()).await;
+        let receipt = ledger.receive(&windows[0]).await.unwrap();
+        assert_eq!(receipt.case.deadline, control.case.deadline);
         deadlines.insert(receipt.case.deadline.unwrap().date);
     }
     let status = server.status().await.unwrap();

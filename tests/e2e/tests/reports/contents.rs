@@ -20,7 +20,7 @@ use okno_e2e::{
 use serde_json::Value;
 use std::{collections::BTreeMap, fs, path::Path, process::Command};
 
-/// Builds a query from 30 days ago to tomorrow, because the test may run past midnight.
+/// Builds a query from 30 days ago to tomorrow.
 fn query(report: &str, group: &str) -> proto::ReportQuery {
     let group = group.split_whitespace().map(str::to_owned).collect();
     proto::ReportQuery { report: report.into(), from: day(-30), to: day(1), group, filters: Vec::new() }
@@ -436,7 +436,6 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_each_mailing_once() {
         })
         .await;
     };
-    let yesterday = day(-1);
     put(cluster, "schedule", schedule).await.done();
     delivery_state(cluster, "a@example.test: sent; gone@example.test: rejected").await;
     let letter = region.exim.emails(1).await.remove(0);
@@ -462,12 +461,9 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_each_mailing_once() {
     cluster.start_node(leader);
     put(cluster, "schedule", &schedule.replace("'a@", "'z@example.test', 'a@")).await.done();
     delivery_state(cluster, "z@example.test: sent").await;
-    // After midnight the next period is due as well.
-    if yesterday == day(-1) {
-        let mut to: Vec<_> = region.exim.emails(2).await.iter().map(|letter| letter.read("To")).collect();
-        to.sort();
-        assert_eq!(to, ["a@example.test", "z@example.test"]);
-    }
+    let mut to: Vec<_> = region.exim.emails(2).await.iter().map(|letter| letter.read("To")).collect();
+    to.sort();
+    assert_eq!(to, ["a@example.test", "z@example.test"]);
     assert_eq!(
         oknoctl(cluster, &["report", "remove", "report", "districts"]).await.refused(),
         "FIELD_INVALID"

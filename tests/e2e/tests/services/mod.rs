@@ -5,6 +5,7 @@ mod calendars;
 mod combinations;
 mod first_office;
 mod main_job;
+mod midnight;
 pub mod migration;
 mod parties;
 mod queue;
