@@ -5,8 +5,9 @@ use okno_client::v1;
 use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people};
 use std::collections::BTreeMap;
 
-/// Raises the feature level, and waits for the backfill and for a recount by today's rules.
-pub async fn survive_the_migrations(cluster: &Cluster) {
+/// Raises the feature level, and waits for the backfill and for a recount by today's rules. Data that was
+/// recorded at the newest level has nothing to backfill.
+pub async fn survive_the_migrations(cluster: &Cluster, recorded_level: u32) {
     let deadlines = async || {
         BTreeMap::from_iter(cases(cluster).await.into_iter().map(|case| (case.case_id, case.deadline)))
     };
@@ -19,8 +20,9 @@ pub async fn survive_the_migrations(cluster: &Cluster) {
     // A new office makes the leader recount all open cases.
     let office = Some(v1::Office { code: "new".into(), kiosks: Vec::new(), ..people::offices().remove(0) });
     admin.call(v1::PutOfficeRequest { office, ..Default::default() }).await.expect("an office");
+    let is_newest = recorded_level == status.members[0].feature_level;
     eventually("both migrations end", PATIENCE, async || {
-        (completed("days") > recounts && completed("what came") > 0)
+        (completed("days") > recounts && (is_newest || completed("what came") > 0))
             .then_some(())
             .ok_or_else(|| cluster.log(1))
     })

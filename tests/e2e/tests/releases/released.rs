@@ -34,6 +34,11 @@ const REMEMBERED_S: u64 = 7 * 24 * 3_600;
 const REPORTED_MAX: usize = 20;
 
 #[tokio::test]
+async fn data_from_4d322a4_is_intact_and_usable() {
+    data_is_intact_and_usable("4d322a4", 10).await;
+}
+
+#[tokio::test]
 async fn data_from_98415a4_is_intact_and_usable() {
     data_is_intact_and_usable("98415a4", 9).await;
 }
@@ -59,7 +64,7 @@ async fn data_is_intact_and_usable(name: &str, level: u32) {
     let file = TestFile::new(1, 100_000);
     file.upload(&cluster.officer()).await.expect("the release's level has files");
     cluster.assert_files(&[file]).await;
-    super::deadlines::survive_the_migrations(&cluster).await;
+    super::deadlines::survive_the_migrations(&cluster, level).await;
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
     weeks_later(&mut cluster).await;
@@ -140,7 +145,7 @@ async fn data_from_636c2b4_is_intact_and_usable() {
     older_cases_get_numbers(&cluster).await;
     paper.upload(&cluster.officer()).await.expect("the level is raised");
     cluster.assert_files(&[paper]).await;
-    super::deadlines::survive_the_migrations(&cluster).await;
+    super::deadlines::survive_the_migrations(&cluster, RELEASED_LEVEL).await;
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
     weeks_later(&mut cluster).await;

@@ -21,7 +21,7 @@ use okno_e2e::{
     cluster::{Cluster, binary},
     eventually,
     plan::Plan,
-    released::{Record, at, contracts, now, set_clock, verified},
+    released::{Record, at, contracts, now, verified},
 };
 use recorder::Recorder;
 use std::{
@@ -39,6 +39,12 @@ const LEFT_OUT: [&str; 3] = ["LOG", "lock", "reserve"];
 
 fn moment(text: &str) -> jiff::Timestamp {
     text.parse().expect("a moment")
+}
+
+/// Moves the uptime with the wall clock, because a running node takes any other step for a fault.
+fn pass_until(text: &str) {
+    let clock = okno_drills::clock::Clock::own().expect("this process was started with a clock of its own");
+    clock.advance(moment(text).as_millisecond() - now().as_millisecond());
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -108,9 +114,9 @@ async fn fortnight(recorder: &Recorder<'_>) {
     recorder.cluster().fill().await;
     hall::set_up(recorder).await;
     let old = cases::long_ago(recorder).await;
-    set_clock(moment("2026-11-23T02:40:00Z"));
+    pass_until("2026-11-23T02:40:00Z");
     hall::yesterday(recorder).await;
-    set_clock(moment("2026-11-24T03:50:00Z"));
+    pass_until("2026-11-24T03:50:00Z");
     cases::have_aged(recorder, &old).await;
     hall::yesterday_is_over(recorder).await;
     cases::in_every_state(recorder).await;
@@ -121,7 +127,7 @@ async fn fortnight(recorder: &Recorder<'_>) {
 /// Plays the fortnight at feature level 1, which has only cases and plain tickets.
 async fn fortnight_of_the_young(recorder: &Recorder<'_>) {
     recorder.cluster().fill().await;
-    set_clock(moment("2026-11-24T03:50:00Z"));
+    pass_until("2026-11-24T03:50:00Z");
     cases::in_every_state(recorder).await;
     hall::plain(recorder).await;
 }
