@@ -70,6 +70,15 @@ pub struct Extras {
     pub attachments: u32,
 }
 
+/// What the updates of a PDF have done to its pages since a signature.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LaterChange {
+    None,
+    /// Only the visible stamps of signatures differ. A stamp can show anything, and can cover text.
+    Stamps,
+    Pages,
+}
+
 /// How large a picture is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Size {

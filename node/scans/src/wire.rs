@@ -40,6 +40,8 @@ pub enum Job {
     Extras,
     /// The result is the `ByteRange` of each signature of a PDF, in JSON.
     SignedRanges,
+    /// The result is a [`LaterChange`](crate::LaterChange) for each of these lengths of a PDF, in JSON.
+    LaterChanges(Vec<usize>),
     CheckDecoders,
     /// The result is an [`Inspected`](crate::blank::Inspected) in JSON.
     InspectBlank,

@@ -1,7 +1,7 @@
 //! The node's side of scan processing: it runs a bounded number of worker processes, each with a timeout.
 
 use crate::{
-    Extras, Others, Page, Recognised, Refusal, SUBCOMMAND, Size,
+    Extras, LaterChange, Others, Page, Recognised, Refusal, SUBCOMMAND, Size,
     blank::{Filled, Inspected, Overlay},
     wire::{Answer, Job, JobRequest, PIECE_BYTES},
 };
@@ -149,6 +149,13 @@ impl Worker {
     pub fn signed_ranges(&self, input: impl Read) -> Result<Vec<Vec<i64>>, Error> {
         let mut json = Vec::new();
         self.run(Job::SignedRanges, [Ok(input)], &mut json)?;
+        Ok(serde_json::from_slice(&json).map_err(io::Error::from)?)
+    }
+
+    /// Compares a PDF's pages with those of its earlier versions, each given by its length in bytes.
+    pub fn later_changes(&self, input: impl Read, lengths: Vec<usize>) -> Result<Vec<LaterChange>, Error> {
+        let mut json = Vec::new();
+        self.run(Job::LaterChanges(lengths), [Ok(input)], &mut json)?;
         Ok(serde_json::from_slice(&json).map_err(io::Error::from)?)
     }
 

@@ -111,6 +111,13 @@ fn work(input: &mut impl BufRead) -> Result<(Answer, Vec<u8>), Fault> {
             let ranges = Source::open(&wire::read_file(input)?, limits.pages)?.signed_ranges();
             serde_json::to_vec(&ranges).map_err(io::Error::from)?
         }
+        Job::LaterChanges(lengths) => {
+            let bytes = wire::read_file(input)?;
+            let latest = Source::open(&bytes, limits.pages)?;
+            let changes =
+                lengths.into_iter().map(|length| pdf::later_change(&bytes, length, &latest, limits.pages));
+            serde_json::to_vec(&changes.collect::<Result<Vec<_>, _>>()?).map_err(io::Error::from)?
+        }
         Job::InspectBlank => {
             serde_json::to_vec(&blank::inspect(&wire::read_file(input)?)?).map_err(io::Error::from)?
         }

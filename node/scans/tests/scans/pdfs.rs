@@ -171,3 +171,35 @@ fn a_picture_that_is_cut_inside_a_whole_file_is_refused() {
     }
     assert_eq!(taken("a.pdf", &pdf("DCTDecode", &jpeg[..jpeg.len() - 2])), (Kind::Pdf, 1), "no end marker");
 }
+
+#[test]
+fn an_update_after_a_signature_is_judged_by_what_the_pages_show() {
+    use okno_scans::LaterChange::{None, Pages, Stamps};
+    let signed = input("s0-two-signatures.pdf");
+    let looks = || dictionary! { "N" => (4, 0) };
+    let widget = |kind: &str, rectangle| {
+        Object::Array(vec![dictionary! { "Subtype" => "Widget", "FT" => kind, "Rect" => numbers(rectangle), "AP" => looks() }.into()])
+    };
+    let note = dictionary! { "Subtype" => "FreeText", "Rect" => numbers([0, 0, 90, 90]), "AP" => looks() };
+    for (id, key, value, expected) in [
+        (1, "Lang", Object::string_literal("ru"), None),
+        (3, "MediaBox", Object::Array([0.0, 0.0, 595.004, 842.0].map(Object::Real).into()), None),
+        (3, "Annots", widget("Sig", [0, 0, 0, 0]), None),
+        (3, "Annots", widget("Sig", [0, 0, 90, 90]), Stamps),
+        (3, "Annots", widget("Tx", [0, 0, 90, 90]), Pages),
+        (3, "Annots", Object::Array(vec![note.into()]), Pages),
+        (3, "Resources", dictionary! {}.into(), Pages),
+        (2, "CropBox", numbers([0, 0, 90, 90]).into(), Pages),
+        (2, "Kids", Object::Array(vec![Object::Reference((3, 0)); 2]), Pages),
+    ] {
+        let mut update =
+            lopdf::IncrementalDocument::create_from(signed.clone(), Document::load_mem(&signed).unwrap());
+        update.opt_clone_object_to_new_document((id, 0)).unwrap();
+        update.new_document.get_dictionary_mut((id, 0)).unwrap().set(key, value.clone());
+        let mut bytes = Vec::new();
+        update.save_to(&mut bytes).unwrap();
+        // The first 30 bytes are no document.
+        let found = crate::worker().later_changes(&bytes[..], vec![signed.len(), 30]).unwrap();
+        assert_eq!(found, [expected, Pages], "{key} {value:?}");
+    }
+}

@@ -5,14 +5,26 @@ use okno_e2e::{channel, cluster::Cluster, people::QUIET_OFFICE, queue, rig::Rig,
 
 /// Another program has signed this file, with RSA.
 const PDF: &[u8] = include_bytes!("../../../../node/scans/tests/data/inputs/c1-signed.pdf");
-/// The signature's digits, which its `ByteRange` leaves out with their brackets.
-const DIGITS: std::ops::Range<usize> = 27_837..32_325;
+/// Each of these has two signatures. In the second, the page was changed from REFUSED to GRANTED between them.
+const TWICE: &[u8] = include_bytes!("../../../../node/scans/tests/data/inputs/s0-two-signatures.pdf");
+const CHANGED: &[u8] = include_bytes!("../../../../node/scans/tests/data/inputs/s1-changed-between.pdf");
 
-async fn signed_pdf(rig: &Rig, holder: &str) -> Vec<u8> {
-    let signature = sign(rig, holder, &[&PDF[..DIGITS.start - 1], &PDF[DIGITS.end + 1..]].concat()).await;
-    let digits = format!("{:0<1$}", hex::encode(signature), DIGITS.len());
-    assert_eq!(digits.len(), DIGITS.len());
-    [&PDF[..DIGITS.start], digits.as_bytes(), &PDF[DIGITS.end..]].concat()
+/// Replaces each signature inside a PDF with the holder's.
+async fn signed_pdf(rig: &Rig, original: &[u8], holder: &str) -> Vec<u8> {
+    let mut pdf = original.to_vec();
+    for rest in String::from_utf8_lossy(original).split("/ByteRange").skip(1) {
+        let numbers = rest
+            .split(['[', ']'])
+            .nth(1)
+            .unwrap()
+            .split_whitespace()
+            .map(|one| one.parse::<usize>().unwrap());
+        let [0, head, start, length] = Vec::from_iter(numbers)[..] else { panic!("{rest}") };
+        let signature = sign(rig, holder, &[&pdf[..head], &pdf[start..start + length]].concat()).await;
+        pdf[head..start]
+            .copy_from_slice(format!("<{:0<1$}>", hex::encode(signature), start - head - 2).as_bytes());
+    }
+    pdf
 }
 
 #[tokio::test]
@@ -68,7 +80,7 @@ async fn a_copy_attests_only_what_a_valid_signature_covers() {
         officer.call(request).await.map(|made| made.sheet).map_err(cause)
     };
     let (good, xml) = (
-        signed_pdf(&rig, "officer").await,
+        signed_pdf(&rig, PDF, "officer").await,
         "<?xml version='1.0'?><Решение><Итог>выдать</Итог></Решение>".as_bytes(),
     );
     let detached = sign(&rig, "officer", xml).await;
@@ -116,12 +128,16 @@ async fn a_copy_attests_only_what_a_valid_signature_covers() {
     for (name, pdf, fault) in [
         ("edited.pdf", edited, "mismatch"),
         ("extended.pdf", extended, "mismatch"),
-        ("expired.pdf", signed_pdf(&rig, "expired").await, "expired"),
-        ("foreign.pdf", signed_pdf(&rig, "foreign").await, "untrusted"),
+        ("changed.pdf", signed_pdf(&rig, CHANGED, "officer").await, "mismatch"),
+        ("expired.pdf", signed_pdf(&rig, PDF, "expired").await, "expired"),
+        ("foreign.pdf", signed_pdf(&rig, PDF, "foreign").await, "untrusted"),
         ("rsa.pdf", PDF.to_vec(), "unsupported-algorithm"),
     ] {
         assert_eq!(copy(add(name, &pdf, None).await).await.unwrap_err(), fault, "{name}");
     }
+
+    let sheet = copy(add("twice.pdf", &signed_pdf(&rig, TWICE, "officer").await, None).await).await.unwrap();
+    assert!(sheet.contains("МФЦ, верна") && sheet.contains("страницы с тех пор не менялись"), "{sheet}");
 
     // Every signature is verified for the copy, whatever was found on its arrival.
     rig.kill_signer();

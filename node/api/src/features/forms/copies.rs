@@ -11,6 +11,7 @@ use okno_domain::{
     validators::expect_len,
 };
 use okno_proto::v1::{self, copy_original::Of};
+use okno_scans::LaterChange;
 use okno_templates::data::Original;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -103,7 +104,15 @@ impl Backend {
             let holder = &one.holder;
             let remarks = [
                 (scan.files.len() > 1).then(|| format!("файл «{}»", one.file.name)),
-                one.is_of_earlier_version.then(|| "подписана более ранняя версия файла".to_owned()),
+                one.later.map(|change| {
+                    let pages = match change {
+                        LaterChange::None => "страницы с тех пор не менялись",
+                        LaterChange::Stamps | LaterChange::Pages => {
+                            "позже на страницы нанесены штампы, которых эта подпись не заверяет"
+                        }
+                    };
+                    format!("подписана более ранняя версия файла, {pages}")
+                }),
             ];
             let revoked = holder.revoked_ms.map(|ms| format!(", отозван {}", at(ms))).unwrap_or_default();
             [

@@ -12,7 +12,7 @@ use futures::{
 };
 use okno_domain::file::{FileId, FileRef, Media};
 use okno_proto::v1::{self};
-use okno_scans::{Extras, Page, Size};
+use okno_scans::{Extras, LaterChange, Page, Size};
 use parking_lot::Mutex;
 use std::{
     collections::VecDeque,
@@ -165,6 +165,16 @@ impl Backend {
         let _place = self.page_renderer.slot().await?;
         let (worker, (_, reader)) = (self.files.worker.clone(), self.read_file(context, id).await?);
         self.files.blocking(move || worker.signed_ranges(reader)).await?.map_err(scan_failure)
+    }
+
+    /// Compares a PDF's pages with those of its earlier versions, each given by its length in bytes.
+    pub(crate) async fn later_changes(
+        &self,
+        pdf: Vec<u8>,
+        lengths: Vec<usize>,
+    ) -> Result<Vec<LaterChange>, Failure> {
+        let (_place, worker) = (self.page_renderer.slot().await?, self.files.worker.clone());
+        self.files.blocking(move || worker.later_changes(&pdf[..], lengths)).await?.map_err(scan_failure)
     }
 
     /// Returns what a PDF holds besides its pages. Access must have been checked already.

@@ -6,8 +6,10 @@ mod attachments;
 mod compose;
 mod copier;
 mod images;
+mod revisions;
 
 pub use compose::Composed;
+pub use revisions::later_change;
 
 use super::{
     Fault,
@@ -194,9 +196,9 @@ impl Source {
         }
     }
 
-    fn has_area(&self, page: &Dictionary) -> bool {
+    fn has_area(&self, owner: &Dictionary, rectangle: &str) -> bool {
         let number = |item| self.document.dereference(item).ok()?.1.as_float().ok();
-        match self.array(page, "MediaBox").iter().filter_map(number).collect::<Vec<f32>>()[..] {
+        match self.array(owner, rectangle).iter().filter_map(number).collect::<Vec<f32>>()[..] {
             [left, bottom, right, top] => (right - left).abs().min((top - bottom).abs()) >= 1.0,
             // Viewers assume a default size.
             _ => true,
@@ -244,7 +246,7 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Fault> {
     // The only page of a portfolio is a notice that asks for Adobe's viewer.
     if source.section("Collection").is_some() && !attachments::of(&source).is_empty() {
         Err(Refusal::Portfolio.into())
-    } else if source.pages.iter().all(|page| source.has_area(page)) {
+    } else if source.pages.iter().all(|page| source.has_area(page, "MediaBox")) {
         Ok(source.pages.len() as u32)
     } else {
         Err(DAMAGED.into())
