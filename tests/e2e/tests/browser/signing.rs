@@ -357,8 +357,15 @@ async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_att
         <СвПолн ПрСовмПолн="1"><ТекстПолн>Подавать заявления</ТекстПолн></СвПолн></Довер></Документ></Доверенность>"#,
         today.yesterday().unwrap()
     );
-    for (holder, words) in [("officer", "подписал не доверитель"), ("colleague", "№ 7-7")]
-    {
+    for (holder, xml, words) in [
+        ("officer", xml.clone(), "подписал не доверитель"),
+        (
+            "colleague",
+            xml.replace("Примеров", "Вымыслов"),
+            "«Вымыслов Борис», а подпись поставил(а) «Примеров Борис Петрович»",
+        ),
+        ("colleague", xml.replace("Подавать", "Подавать<!-- -->"), "№ 7-7"),
+    ] {
         b.go(&page).await;
         super::scans::choose(&b, "#power", &file("power.xml", xml.as_bytes())).await;
         super::scans::choose(

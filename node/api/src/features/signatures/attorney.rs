@@ -2,7 +2,7 @@
 
 use crate::failure::Failure;
 use jiff::civil::Date;
-use okno_domain::typed::digits;
+use okno_domain::typed::{digits, line, name_key};
 use okno_proto::v1::{self, SignedPerson};
 use roxmltree::Node;
 
@@ -25,7 +25,7 @@ fn all<'a, 'i>(node: Node<'a, 'i>, path: &str) -> Vec<Node<'a, 'i>> {
 }
 
 fn attribute(node: Option<&Node<'_, '_>>, name: &str) -> String {
-    okno_domain::typed::line(node.and_then(|node| node.attribute(name)).unwrap_or_default())
+    line(node.and_then(|node| node.attribute(name)).unwrap_or_default())
 }
 
 fn person(node: Node<'_, '_>) -> SignedPerson {
@@ -55,6 +55,44 @@ fn principals(node: Node<'_, '_>) -> Vec<SignedPerson> {
         .filter(is_company)
         .chain([all(node, "ИПДовер"), all(node, "ФЛДовер")].concat().into_iter().map(person))
         .collect()
+}
+
+/// Refuses a principal who differs from the signer in a detail that the certificate has. The signer wrote the file, so only the
+/// certificate proves who they are.
+fn expect_same(principal: &SignedPerson, signer: &SignedPerson) -> Result<(), Failure> {
+    let names = [principal, signer].map(|one| one.name.clone().unwrap_or_default());
+    let [named, signed] = names
+        .each_ref()
+        .map(|name| line(&format!("{} {} {}", name.last_name, name.first_name, name.middle_name)));
+    if signed.is_empty() && !named.is_empty() {
+        return Err(wrong(
+            "в сертификате не удалось прочитать имя подписавшего, поэтому её проверяет специалист",
+            "the signer's name cannot be read from the certificate, so it must be checked by hand",
+        ));
+    }
+    // Either may omit the patronymic.
+    let [short, signed_short] =
+        names.each_ref().map(|name| name_key(&format!("{}{}", name.last_name, name.first_name)));
+    let is_abridged = short == signed_short && names.iter().any(|name| name.middle_name.is_empty());
+    if name_key(&named) != name_key(&signed) && !is_abridged {
+        return Err(wrong(
+            &format!("в ней указан доверитель «{named}», а подпись поставил(а) «{signed}»"),
+            &format!("it names {named} as the principal, but {signed} has signed it"),
+        ));
+    }
+    for (label, named, signed) in [
+        ("ИНН", &principal.inn, &signer.inn),
+        ("ОГРНИП", &principal.ogrnip, &signer.ogrnip),
+        ("ОГРН", &principal.ogrn, &signer.ogrn),
+    ] {
+        if !named.is_empty() && !signed.is_empty() && named != signed {
+            return Err(wrong(
+                &format!("в ней указан {label} {named}, а в сертификате подписавшего — {signed}"),
+                &format!("it has the {label} {named}, but the signer's certificate has {signed}"),
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// `signer` is the holder of the certificate whose signature of the file is valid.
@@ -107,14 +145,22 @@ pub(super) fn read(
             && (one.organisation_inn.is_empty() || one.organisation_inn == signer.organisation_inn)
     };
     let principal = principals(*principal).into_iter().find(has_signed);
-    let principal = principal.ok_or_else(|| {
+    let mut principal = principal.ok_or_else(|| {
         wrong(
             "её подписал не доверитель. За организацию подписывает руководитель, сертификатом с её ИНН",
             "the principal has not signed it. A company's head needs a certificate with its ИНН",
         )
     })?;
-    let texts =
-        |path| all(root, path).into_iter().filter_map(|node| node.text()).map(okno_domain::typed::line);
+    expect_same(&principal, signer)?;
+    // A company's name has a full and a short form, so it is taken from the certificate instead of being compared.
+    if !principal.organisation_inn.is_empty() && !signer.organisation.is_empty() {
+        principal.organisation.clone_from(&signer.organisation);
+    }
+    // A comment splits an element's text into several nodes.
+    let whole = |node: Node<'_, '_>| {
+        line(&String::from_iter(node.descendants().filter(Node::is_text).filter_map(|part| part.text())))
+    };
+    let texts = |path| all(root, path).into_iter().map(whole).filter(|text| !text.is_empty());
     let codes = all(root, "СвПолн/МашПолн").into_iter().map(|power| {
         let limits = if all(power, "ОгрСвПолн").is_empty() {
             ""
@@ -144,6 +190,30 @@ pub(super) fn read(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_principal_agrees_with_the_certificate_in_every_detail_that_both_have() {
+        let person = |[last_name, first_name, middle_name, inn]: [&str; 4]| SignedPerson {
+            name: Some(v1::PersonName {
+                last_name: last_name.into(),
+                first_name: first_name.into(),
+                middle_name: middle_name.into(),
+            }),
+            inn: inn.into(),
+            ..Default::default()
+        };
+        let signer = person(["ПРИМЕРОВ", "ПЕТР", "ИЛЬИЧ", "1"]);
+        for (principal, is_same) in [
+            (["Примеров", "Пётр", "Ильич", "1"], true),
+            (["Примеров", "Пётр", "", ""], true),
+            (["Примеров", "Пётр", "Иванович", "1"], false),
+            (["Примеров", "Илья", "", "1"], false),
+            (["Примеров", "Пётр", "Ильич", "2"], false),
+        ] {
+            assert_eq!(expect_same(&person(principal), &signer).is_ok(), is_same, "{principal:?}");
+        }
+        assert!(expect_same(&signer, &SignedPerson::default()).is_err());
+    }
 
     #[test]
     fn only_the_head_with_the_organisations_certificate_gives_a_power_that_is_in_force() {
