@@ -302,3 +302,16 @@ fn an_upgrade_gives_nobody_results_and_granting_them_needs_level_10() {
     world.level = okno_domain::level::RULES;
     put(&mut world, reader).unwrap();
 }
+
+#[test]
+fn a_result_that_a_portal_added_under_an_earlier_release_is_an_ordinary_document() {
+    let mut world = strict();
+    let id = open(&mut world);
+    world.case(&id, &document("1")).unwrap();
+    let stored = world.cases[&id].state.documents().next().unwrap();
+    for (by, kind) in [("portal", "other"), ("connector", "result"), ("operator", "result")] {
+        let mut result = case::Document { kind: "result".into(), ..stored.clone() };
+        result.added_by.kind = by.into();
+        assert_eq!(result.effective_kind(), kind);
+    }
+}

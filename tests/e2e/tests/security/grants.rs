@@ -240,3 +240,37 @@ async fn an_admin_who_runs_the_cluster_gets_no_personal_data() {
     let grants = admin.call(proto::ListGrantsRequest::default()).await.unwrap().grants.clone();
     assert!(grants.iter().any(|one| one.id == "region" && one.actions.is_empty()), "{grants:?}");
 }
+
+#[tokio::test]
+async fn only_a_caller_who_may_enter_the_result_adds_its_document() {
+    let cluster = Cluster::start(1).await;
+    okno_e2e::queue::wait_level(&cluster).await;
+    let (portal, officer) = (cluster.desk("portal", "region"), cluster.officer());
+    let case = portal.open(1).await.unwrap();
+    let result = proto::AddDocumentRequest { kind: " result".into(), ..okno_e2e::desk::document(&case, "1") };
+    assert_eq!(refused(portal.call(result.clone()).await), "ACCESS_DENIED");
+    let entry = Some(proto::AddDocumentRequest { case_id: String::new(), ..result.clone() });
+    let whole = proto::SubmitApplicationRequest {
+        application: Some(okno_e2e::desk::open(OFFICE, 2)),
+        documents: vec![proto::SubmittedDocument { entry, files: Vec::new() }],
+        key: "2".into(),
+        ..Default::default()
+    };
+    assert_eq!(refused(portal.call(whole).await), "ACCESS_DENIED");
+
+    officer.step(&case, proto::advance_case_request::Step::Accept(Default::default())).await.unwrap();
+    let authority = cluster.desk_with(&channel::issue(&cluster, "connector", "bureau"));
+    for (action, is_allowed) in [("suspend", false), ("enter-result", true)] {
+        let actions = vec!["add-documents".into(), action.into()];
+        let grant = proto::Grant {
+            kind: "connector".into(),
+            id: "bureau".into(),
+            all_cases: true,
+            actions,
+            ..Default::default()
+        };
+        cluster.admin().call(proto::PutGrantRequest { meta: None, grant: Some(grant) }).await.unwrap();
+        assert_eq!(authority.call(result.clone()).await.is_ok(), is_allowed, "{action}");
+    }
+    assert_eq!(officer.case(&case).await.unwrap().documents.len(), 1);
+}

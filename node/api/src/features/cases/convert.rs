@@ -2,6 +2,7 @@
 
 use super::{fee, people};
 use crate::{
+    access::grants::Outsider,
     failure::{Failure, Language},
     features::{catalogue::convert::ROUTES, correspondence::convert::addressee_from},
     wire::{
@@ -11,8 +12,8 @@ use crate::{
 };
 use okno_domain::{
     case::{
-        Case, Command, Details, DocumentForm, DocumentHandling, Lifecycle, LinkAnswer, Opening, Outcome,
-        Stamp, Step, StepKind, import::Imported, inbox::ReviewResult,
+        Case, Command, Details, DocumentForm, DocumentHandling, InteragencyRequest, Lifecycle, LinkAnswer,
+        Opening, Outcome, Stamp, Step, StepKind, import::Imported, inbox::ReviewResult,
     },
     catalogue::{Catalogue, Deadline},
     typed,
@@ -303,7 +304,7 @@ fn document(document: &okno_domain::case::Document) -> v1::Document {
     };
     v1::Document {
         number: document.number,
-        kind: document.kind.clone(),
+        kind: document.effective_kind().to_owned(),
         form: form.into(),
         sheets: document.sheets,
         reference: document.reference.clone(),
@@ -528,10 +529,14 @@ pub(super) fn parties(case: &Case) -> Vec<v1::CaseParty> {
     case.parties().iter().map(party).collect()
 }
 
-/// Removes the texts of the requests between staff.
-pub(super) fn hide_internal(whole: &mut v1::Case, case: &Case) {
+/// Removes the texts of the requests that an outside system may not read.
+pub(super) fn hide_requests(whole: &mut v1::Case, case: &Case, reader: &Outsider<'_>) {
+    let reads = |request: &InteragencyRequest| {
+        let exchange = case.exchanges().find(|exchange| exchange.number == request.number);
+        reader.reads_request(request, exchange.map(|exchange| exchange.channel.as_str()))
+    };
     for (shown, _) in
-        whole.interagency_requests.iter_mut().zip(case.requests()).filter(|(_, own)| own.is_for_staff())
+        whole.interagency_requests.iter_mut().zip(case.requests()).filter(|(_, own)| !reads(own))
     {
         (shown.subject, shown.answer) = Default::default();
     }
@@ -540,8 +545,11 @@ pub(super) fn hide_internal(whole: &mut v1::Case, case: &Case) {
         .iter_mut()
         .zip(case.steps())
         .chain(whole.revoked_steps.iter_mut().zip(case.revoked_steps()));
-    steps.filter(|(_, own)| case.is_for_staff(own)).for_each(|(shown, _)| shown.note.clear());
+    steps
+        .filter(|(_, own)| case.request_of_step(own).is_some_and(|request| !reads(request)))
+        .for_each(|(shown, _)| shown.note.clear());
 }
+
 #[cfg(test)]
 mod tests {
     use super::*;

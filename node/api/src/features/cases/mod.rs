@@ -268,8 +268,8 @@ async fn get_case(
     if backend.platform.level() >= level::PARTIES {
         whole.parties = convert::parties(&case.value);
     }
-    if crate::access::grants::is_outside(context.caller()) {
-        convert::hide_internal(&mut whole, &case.value);
+    if let Some(reader) = backend.outsider(context.caller()) {
+        convert::hide_requests(&mut whole, &case.value, &reader);
     }
     Ok(v1::GetCaseResponse {
         meta: backend.read_meta_at(case.applied_index),

@@ -2,6 +2,7 @@
 
 use super::watch;
 use crate::{
+    access::grants::Outsider,
     failure::{Failure, Language},
     lookup::case_ref,
     middleware::CallContext,
@@ -40,11 +41,7 @@ async fn get_case_history(
     let found = backend.blocking_read(|| backend.query.history(&target, after, page.size + 1))?;
     let (mut events, mut bytes, mut shown) = (Vec::new(), 0, 0);
     while shown < found.len().min(page.size) && bytes < HISTORY_PAGE_BYTES {
-        for event in journal_events(
-            &found[shown],
-            crate::access::grants::is_outside(context.caller()),
-            context.language,
-        ) {
+        for event in journal_events(&found[shown], backend.outsider(context.caller()), context.language) {
             bytes += prost::Message::encoded_len(&event);
             events.push(event);
         }
@@ -96,11 +93,11 @@ async fn watch_cases(
 /// Converts a commit's events into human-readable journal events.
 fn journal_events(
     entry: &HistoryEntry,
-    is_outside: bool,
+    reader: Option<Outsider<'_>>,
     language: Language,
 ) -> impl Iterator<Item = v1::JournalEvent> {
     (0_u32..).zip(&entry.events).map(move |(number, event)| {
-        let given = super::describe_for(is_outside, event, language);
+        let given = super::describe_for(reader.as_ref(), event, language);
         v1::JournalEvent {
             index: entry.index,
             number,

@@ -7,6 +7,7 @@ pub(crate) mod watch;
 
 use super::cases::{convert::step_note, corrections, fee};
 use crate::{
+    access::grants::Outsider,
     event_text::{EventText, event_text},
     failure::Language,
 };
@@ -477,11 +478,35 @@ pub(crate) fn is_internal(event: &AnyEvent) -> bool {
     matches!(event, AnyEvent::Case(event) if event.has_internal_text())
 }
 
-/// Describes an event. A reader outside the centre does not get the text of a request between staff.
-pub(crate) fn describe_for(is_outside: bool, event: &AnyEvent, language: Language) -> EventText {
+/// Describes an event without the texts that only staff may read.
+pub(crate) fn describe_outside(event: &AnyEvent, language: Language) -> EventText {
     let mut described = describe(event, language);
-    if is_outside && is_internal(event) {
+    if is_internal(event) {
         described.details.remove("note");
+    }
+    described
+}
+
+/// Describes an event for staff, or for an outside system without the correspondence that it may not read.
+pub(crate) fn describe_for(reader: Option<&Outsider<'_>>, event: &AnyEvent, language: Language) -> EventText {
+    let Some(reader) = reader else { return describe(event, language) };
+    let mut described = describe_outside(event, language);
+    match event {
+        AnyEvent::Case(Event::Stepped(stepped))
+            if stepped.request.iter().any(|request| !reader.reads_request(request, None)) =>
+        {
+            described.details.remove("note");
+        }
+        // A late answer arrives as a letter, whose subject is its summary.
+        AnyEvent::Case(Event::LetterTaken(letter)) if !reader.serves(&letter.channel) => {
+            described.text = if language == Language::English {
+                "a letter came"
+            } else {
+                "Поступило сообщение"
+            }
+            .to_owned();
+        }
+        _ => {}
     }
     described
 }

@@ -228,7 +228,7 @@ impl Watch {
                 continue;
             }
             let described =
-                history::describe_for(crate::access::grants::is_outside(&self.caller), event, self.language);
+                history::describe_for(self.backend.outsider(&self.caller).as_ref(), event, self.language);
             let event = v1::JournalEvent {
                 index: commit.index,
                 number: u32::try_from(number).unwrap_or(u32::MAX),

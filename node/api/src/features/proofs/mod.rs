@@ -9,7 +9,7 @@ use self::{
 };
 use crate::{
     failure::{Failure, Language},
-    features::history::{describe_for, is_internal},
+    features::history::{describe_outside, is_internal},
     lookup::{case_ref, case_unknown},
     middleware::CallContext,
     node_backend::NodeBackend,
@@ -111,7 +111,7 @@ fn read_page(
             .map(|section| Base64(section.to_vec()));
         bytes += stored.as_ref().map_or(0, |section| section.0.len());
         let events = row.events.iter().map(|event| {
-            let described = describe_for(true, event, language);
+            let described = describe_outside(event, language);
             EventText { kind: described.kind.to_owned(), text: described.text, details: described.details }
         });
         entries.push(Entry { row: leaf, events: events.collect(), stored, path });

@@ -112,8 +112,10 @@ impl Case {
         match self.service(catalogue).and_then(|service| service.document(&document.kind)) {
             Some(kind) => kind.name.ru.clone(),
             None if !document.note.is_empty() => document.note.clone(),
-            None if document.kind == okno_application::documents::RESULT => "Результат услуги".to_owned(),
-            None if document.kind == "other" => "Иной документ".to_owned(),
+            None if document.effective_kind() == okno_application::documents::RESULT => {
+                "Результат услуги".to_owned()
+            }
+            None if document.effective_kind() == "other" => "Иной документ".to_owned(),
             None => document.kind.clone(),
         }
     }

@@ -32,7 +32,7 @@ pub(crate) use okno_application::limits::TEXT_MAX;
 /// The maximum number of validation errors reported at once, enough to fix a form in one pass.
 const ERRORS_MAX: usize = 32;
 /// The kind of a document that the catalogue does not list. The document's note describes it.
-const OTHER: &str = "other";
+pub(crate) const OTHER: &str = "other";
 /// The maximum number of known document kinds listed in a warning.
 const KINDS_LISTED: usize = 20;
 

@@ -288,6 +288,14 @@ pub struct Document {
     pub handling: DocumentHandling,
 }
 
+impl Document {
+    /// Returns the kind that the document counts as. Releases up to 0.3.0 let a portal call its own document the result.
+    pub fn effective_kind(&self) -> &str {
+        let is_false = self.kind == okno_application::documents::RESULT && self.added_by.kind == "portal";
+        if is_false { crate::case::check::OTHER } else { &self.kind }
+    }
+}
+
 /// A request to another authority for a document that the applicant need not supply (R-C5).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InteragencyRequest {

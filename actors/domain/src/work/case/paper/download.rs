@@ -37,7 +37,7 @@ impl Case {
             .map_or(0, |record| record.number);
         let scans = self
             .documents()
-            .filter(|document| document.kind == RESULT)
+            .filter(|document| document.effective_kind() == RESULT)
             .map(|document| self.scan(document.number));
         scans.filter(move |scan| scan.is_none_or(|scan| scan.after_step >= revoked))
     }

@@ -191,7 +191,7 @@ impl Case {
     }
 
     /// Returns the request that a step made or answered. Each request has one step, in the order of their numbers.
-    pub(crate) fn request_of_step(&self, record: &StepRecord) -> Option<&InteragencyRequest> {
+    pub fn request_of_step(&self, record: &StepRecord) -> Option<&InteragencyRequest> {
         match record.step {
             Step::InteragencyAnswered { request, .. } => get(&self.requests, request).map(Arc::as_ref),
             Step::RequestInteragency { .. } => {

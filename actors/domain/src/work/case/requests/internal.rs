@@ -95,9 +95,4 @@ impl Case {
         let update = ExchangeUpdate { requests: withdrawn.collect(), ..ExchangeUpdate::default() };
         (!update.requests.is_empty()).then(|| Event::Exchanged(Box::new(update)))
     }
-
-    /// Returns true if a step made or answered a request that only staff may read.
-    pub fn is_for_staff(&self, record: &crate::case::StepRecord) -> bool {
-        self.request_of_step(record).is_some_and(InteragencyRequest::is_for_staff)
-    }
 }

@@ -3,7 +3,8 @@
 use crate::{
     access,
     case::{
-        Case, Command, ExchangeState, FeeRecord, State, Step, StepKind, decide::known, routes::centre_decides,
+        Case, Command, ExchangeState, FeeRecord, State, Step, StepKind, check, decide::known,
+        routes::centre_decides,
     },
     catalogue::Catalogue,
     entity::{Context, Entity, Refusal, Serves},
@@ -12,6 +13,7 @@ use crate::{
     grant::{Action, Grant, Grantee, OUTSIDE_DOCUMENTS_MAX},
     refusal::{CASE_UNKNOWN, QUOTA_EXCEEDED, refuse},
 };
+use okno_application::documents::RESULT;
 
 /// How far a portal or connector reaches into a case. Each variant includes the ones before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -155,6 +157,15 @@ impl Case {
         }
     }
 
+    /// Returns true if the caller is a connector that may enter this case's decision, and so may supply its documents.
+    fn takes_result(&self, context: &Context<'_>) -> bool {
+        context.origin.principal.kind == Grantee::Connector.name()
+            && self.state() != State::Draft
+            && self.is_authoritys(&Step::ReceiveResult { reference: String::new(), note: String::new() })
+            && access::rights(context)
+                .is_none_or(|grant| grant.allows(Action::EnterResult) || grant.allows(Action::EnterRefusal))
+    }
+
     /// Returns true if an outside system may report this payment. It needs a grant, and changes nothing that an officer has
     /// decided: neither the exemption nor a checked payment.
     fn takes_report(&self, new: &FeeRecord, context: &Context<'_>) -> bool {
@@ -200,6 +211,13 @@ impl Case {
                 Ok(())
             }
             ("operator", _) => access::officer_of(context, office),
+            (_, Command::AddDocument { kind, .. })
+                if check::document_kind(kind, self.service(context.catalogue)).0 == RESULT
+                    && !self.takes_result(context) =>
+            {
+                Err(access::denied(context)
+                    .with("kind", "another kind: only a caller who may enter the result adds one"))
+            }
             ("connector" | "portal", Command::Open(_) | Command::AddDocument { .. }) => Ok(()),
             ("connector", Command::Advance { step }) if self.is_authoritys(step) => Ok(()),
             // An application that an officer took at a window is not theirs to change.
