@@ -26,6 +26,18 @@ pub mod to_sign {
     }
 }
 
+/// The keys of [`Answer::details`] that decide whether an answer may become a result without an officer.
+pub mod verdict {
+    /// The start of all these keys.
+    pub const PREFIX: &str = "verdict.";
+    /// This key is present if the authority's final answer is yet to come.
+    pub const INTERIM: &str = "verdict.interim";
+    /// The value says in Russian why an officer must read the answer.
+    pub const DOUBT: &str = "verdict.doubt";
+    /// The name of a request's field follows. The value is what the answer has in that field.
+    pub const SUBJECT: &str = "verdict.subject.";
+}
+
 /// Optional parts of a request besides the fields of its data kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

@@ -24,6 +24,7 @@ pub use kind::{Incoming, Kind, MessageInfo};
 pub use live::LiveKinds;
 pub use module::Serves;
 pub use outgoing::{Document, Envelope, zip_files};
+pub use reading::add_verdict;
 pub use tree::XML_BYTES_MAX;
 
 use serde::Deserialize;

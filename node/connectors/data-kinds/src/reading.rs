@@ -8,7 +8,7 @@ use crate::{
     template::{Templates, failure},
 };
 use minijinja::Value;
-use okno_client::state::{Answer, Outcome, Row, Section};
+use okno_client::state::{Answer, Outcome, Row, Section, verdict};
 use serde::de::DeserializeOwned;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -49,10 +49,19 @@ pub(crate) fn run(
 ) -> Result<Incoming, Error> {
     let builder = Arc::new(Mutex::new(AnswerBuilder::default()));
     type Call = fn(&mut AnswerBuilder, &Value, &Value) -> CallResult;
-    let calls: [(&str, Call); 10] = [
+    let calls: [(&str, Call); 13] = [
         ("summary", |builder, text, _| builder.conclude(Outcome::Data, text)),
         ("no_data", |builder, text, _| builder.conclude(Outcome::NoData, text)),
         ("refused", |builder, text, _| builder.conclude(Outcome::Refused, text)),
+        ("in_progress", |builder, text, _| {
+            builder.answer.details.insert(verdict::INTERIM.to_owned(), String::new());
+            builder.conclude(Outcome::Data, text)
+        }),
+        ("doubt", |builder, why, _| builder.detail(&verdict::DOUBT.into(), why)),
+        ("subject", |builder, field, value| {
+            add_verdict(&mut builder.answer, format!("{}{field}", verdict::SUBJECT), text(value, LINE_MAX));
+            Ok(())
+        }),
         ("section", AnswerBuilder::section),
         ("row", AnswerBuilder::row),
         ("field", AnswerBuilder::field),
@@ -83,6 +92,14 @@ pub(crate) fn run(
         std::mem::take(&mut *builder.lock().unwrap_or_else(PoisonError::into_inner));
     answer.sections.retain(|section| !section.rows.is_empty());
     Ok(Incoming { fields: fields.into(), answer })
+}
+
+/// Sets one of the [`verdict`] keys. Different values are joined, so an answer about two subjects matches neither.
+pub fn add_verdict(answer: &mut Answer, key: String, value: String) {
+    let known = answer.details.entry(key).or_insert_with(|| value.clone());
+    if *known != value {
+        *known = one_line(&format!("{known}; {value}"), VALUE_MAX);
+    }
 }
 
 impl AnswerBuilder {

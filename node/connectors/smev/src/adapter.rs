@@ -5,7 +5,7 @@
 
 use crate::{
     Connector, Transient,
-    answers::{answer_with, rejected},
+    answers::{answer_with, effect_of, rejected},
     http::Reply,
     receive::TEXT_MAX,
     send::Stop,
@@ -225,6 +225,6 @@ impl Connector {
             fault: fault.to_owned(),
             ..Attachment::default()
         }));
-        (if answer.outcome == Outcome::Refused { Effect::Reject } else { Effect::Complete }, answer)
+        (effect_of(&answer), answer)
     }
 }

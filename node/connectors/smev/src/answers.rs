@@ -10,7 +10,7 @@ use crate::{
     xml::{self, Invalid},
 };
 use okno_client::{
-    state::{Answer, Outcome},
+    state::{Answer, Outcome, verdict},
     v1::{self, AnswerEffect as Effect, message_note::Said},
 };
 use roxmltree::Node;
@@ -29,6 +29,15 @@ const INTERIM: &[&str] = &[
 
 pub(crate) fn answer_with(outcome: Outcome, summary: String) -> Answer {
     Answer { outcome, summary, ..Answer::default() }
+}
+
+/// Returns the effect on its request of an answer that a kind's templates have read.
+pub(crate) fn effect_of(answer: &Answer) -> Effect {
+    match answer.outcome {
+        Outcome::Refused => Effect::Reject,
+        Outcome::Data if answer.details.contains_key(verdict::INTERIM) => Effect::Progress,
+        Outcome::Data | Outcome::NoData => Effect::Complete,
+    }
 }
 
 impl Connector {
@@ -52,15 +61,18 @@ impl Connector {
         if effect == Effect::Progress && incoming.signed.status().is_some() && (found.ended || !is_known) {
             return Ok(Ok(()));
         }
-        let refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
-        if refused && self.kinds.get(&found.kind).is_some_and(|kind| kind.is_feed()) {
-            effect = Effect::Bury;
-        }
         answer.attachments = match self.unpack(incoming.signed, incoming.parts).await? {
             Ok(attachments) => attachments,
             Err(forged) => return Ok(Err(forged)),
         };
-        self.read_files(&found.kind, &mut answer).await?;
+        if effect == Effect::Complete {
+            self.read_files(&found.kind, &mut answer).await?;
+            effect = effect_of(&answer);
+        }
+        let refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
+        if refused && self.kinds.get(&found.kind).is_some_and(|kind| kind.is_feed()) {
+            effect = Effect::Bury;
+        }
         answer.summary = xml::one_line(&answer.summary, TEXT_MAX);
         answer.signed_by = self.signed_by(incoming).await?;
         answer.test = is_known && ids::is_test(&outside_id);
@@ -143,7 +155,7 @@ impl Connector {
         let kind =
             self.kinds.get(kind).ok_or_else(|| format!("Модуль вида сведений {kind} не установлен"))?;
         let answer = as_signed(content, |node| kind.answer_node(node)).map_err(|error| error.in_russian())?;
-        Ok((if answer.outcome == Outcome::Refused { Effect::Reject } else { Effect::Complete }, answer))
+        Ok((effect_of(&answer), answer))
     }
 
     pub(crate) fn of_provider(&self, code: &str, description: &str, kind: &str) -> (Effect, Answer) {

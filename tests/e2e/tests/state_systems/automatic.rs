@@ -26,7 +26,7 @@ async fn apply(portal: &Desk, visitor: u32, number: &str) -> String {
     portal.call(request).await.unwrap().case_id
 }
 
-async fn reaches(desk: &Desk, id: &str, state: CaseState) -> v1::Case {
+pub(super) async fn reaches(desk: &Desk, id: &str, state: CaseState) -> v1::Case {
     eventually(state.as_str_name(), ANSWERED_WITHIN, async || match desk.case(id).await {
         Ok(case) if case.state() == state => Ok(case),
         other => Err(other),
@@ -35,7 +35,7 @@ async fn reaches(desk: &Desk, id: &str, state: CaseState) -> v1::Case {
 }
 
 /// Returns each result file, after verifying its signature.
-async fn results(desk: &Desk, rig: &Rig, id: &str) -> Vec<Vec<u8>> {
+pub(super) async fn results(desk: &Desk, rig: &Rig, id: &str) -> Vec<Vec<u8>> {
     let mut all = Vec::new();
     for scan in
         desk.call(v1::ListScansRequest { case_id: id.into(), ..Default::default() }).await.unwrap().scans
@@ -50,8 +50,13 @@ async fn results(desk: &Desk, rig: &Rig, id: &str) -> Vec<Vec<u8>> {
 }
 
 /// Returns the comment that leaves the case to an officer.
-async fn stopped(officer: &Desk, id: &str) -> String {
+pub(super) async fn stopped(officer: &Desk, id: &str) -> String {
     eventually("a comment", ANSWERED_WITHIN, async || {
+        assert_eq!(
+            officer.case(id).await.unwrap().outcome(),
+            v1::CaseOutcome::Unspecified,
+            "a result was made"
+        );
         let list = v1::ListCommentsRequest { case_id: id.into(), ..Default::default() };
         officer
             .call(list)

@@ -8,4 +8,5 @@ mod forgeries;
 mod kinds;
 mod signatures;
 mod smev;
+mod subjects;
 mod transports;

@@ -1,5 +1,7 @@
 //! The register of real estate. It checks a request's signed package, and answers with an extract in a ZIP archive.
-//! An object whose cadastral number ends in 9999 is not registered.
+//! An object whose cadastral number ends in 9999 is not registered. With these endings, the archive has something else:
+//! a refusal (9001), a notice of absence (9002), an unknown document (9003), or another object's extract (9004). With 9005, an
+//! interim answer comes first.
 
 use crate::gost::{self, Keys};
 use crate::providers::{today, unknown};
@@ -31,6 +33,15 @@ pub fn answer(request: Node<'_, '_>, keys: &Keys) -> Option<Payload> {
     })
 }
 
+/// Returns the interim answer that precedes this final one, if there is one.
+pub fn interim(payload: &Payload) -> Option<Payload> {
+    matches!(payload, Payload::Data(xml) if xml.contains(FAMILY) && xml.contains("9005.xml")).then(|| {
+        Payload::Data(format!(
+            "<Response xmlns=\"{FAMILY}{VERSION}\"><status><code>10</code><name>Ожидание оплаты</name></status></Response>"
+        ))
+    })
+}
+
 /// Returns the number that the package asks about, if its description and statement are there and signed.
 fn cadastral_number(request: Node<'_, '_>, keys: &Keys) -> Option<String> {
     let content = all(request.document().root(), "AttachmentContent").next()?;
@@ -59,7 +70,14 @@ pub fn file(xml: &str) -> Option<Vec<u8>> {
     let (number, _) = rest.split_once(".xml")?;
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     archive.start_file(format!("{EXTRACT}{number}.xml"), zip::write::SimpleFileOptions::default()).ok()?;
-    archive.write_all(extract(&number.replace('-', ":")).as_bytes()).ok()?;
+    let document = match number.rsplit('-').next()? {
+        "9001" => "<exract_decision_refuse_provide_info/>".to_owned(),
+        "9002" => "<exract_notice_absence_request_info_12/>".to_owned(),
+        "9003" => "<letter/>".to_owned(),
+        "9004" => extract("50:00:0000000:1"),
+        _ => extract(&number.replace('-', ":")),
+    };
+    archive.write_all(document.as_bytes()).ok()?;
     Some(archive.finish().ok()?.into_inner())
 }
 

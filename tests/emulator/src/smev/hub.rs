@@ -228,6 +228,9 @@ impl Hub {
             }
             Some((AnswerMode::AskAgain, _)) => providers::gmp::need_rerequest(payload),
         };
+        if let Some(interim) = providers::egrn::interim(&payload) {
+            self.answers.push(message(interim).into());
+        }
         self.post(message(payload), &request.xml, store);
     }
 

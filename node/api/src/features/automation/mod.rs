@@ -5,6 +5,7 @@
 mod result;
 
 use crate::{failure::Failure, node_backend::NodeBackend};
+use okno_client::state::{Answer, verdict};
 use okno_cluster::api::Proposer as _;
 use okno_domain::{
     case::{
@@ -28,6 +29,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of cases read per round. Incomplete applications stay in the index, so the next round continues after them.
 const PAGE: usize = 50;
 const STEP_TIMEOUT: Duration = Duration::from_secs(20);
+const NO_MODULE: &str = "Модуль запроса не установлен: сообщите администратору";
 
 struct Worker {
     backend: Arc<NodeBackend>,
@@ -148,14 +150,26 @@ impl Worker {
         })
     }
 
-    /// Halts if an officer has asked about something else than the application names.
-    fn expect_own_subject(&self, case: &Case, exchange: &case::Exchange) -> Result<(), Halt> {
+    /// Halts unless the application, the request and its answer are about the same person or thing.
+    fn expect_own_subject(
+        &self,
+        case: &Case,
+        exchange: &case::Exchange,
+        answer: &Answer,
+    ) -> Result<(), Halt> {
         let body = self.backend.body_bytes(&exchange.body)?.unwrap_or_default();
+        let subject = |field: &str| answer.details.get(&format!("{}{field}", verdict::SUBJECT));
         self.with_filling(case, |filling| {
-            let kind = filling.catalogue.data_kind(&exchange.kind);
-            match kind.and_then(|(_, kind)| kind.differs_from_application(&body, filling)) {
+            let (_, kind) = filling
+                .catalogue
+                .data_kind(&exchange.kind)
+                .ok_or_else(|| Halt::Officer(NO_MODULE.to_owned()))?;
+            if let Some(label) = kind.differs_from_application(&body, filling) {
+                return Err(Halt::Officer(format!("Запрос расходится с заявлением в поле «{}»", label.ru)));
+            }
+            match kind.differs_from_answer(&body, subject) {
                 Some(label) => {
-                    Err(Halt::Officer(format!("Запрос расходится с заявлением в поле «{}»", label.ru)))
+                    Err(Halt::Officer(format!("Ответ расходится с запросом в поле «{}»", label.ru)))
                 }
                 None => Ok(()),
             }
@@ -173,7 +187,7 @@ impl Worker {
         let (kind, fields) = ready.ok_or_else(|| {
             Halt::Officer(
                 match kinds.first().and_then(|(_, kind)| kind.request(&BTreeMap::new(), filling).err()) {
-                    None => "Модуль запроса не установлен: сообщите администратору".to_owned(),
+                    None => NO_MODULE.to_owned(),
                     Some(errors) => format!(
                         "Сведений заявления не хватает для запроса, или в них ошибка. {}",
                         errors.refusal().text_ru

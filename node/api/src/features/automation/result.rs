@@ -2,7 +2,7 @@
 
 use super::{Halt, Worker};
 use crate::{blobs::RangeReader, failure::Failure, features::signatures::signer::holder, written::moment};
-use okno_client::state::{Answer, Outcome};
+use okno_client::state::{Answer, Outcome, verdict};
 use okno_domain::{
     case::{Case, Exchange, ExchangeState, automation::ResultFile, signatures::Check},
     file::{FileId, FileRef, Media, Reader},
@@ -22,6 +22,7 @@ fn positive(answer: Answer) -> Result<Answer, Halt> {
         Answer { outcome: Outcome::NoData | Outcome::Refused, summary, .. } => summary,
         Answer { test: true, .. } => "Пришёл тестовый ответ".to_owned(),
         Answer { more: true, .. } => "Пришла только часть ответа".to_owned(),
+        _ if let Some(why) = answer.details.get(verdict::DOUBT) => why.clone(),
         _ if answer.signed_by.is_empty() || answer.attachments.iter().any(is_unsigned) => {
             "Подпись ответа или его вложения не подтверждена".to_owned()
         }
@@ -82,7 +83,7 @@ impl Worker {
         {
             return Err(failed());
         }
-        self.expect_own_subject(case, exchange)?;
+        self.expect_own_subject(case, exchange, &answer)?;
         let (world, office) = (self.backend.query.world(), case.head().office.as_str());
         let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();
         let mut text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Результат>\n".to_owned();
@@ -121,6 +122,10 @@ impl Worker {
             let der = okno_signing::signature_der(attachment.signature.as_bytes()).unwrap_or_default();
             let file = FileRef { name: okno_domain::file::plain_name(&attachment.name), ..file };
             files.push(self.signed(office, (file, &bytes), der.to_vec()).await?);
+        }
+        // An officer may have corrected the case while the files were signed.
+        if let Some(now) = self.backend.blocking_read(|| self.backend.query.case(case.id()))? {
+            self.expect_own_subject(&now.value, exchange, &answer)?;
         }
         Ok(files)
     }

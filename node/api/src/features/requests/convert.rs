@@ -216,7 +216,11 @@ pub fn answer(answer: Answer) -> v1::AuthorityAnswer {
         test: answer.test,
         left_out: u32::try_from(left_out).unwrap_or(u32::MAX),
         cut: !answer.whole.is_empty(),
-        details: answer.details,
+        details: answer
+            .details
+            .into_iter()
+            .filter(|(key, _)| !key.starts_with(state::verdict::PREFIX))
+            .collect(),
     }
 }
 

@@ -14,7 +14,9 @@ fn read(code: &str, root: &str, inner: &str) -> Answer {
 }
 
 fn details(answer: &Answer) -> Vec<(&str, &str)> {
-    answer.details.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()
+    let offered =
+        answer.details.iter().filter(|(name, _)| !name.starts_with(okno_client::state::verdict::PREFIX));
+    offered.map(|(name, value)| (name.as_str(), value.as_str())).collect()
 }
 
 #[test]
@@ -23,7 +25,8 @@ fn only_an_unambiguous_answer_offers_details_for_the_case() {
     let one = "<FamilyName>Образцова</FamilyName><Snils>11223344595</Snils>";
     assert_eq!(details(&snils(one)), [("applicant.snils", "112-233-445 95")]);
     let namesakes = snils(&format!("{one}<TwinData><Snils>12345678964</Snils></TwinData>"));
-    assert!(namesakes.details.is_empty() && namesakes.sections.len() == 2, "{namesakes:?}");
+    assert!(details(&namesakes).is_empty() && namesakes.sections.len() == 2, "{namesakes:?}");
+    assert!(namesakes.details.contains_key(okno_client::state::verdict::DOUBT));
     assert_eq!(snils("").outcome, Outcome::NoData);
     assert_eq!(read("inn.by-document", "FNSINNSingularResponse", "").outcome, Outcome::NoData);
 
@@ -31,7 +34,9 @@ fn only_an_unambiguous_answer_offers_details_for_the_case() {
     let former = "<regAddressItem fromDt='2010-03-01' toDt='2015-03-01' fullAddress='Прежняя, 2'/>";
     let current = "<regAddressItem fromDt='2015-03-02' fullAddress='Новая, 1'/>";
     assert_eq!(details(&registration(&format!("{former}{current}"))), [("applicant.address", "Новая, 1")]);
-    assert!(registration(former).details.is_empty() && registration(&current.repeat(2)).details.is_empty());
+    assert!(
+        details(&registration(former)).is_empty() && details(&registration(&current.repeat(2))).is_empty()
+    );
     assert_eq!(registration("<notFoundRegistration/>").outcome, Outcome::NoData);
 }
 

@@ -46,6 +46,13 @@ impl Case {
             return Err(refuse(FIELD_INVALID).with("party_ids", "one for each applicant, and none twice"));
         }
         ids.iter().filter(|id| **id != 0).try_for_each(|id| self.party(*id).map(drop))?;
+        if self.has_automatic_result() && self.positions_of(applicants, &[]).contains(&None) {
+            return Err(crate::case::amend::explained(
+                crate::refusal::CORRECTION_IMPOSSIBLE,
+                "Результат получен для прежнего заявителя, поэтому заменить его другим человеком нельзя. Сначала руководитель должен отменить шаг с результатом",
+                "The result was made for the present applicant, so nobody can take their place until a head revokes it",
+            ));
+        }
         let service = self.service(context.catalogue);
         let alike = self.applicants.iter().zip(applicants).all(|(before, after)| before.is_like(after));
         if applicants.len() != self.applicants.len() || !alike {

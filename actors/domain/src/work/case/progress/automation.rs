@@ -60,6 +60,14 @@ impl Case {
         self.root.edition.is_some_and(|edition| edition.has_result_kinds)
     }
 
+    /// Returns true if the leader has made a result from an answer, and nobody has revoked it.
+    pub(crate) fn has_automatic_result(&self) -> bool {
+        self.has_result_kinds()
+            && self
+                .steps()
+                .any(|record| record.step.kind() == StepKind::ReceiveResult && record.stamp.by.kind == "node")
+    }
+
     /// Returns the latest request group for the result, unless the case was returned for correction after it.
     pub(crate) fn result_group(&self) -> Option<&RequestGroup> {
         let group = self.request_groups().filter(|group| group.code == RESULT_GROUP).last()?;

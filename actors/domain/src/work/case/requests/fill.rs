@@ -196,17 +196,38 @@ fn no_snils() -> Text {
 }
 
 impl DataKind {
-    /// Returns the label of a field in which a request's body differs from what the application says.
+    /// Returns the label of a field in which a request's body differs from the application: from its answers, or from
+    /// its applicant as they are now.
     pub fn differs_from_application(&self, body: &[u8], filling: &FillContext<'_>) -> Option<&Text> {
         let (sent, filled) =
             (serde_json::from_slice::<Value>(body).unwrap_or_default(), self.filled(filling));
-        let is_answered = |fill: &str| {
-            fill.split(',')
-                .any(|one| one.trim().starts_with("answers.") && filling.source_value(one).is_some())
+        let is_stated = |source: &str| {
+            source.starts_with("applicant.")
+                || source.starts_with("answers.") && filling.source_value(source).is_some()
         };
-        let mut answered = self.fields.iter().filter(|field| is_answered(&field.fill));
-        let differing = answered.find(|field| {
+        let mut stated =
+            self.fields.iter().filter(|field| field.fill.split(',').map(str::trim).any(is_stated));
+        let differing = stated.find(|field| {
             sent.get(&field.name).map(|value| field.holds.written(value)).as_ref() != filled.get(&field.name)
+        });
+        differing.map(|field| &field.label)
+    }
+
+    /// Returns the label of a field in which an answer is about something else than its request's body. `subject` gives the
+    /// answer's value by a field's name. Case, spaces and the kind of punctuation do not matter.
+    pub fn differs_from_answer<'a>(
+        &self,
+        body: &[u8],
+        subject: impl Fn(&str) -> Option<&'a String>,
+    ) -> Option<&Text> {
+        let sent = serde_json::from_slice::<Value>(body).unwrap_or_default();
+        let parts = |text: &str| {
+            Vec::from_iter(text.split(|letter: char| letter.is_ascii_punctuation()).map(typed::name_key))
+        };
+        let differing = self.fields.iter().find(|field| {
+            sent.get(&field.name).zip(subject(&field.name)).is_some_and(|(asked, answered)| {
+                parts(&asked.as_str().map_or_else(|| asked.to_string(), str::to_owned)) != parts(answered)
+            })
         });
         differing.map(|field| &field.label)
     }
