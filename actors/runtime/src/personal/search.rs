@@ -115,7 +115,11 @@ impl Search<'_> {
             current.chain(person.name_parts().next().and_then(hidden_key).map(CaseFilter::Applicant))
         {
             self.cases(&filter, true, |party| {
-                person.is_named_in(&party.name()) && !party.differs_from(person)
+                // An import or a portal can store a mistyped СНИЛС, which does not prove that this is somebody else.
+                let is_mistyped =
+                    |snils: &str| !snils.is_empty() && okno_application::validators::snils(snils).is_err();
+                person.is_named_in(&party.name())
+                    && (!party.differs_from(person) || is_mistyped(party.field("snils")))
             })?;
         }
         Ok(())

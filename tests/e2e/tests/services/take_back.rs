@@ -241,3 +241,50 @@ async fn a_calendar_is_checked_alike_with_and_without_a_dry_run() {
         + &calendar(other, "42", format!("{other}-01-01"));
     assert_eq!(load(" --dry-run", &moving, 0)["deadlines_moved"], 1);
 }
+
+#[tokio::test]
+async fn a_replaced_row_does_not_escape_a_persons_erasure() {
+    let region = Region::start().await;
+    let snils = okno_e2e::people::snils(1).replace(' ', "");
+    let table = |days| {
+        format!(
+            "Номер дела;Офис;Услуга;Дата приёма;Состояние;Срок;Заявитель;СНИЛС\nП-1;{QUIET_OFFICE};{SERVICE};{};принято;{};Образцов Иван;{snils}",
+            day(-5),
+            day(days)
+        )
+    };
+    region.run("import cases F", &table(9), 0);
+    let first = oknoctl(&region.0, "case show П-1", 0)["case"]["case_id"].take();
+    assert_eq!(region.run("import cases F --replace", &table(10), 0)["changed"], 1);
+    let added = oknoctl(&region.0, &format!("privacy request add erasure --person {snils} --reference 1"), 0);
+    let number = added["request"]["number"].as_str().unwrap();
+    for flag in ["--replace", "--undo"] {
+        let report = region.run(&format!("import cases F {flag}"), &table(11), 1);
+        assert_eq!(report["rejected"], 1, "{report}");
+    }
+    // An earlier release may have left a request that names the replaced case.
+    let stale = v1::EraseRecordRequest {
+        record: format!("case/{}", first.as_str().unwrap()),
+        reason: "1".into(),
+        ..Default::default()
+    };
+    assert_eq!(region.0.admin().call(stale).await.unwrap_err().reason(), "FIELD_INVALID");
+    oknoctl(&region.0, &format!("privacy request erase {number} --yes"), 0);
+    assert!(!region.exported("cases").contains("Образцов"));
+}
+
+#[tokio::test]
+async fn the_privacy_search_offers_a_namesake_unless_a_valid_snils_tells_them_apart() {
+    let region = Region::start().await;
+    let rows = ["11223344595", "11223344599", "12345678964"].map(|snils| {
+        format!("П-{snils};{QUIET_OFFICE};{SERVICE};{};принято;Образцов Иван;{snils}\n", day(-5))
+    });
+    region.run(
+        "import cases F",
+        &format!("Номер дела;Офис;Услуга;Дата приёма;Состояние;Заявитель;СНИЛС\n{}", rows.concat()),
+        0,
+    );
+    let found = oknoctl(&region.0, "privacy find 11223344595", 0);
+    let doubts = found["records"].as_array().unwrap().iter().map(|one| one["doubtful"] == true);
+    assert_eq!(Vec::from_iter(doubts), [false, true], "{found}");
+}

@@ -20,7 +20,7 @@ use okno_domain::{
     case::{self, Case},
     catalogue::region_day,
     directory::{self, Directory, Event},
-    entity::{Entity, EntityRef, EventMeta, Kind, Origin},
+    entity::{Entity, EntityRef, EventMeta, Kind, Origin, Refusal},
     erasure::Order,
     level,
     number::number_words,
@@ -230,10 +230,38 @@ fn of_case(
     {
         return Err(in_use());
     }
+    expect_no_request(backend, &this)?;
     let command =
         case::Command::Erase(Order::take_back(region_day(&world.directory, backend.wall_ms())).into());
     preview(backend, context, (&this, &case), &command)?;
     Ok(Some((this, AnyCommand::Case(command), number(&case))))
+}
+
+/// Refuses while a person's open request names the case. A new import gets another id, which the request would not reach.
+fn expect_no_request(backend: &Backend, case: &EntityRef) -> Result<(), Failure> {
+    let mut after = None;
+    loop {
+        let page = backend
+            .blocking_read(|| backend.query.snapshot()?.privacy_requests(true, after.as_ref(), usize::MAX))?;
+        if let Some((_, request)) =
+            page.items.iter().find(|(_, one)| one.subjects().iter().any(|subject| subject.record == *case))
+        {
+            let number = request.number();
+            return Err(Failure::Refused(Refusal {
+                text_ru: format!(
+                    "Перенос не отменён: по делу открыто обращение о персональных данных № {number}"
+                ),
+                text_en: format!(
+                    "The import was not taken back: the privacy request {number} about this case is open"
+                ),
+                ..refuse(IMPORT_IN_USE)
+            }));
+        }
+        after = page.next;
+        if after.is_none() {
+            return Ok(());
+        }
+    }
 }
 
 async fn of_booking(

@@ -15,7 +15,7 @@ use crate::{
 };
 use okno_domain::{
     entity::EntityRef,
-    erasure::{Ground, Order},
+    erasure::{Ground, Order, is_take_back},
     privacy,
     refusal::{ERASURE_UNCONFIRMED, RECORD_HELD, refuse},
     typed,
@@ -62,6 +62,13 @@ pub(super) async fn erase(
     privacy::expect_line("reason", "Основание", &reason).map_err(Failure::Refused)?;
     let Reach { records, kept, copies, held, .. } = backend.erasure_of(&context, &message.record)?;
     let Some((first, others)) = records.split_first() else { return Err(unexpected_reply()) };
+    if first.tombstone().is_some_and(|tombstone| is_take_back(&tombstone.act)) {
+        return Err(Failure::field(
+            "record",
+            "перенос этого дела отменён, и его могли перенести снова под другим номером: найдите человека заново",
+            "this case's import was taken back, and it may have returned under another number: search for the person again",
+        ));
+    }
     // Each record checks this again. Checking all of them first keeps a refusal from erasing some.
     if let Some(record) = held.first().filter(|_| !message.confirm_hold) {
         return Err(Failure::Refused(refuse(RECORD_HELD).with("record", record)));
