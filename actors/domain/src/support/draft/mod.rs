@@ -1,5 +1,5 @@
 //! A form that an officer has typed but not yet submitted. Each is an entity `draft/<office>:<name>`, where
-//! the name is a digest of the name that the web pages use. Only the pages interpret the text.
+//! the name is a digest of the name that the web pages use. Apart from [`is_finished`], only the pages interpret the text.
 //!
 //! The drafts without an office are shared by those who edit services.
 //!
@@ -39,6 +39,8 @@ pub const SERVICE_BYTES_MAX: usize = 3 * BODY_BYTES_MAX;
 pub const OFFICE_QUOTA: (usize, u64) = (500, 8 << 20);
 /// The same limits for the drafts of services, which an import creates by the hundred.
 pub const SERVICE_QUOTA: (usize, u64) = (5_000, 128 << 20);
+/// The maximum size of a text for which [`is_finished`] holds: a revision and a case's id, with their names.
+pub const FINISHED_BYTES_MAX: u64 = 67;
 const TIMER: &str = "old";
 
 /// Returns a draft's id: the office code, which is needed for access checks, and a digest of the name, which
@@ -48,8 +50,16 @@ pub fn draft_id(office: &str, name: &str) -> String {
     format!("{office}:{digest}")
 }
 
+/// Returns true if a text is what a finished or parked reception leaves behind: `base=<revision>&case=<id>`, by which the pages
+/// recognise a repeated form, or an empty list of scans. It counts towards no quota.
+pub fn is_finished(text: &[u8]) -> bool {
+    let marker = str::from_utf8(text).ok().and_then(|text| text.strip_prefix("base=")?.split_once("&case="));
+    let is_marker = marker.is_some_and(|(base, case)| base.parse::<u64>().is_ok() && !case.contains('&'));
+    text.is_empty() || is_marker && text.len() as u64 <= FINISHED_BYTES_MAX
+}
+
 /// Refuses a text of `size` bytes for a draft of `office` if it does not fit into its author's quota. `others` holds
-/// the sizes of the other drafts that the author changed last.
+/// the sizes of the other unfinished drafts that the author changed last.
 pub fn expect_quota(office: &str, others: &[u64], size: u64) -> Result<(), Refusal> {
     let (count, bytes) = if office.is_empty() { SERVICE_QUOTA } else { OFFICE_QUOTA };
     if others.len() >= count {

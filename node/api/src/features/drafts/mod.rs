@@ -8,7 +8,7 @@ use crate::{
     wire::{required, timestamp},
 };
 use okno_domain::{
-    draft::{Command, Draft, Reply, draft_id, expect_quota},
+    draft::{Command, Draft, Reply, draft_id, expect_quota, is_finished},
     entity::{EntityRef, Kind},
     exchange::Content,
     validators::expect_code,
@@ -43,7 +43,7 @@ async fn put_draft(
     message: v1::PutDraftRequest,
 ) -> Result<v1::PutDraftResponse, Failure> {
     let target = target(&backend.resolve_office(&message.office), &message.name)?;
-    if backend.query.world().directory.is_strict() {
+    if backend.query.world().directory.is_strict() && !is_finished(&message.text) {
         let others = backend
             .blocking_read(|| backend.query.snapshot()?.draft_sizes(&context.caller().id, &target.id))?;
         expect_quota(&message.office, &others, message.text.len() as u64).map_err(Failure::Refused)?;

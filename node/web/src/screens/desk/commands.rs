@@ -146,11 +146,13 @@ async fn begin(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
 /// Finishes a visit. If a reception is half done it asks for confirmation first, so that a key pressed too
 /// early does not send the visitor away.
 async fn finish(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
+    let mut unused = None;
     if act.sure.is_empty() {
         let reception = Reception::open(signed.clone(), act.ticket.clone()).await?;
         if reception.fields.has("service") && !people::name(&reception.fields).is_empty() {
             return Ok(Redirect::to(&url_with("/desk/unfinished", &[("of", &act.ticket)])).into_response());
         }
+        unused = Some(reception).filter(Reception::has_only_service);
     }
     let request = v1::FinishServiceRequest {
         meta: forms::meta(&act.request, 0),
@@ -160,6 +162,10 @@ async fn finish(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
         outcome: VisitOutcome::Served.into(),
     };
     signed.call(request).await?;
+    if let Some(reception) = unused {
+        // It would count towards the clerk's quota for a month. If this fails, it expires like any other draft.
+        let _ = reception.remove(&forms::new_id()).await;
+    }
     Ok(desk())
 }
 

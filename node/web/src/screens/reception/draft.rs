@@ -304,6 +304,12 @@ impl Reception {
         self.done.as_ref().filter(|(done, _)| done == base).map(|(_, case)| case.as_str())
     }
 
+    /// Returns true if the reception got its service from the ticket, and nobody has entered anything since.
+    pub fn has_only_service(&self) -> bool {
+        self.fields.has("service")
+            && self.fields.iter().all(|(name, _)| ["base", "by", "key", "service", "step"].contains(&name))
+    }
+
     pub const fn has_finished_one(&self) -> bool {
         self.done.is_some()
     }
@@ -420,7 +426,8 @@ impl Reception {
         self.signed.call(request).await.map(drop)
     }
 
-    /// Replaces the draft's contents with the id of the case that it produced.
+    /// Replaces the draft's contents with the id of the case that it produced. The quota of drafts exempts exactly this form
+    /// (`okno_domain::draft::is_finished`).
     pub async fn finish(&mut self, case: &str) -> PageResult<()> {
         let base = self.base();
         while self.base() == base && self.done.is_none() {
