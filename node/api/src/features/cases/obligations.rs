@@ -19,7 +19,7 @@ pub(crate) fn obligations(case: &Case, catalogue: &Catalogue) -> Option<v1::Obli
     Some(v1::Obligations {
         missing_documents: missing.iter().map(named).collect(),
         documents_due: date_text(case.documents_due().filter(|_| !missing.is_empty())),
-        unpaid_kopecks: unpaid.map_or(0, |fee| fee.kopecks.saturating_sub(case.paid_kopecks())),
+        unpaid_kopecks: unpaid.map_or(0, |_| case.unpaid_kopecks(catalogue)),
         refundable_kopecks: case.refundable_kopecks(catalogue),
         payer: count(needs.payer + 1),
         in_person: needs.is_collected_in_person(service.representative),

@@ -7,6 +7,10 @@ use okno_domain::{
 };
 use okno_templates::{data, payment};
 
+pub fn written(kopecks: u64) -> String {
+    roubles(i64::try_from(kopecks).unwrap_or(i64::MAX))
+}
+
 /// Returns the fee's data, which is empty if the service is free.
 pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
     let listed = case.service(catalogue).and_then(|service| service.details.fee.as_ref());
@@ -20,7 +24,7 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         bik: &payee.bik,
         correspondent: &payee.bank_account,
     };
-    let sum = due.kopecks.to_string();
+    let sum = case.unpaid_kopecks(catalogue).to_string();
     let further = [
         ("Sum", sum.as_str()),
         ("Purpose", listed.name.ru.as_str()),
@@ -30,7 +34,6 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         ("OKTMO", payee.oktmo.as_str()),
     ];
     let code = if listed.payee.is_some() { payment::line(account, &further) } else { String::new() };
-    let written = |kopecks: u64| roubles(i64::try_from(kopecks).unwrap_or(i64::MAX));
     let if_any = |kopecks: u64| if kopecks == 0 { String::new() } else { written(kopecks) };
     data::Fee {
         purpose: listed.name.ru.clone(),

@@ -208,6 +208,10 @@ pub(crate) async fn print(
     // A visitor is waiting for these forms, so they are returned even if file storage fails.
     let awaited = matches!(form, Form::Receipt | Form::Issue);
     let mut filled = sheets::case(&case, &world.catalogue, &world.directory);
+    if form == Form::Fee {
+        // A region's own template of the slip also prints `amount` as the sum to pay.
+        filled.fee.amount = super::fee::written(case.unpaid_kopecks(&world.catalogue));
+    }
     if form == Form::Issue {
         // The receipt is for the latest hand-out, so it names only the parties whose copies that covered.
         let (latest, mut parties) =

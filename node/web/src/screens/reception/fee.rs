@@ -11,7 +11,7 @@ use super::{
     service,
 };
 use crate::{
-    error::PageResult,
+    error::{PageError, PageResult},
     forms,
     screens::prints,
     ui::{
@@ -291,6 +291,16 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
     // The sum may depend on the answers.
     if sent.go == "print" && contents.answers.is_empty() {
         return Ok(reception.redirect("application"));
+    }
+    // The case would not get this payment, so its slip would ask for that money again.
+    if let Some(payment) =
+        contents.payment.as_ref().filter(|payment| sent.go == "print" && !payment.errors.is_empty())
+    {
+        let message = reception.l.t(
+            "Квитанция не напечатана: вписанный платёж не принят, и она была бы на всю сумму. Исправьте платёж. Недостающее заявитель доплачивает по реквизитам своей квитанции.",
+            "No slip was printed: the typed payment is not accepted, so it would ask for the whole sum. Correct the payment. The applicant pays any rest to the account on their receipt.",
+        );
+        return Err(PageError { fields: payment.errors.clone(), ..PageError::new(reception.l, message) });
     }
     let cases = match opening::store(&mut reception, &contents).await {
         Ok(stored) => Vec::from_iter(stored.into_iter().map(|one| one.case_id)),

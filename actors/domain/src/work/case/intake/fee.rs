@@ -70,6 +70,11 @@ impl Case {
         self.root.fee.as_ref().map_or(0, |record| record.paid_kopecks)
     }
 
+    /// Returns the part of the fee that no recorded payment covers.
+    pub fn unpaid_kopecks(&self, catalogue: &Catalogue) -> u64 {
+        self.fee(catalogue).map_or(0, |fee| fee.kopecks.saturating_sub(self.paid_kopecks()))
+    }
+
     /// Returns the sum whose refund the payer may apply for: an overpayment, or all of it if the case was withdrawn.
     pub fn refundable_kopecks(&self, catalogue: &Catalogue) -> u64 {
         if self.paid_kopecks() == 0 {
