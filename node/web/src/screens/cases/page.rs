@@ -262,7 +262,7 @@ fn warnings(l: Language, case: &v1::Case, offset: i32) -> Markup {
         @if !owed.awaited_requests.is_empty() {
             p.note { (l.t("Нужен ответ на запрос: ", "A request must be answered: ")) @for kind in &owed.awaited_requests { a href={ "/cases/" (case.case_id) "/ask/" (kind) "/0" } { (kind) } " " } }
         }
-        @if case.annulled {
+        @if case.annulled && !case.blocked {
             @let fields = html! { input type="hidden" name="case" value=(case.case_id); input type="hidden" name="moving" value="true"; };
             (crate::ui::parts::action_form("/reception/again", l.t("Перенести участников, сканы и оплату в верную услугу", "Move the parties, scans and payment to the right service"), "", "second", fields))
         }

@@ -8,7 +8,7 @@ use super::{
     service, visits,
 };
 use crate::{
-    error::PageResult,
+    error::{PageError, PageResult},
     screens::scans::case::{self, RESULT},
     ui::labels,
 };
@@ -18,6 +18,25 @@ use std::collections::BTreeMap;
 
 /// The draft's field with the id of the annulled case, until a service is chosen.
 const FROM: &str = "moved_from";
+/// The field that has this id afterwards.
+const COPIED_FROM: &str = "copied_from";
+
+/// Fails for a blocked case, because the new case would pass on its data without the block.
+pub fn expect_unblocked(reception: &Reception, case: &v1::Case) -> PageResult<()> {
+    let text = reception.l.t(
+        "Данные прежнего дела заблокированы по обращению человека. Перенести их можно только после снятия блокировки. Начатый перенос отложите или сотрите.",
+        "The earlier case's data is blocked at a person's request. It can be moved only after the block is lifted. Park or discard a move that has begun.",
+    );
+    if case.blocked { Err(PageError::new(reception.l, text)) } else { Ok(()) }
+}
+
+/// Fails if the reception continues a case that has been blocked or erased since the move began.
+pub async fn check_source(reception: &Reception) -> PageResult<()> {
+    match reception.fields.get(COPIED_FROM) {
+        "" => Ok(()),
+        id => expect_unblocked(reception, &visits::case(&reception.signed, id).await?),
+    }
+}
 
 /// Returns the fields that begin the new reception.
 pub fn begin(case: &v1::Case) -> Fields {
@@ -46,6 +65,7 @@ pub async fn documents(reception: &Reception, chosen: &v1::Service) -> PageResul
     }
     let (old, scanned) =
         tokio::try_join!(visits::case(&reception.signed, id), case::of(&reception.signed, id))?;
+    expect_unblocked(reception, &old)?;
     let (listed, _) = service::with_form(&reception.signed, &old.service, Some(old.edition)).await?;
     let mut scans = BTreeMap::new();
     for (n, document) in
@@ -70,5 +90,6 @@ pub async fn documents(reception: &Reception, chosen: &v1::Service) -> PageResul
     Scans::replace(reception, scans).await?;
     fields.set("documents_of", chosen.code.as_str());
     fields.set(FROM, "");
+    fields.set(COPIED_FROM, id);
     Ok(fields)
 }

@@ -139,6 +139,7 @@ pub async fn store(
     reception: &mut Reception,
     contents: &Contents,
 ) -> PageResult<Vec<v1::SubmitApplicationResponse>> {
+    super::moving::check_source(reception).await?;
     if !reception.fields.has("key") && (!reception.fields.has("opened") || contents.answers.len() > 1) {
         reception.record([("key", forms::new_id())]).await?;
     }

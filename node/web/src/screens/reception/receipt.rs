@@ -123,6 +123,7 @@ pub async fn again(mut reception: Reception, Form(form): Form<AgainForm>) -> Pag
     if reception.fields.is_empty() {
         let case = visits::case(&reception.signed, &form.case).await?;
         let mut fields = if case.annulled {
+            moving::expect_unblocked(&reception, &case)?;
             moving::begin(&case)
         } else {
             case.applicants.first().map(people::write).unwrap_or_default()
