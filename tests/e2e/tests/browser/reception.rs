@@ -76,17 +76,7 @@ async fn publish_new_edition(cluster: &Cluster) {
     let request = proto::GetServiceRequest { code: SALE.into(), with_form: true, ..Default::default() };
     let found = admin.call(request).await.expect("the sale");
     let mut service = found.service.clone().expect("a service");
-    service.fee.as_mut().expect("a fee").payee = Some(proto::FeePayee {
-        name: "Примерное казначейство".into(),
-        inn: "7700000009".into(),
-        kpp: "770001001".into(),
-        account: "03100643000000010000".into(),
-        bank: "Примерный банк".into(),
-        bik: "019900001".into(),
-        bank_account: "40102810000000000099".into(),
-        kbk: "32110807020018000110".into(),
-        oktmo: "45000000".into(),
-    });
+    service.fee.as_mut().expect("a fee").payee = Some(crate::support::sale::payee());
     let mut form: Value = serde_json::from_str(&found.form_json).expect("JSON");
     form["fields"].as_array_mut().expect("fields").retain(|field| field["name"] != "area");
     let definition = proto::ServiceDefinition {

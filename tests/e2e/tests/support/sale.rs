@@ -129,3 +129,17 @@ pub async fn printed(officer: &Desk, case: &str, form: &str) -> proto::PrintCase
         proto::PrintCaseFormRequest { case_id: case.into(), form: form.into(), ..Default::default() };
     officer.call(request).await.unwrap()
 }
+
+pub fn payee() -> proto::FeePayee {
+    proto::FeePayee {
+        name: "Примерное казначейство".into(),
+        inn: "7700000009".into(),
+        kpp: "770001001".into(),
+        account: "03100643000000010000".into(),
+        bank: "Примерный банк".into(),
+        bik: "019900001".into(),
+        bank_account: "40102810000000000099".into(),
+        kbk: "32110807020018000110".into(),
+        oktmo: "45000000".into(),
+    }
+}
