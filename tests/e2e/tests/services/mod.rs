@@ -9,6 +9,7 @@ mod midnight;
 pub mod migration;
 mod parties;
 mod queue;
+mod receptions;
 mod search;
 mod take_back;
 mod work;
