@@ -6,6 +6,7 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -67,6 +68,14 @@ int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, co
     /* A condition does not reveal its clock. Smaller deadlines are monotonic, and larger ones mean "never". */
     if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) real.tv_sec -= base_seconds;
     return real_timedwait(condition, mutex, &real);
+}
+
+/* Chromium's crash handler sleeps in this function, and would spin on a deadline in the past. */
+int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict until) {
+    int (*real_wait)(sem_t *, const struct timespec *) = dlsym(RTLD_NEXT, "sem_timedwait");
+    struct timespec real = *until;
+    if (real.tv_sec < 9000000000) real.tv_sec -= base_seconds;
+    return real_wait(semaphore, &real);
 }
 
 int statx(int folder, const char *path, int flags, unsigned mask, struct statx *out) {
