@@ -49,6 +49,11 @@ impl Record for Arrivals {
     const FILE: &'static str = "arrivals.json";
 }
 
+/// Returns true if pulls fill this folder. No node records a policy there.
+pub fn is_copy(folder: &Folder) -> Result<bool, BackupError> {
+    Ok(folder.try_record::<Arrivals>()?.is_some())
+}
+
 pub struct Options {
     pub policy: Policy,
     pub now_ms: i64,

@@ -239,6 +239,7 @@ async fn nothing_is_pruned_while_the_policy_is_unreadable() {
     fs::remove_dir(&policy).unwrap();
     let prune = ["backup", "prune", "--target", text(&target)];
     assert!(oknoctl(&cluster, &prune).await.unwrap_err().contains("policy.json"));
+    oknoctl(&cluster, &[&prune[..], &["--keep-monthly", "24"]].concat()).await.unwrap_err();
     fs::write(&policy, r#"{"last": 0, "daily": 7, "weekly": 5, "monthly": 12}"#).unwrap();
     assert!(oknoctl(&cluster, &prune).await.unwrap_err().contains("policy.json"));
     assert_eq!(names(&folder.join("backups")), backups);

@@ -20,6 +20,7 @@ use okno_ops::backup::{
     crypt::Identities,
     files::maintenance,
     manifest,
+    pull::is_copy,
     retention::{BackupState, Policy, prune},
     scrub::scrub,
     target::{Folder, Target, Work},
@@ -99,7 +100,7 @@ impl TargetArgs {
     }
 }
 
-#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[derive(Debug, Args)]
 pub struct KeepArgs {
     /// Number of most recent backups to keep [built in: 2]
     #[arg(long)]
@@ -456,10 +457,13 @@ fn prune_target(args: &PruneArgs, format: Format, yes: bool) -> Result<(), Failu
         if args.dry_run { Vec::new() } else { prune(&folder, &held, &policy, true, &NoObserver)?.backups };
     if !doomed.is_empty() {
         // A node records its policy after it has pruned by it, so a sound record leaves no backup to delete.
-        if args.keep == KeepArgs::default() && !yes {
+        let KeepArgs { keep_last, keep_daily, keep_weekly, keep_monthly } = args.keep;
+        let stated = [keep_last, keep_daily, keep_weekly, keep_monthly].map(|count| count.is_some());
+        let falls_back = recorded.is_none() && stated.contains(&false) && !is_copy(&folder)?;
+        if (falls_back || !stated.contains(&true)) && !yes {
             return Err(BackupError::Refused(format!(
                 "nothing was deleted: {} backups that were kept until now would go, so policy.json may be missing or wrong. \
-                 See them with --dry-run, and then state the policy with the --keep flags, or add --yes",
+                 See them with --dry-run, and then state the policy with all four --keep flags, or add --yes",
                 doomed.len()
             ))
             .into());
