@@ -262,6 +262,10 @@ async fn a_replaced_row_does_not_escape_a_persons_erasure() {
         let report = region.run(&format!("import cases F {flag}"), &table(11), 1);
         assert_eq!(report["rejected"], 1, "{report}");
     }
+    let case_id = oknoctl(&region.0, "case show П-1", 0)["case"]["case_id"].as_str().unwrap().into();
+    let head = region.0.desk_with(&okno_e2e::channel::issue(&region.0, "operator", okno_e2e::people::HEAD));
+    head.call(v1::AnnulCaseRequest { meta: None, case_id, reason: "Не тот срок".into() }).await.unwrap();
+    assert_eq!(region.run("import cases F", &table(11), 1)["rejected"], 1);
     // An earlier release may have left a request that names the replaced case.
     let stale = v1::EraseRecordRequest {
         record: format!("case/{}", first.as_str().unwrap()),

@@ -86,6 +86,11 @@ pub(super) async fn check(
             ));
         }
     };
+    for earlier in backend.blocking_read(|| backend.query.snapshot()?.cases_by_old_number(&old.old_number))? {
+        if earlier.is_annulled() && (earlier.head().office == old.office || earlier.has_applicant_of(old)) {
+            super::take_back::expect_no_request(backend, &earlier)?;
+        }
+    }
     let mut created = outcome(ImportEffect::Created);
     for event in preview(backend, context, (&this, &Case::empty(&this.id)), &command)?.events {
         match event {

@@ -230,7 +230,7 @@ fn of_case(
     {
         return Err(in_use());
     }
-    expect_no_request(backend, &this)?;
+    expect_no_request(backend, &case)?;
     let command =
         case::Command::Erase(Order::take_back(region_day(&world.directory, backend.wall_ms())).into());
     preview(backend, context, (&this, &case), &command)?;
@@ -238,21 +238,23 @@ fn of_case(
 }
 
 /// Refuses while a person's open request names the case. A new import gets another id, which the request would not reach.
-fn expect_no_request(backend: &Backend, case: &EntityRef) -> Result<(), Failure> {
+pub(super) fn expect_no_request(backend: &Backend, case: &Case) -> Result<(), Failure> {
     let mut after = None;
     loop {
         let page = backend
             .blocking_read(|| backend.query.snapshot()?.privacy_requests(true, after.as_ref(), usize::MAX))?;
-        if let Some((_, request)) =
-            page.items.iter().find(|(_, one)| one.subjects().iter().any(|subject| subject.record == *case))
+        if let Some((_, request)) = page
+            .items
+            .iter()
+            .find(|(_, one)| one.subjects().iter().any(|subject| subject.record.id == case.id()))
         {
             let number = request.number();
             return Err(Failure::Refused(Refusal {
                 text_ru: format!(
-                    "Перенос не отменён: по делу открыто обращение о персональных данных № {number}"
+                    "Перенос нельзя отменить или повторить, пока по делу открыто обращение о персональных данных № {number}"
                 ),
                 text_en: format!(
-                    "The import was not taken back: the privacy request {number} about this case is open"
+                    "The import cannot be taken back or repeated while the privacy request {number} about this case is open"
                 ),
                 ..refuse(IMPORT_IN_USE)
             }));
