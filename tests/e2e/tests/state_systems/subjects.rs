@@ -99,6 +99,22 @@ async fn a_new_applicant_never_gets_the_answer_about_the_former_one() {
     replace(v1::Person { birth_date: "1981-02-04".into(), ..other })
         .await
         .expect("the same person is corrected");
+    let head = cluster.desk_with(&okno_e2e::channel::issue(&cluster, "operator", people::HEAD));
+    let annul = v1::AnnulCaseRequest {
+        meta: None, case_id: id.clone(), reason: "Не тот заявитель".into()
+    };
+    head.call(annul).await.expect("the refusal's advice can be followed");
+
+    // The emulator makes up a СНИЛС, so it is not the applicant's.
+    let (kind, service) = ("snils.by-name", sale::plain(&admin, "test.snils", v1::Route::Automatic).await);
+    sale::publish(&admin, v1::Service { result_kinds: Some(kind.into()), ..service }, String::new()).await;
+    let mut open = v1::OpenCaseRequest { service: "test.snils".into(), ..desk::open(QUIET_OFFICE, 1) };
+    open.applicants[0].kind =
+        Some(v1::applicant::Kind::Person(v1::Person { sex: v1::Sex::Male.into(), ..people::person(1) }));
+    let id = officer.call(open).await.unwrap().case_id;
+    officer.step(&id, Step::Accept(Default::default())).await.unwrap();
+    ask(&officer, &id, kind, &[]).await;
+    assert!(stopped(&officer, &id).await.contains("другой СНИЛС"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

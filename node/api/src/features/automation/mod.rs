@@ -167,6 +167,9 @@ impl Worker {
             if let Some(label) = kind.differs_from_application(&body, filling) {
                 return Err(Halt::Officer(format!("Запрос расходится с заявлением в поле «{}»", label.ru)));
             }
+            if kind.finds_namesake(&answer.details, filling) {
+                return Err(Halt::Officer("В ответе другой СНИЛС или ИНН, чем у заявителя".to_owned()));
+            }
             match kind.differs_from_answer(&body, subject) {
                 Some(label) => {
                     Err(Halt::Officer(format!("Ответ расходится с запросом в поле «{}»", label.ru)))

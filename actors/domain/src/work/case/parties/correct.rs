@@ -49,8 +49,8 @@ impl Case {
         if self.has_automatic_result() && self.positions_of(applicants, &[]).contains(&None) {
             return Err(crate::case::amend::explained(
                 crate::refusal::CORRECTION_IMPOSSIBLE,
-                "Результат получен для прежнего заявителя, поэтому заменить его другим человеком нельзя. Сначала руководитель должен отменить шаг с результатом",
-                "The result was made for the present applicant, so nobody can take their place until a head revokes it",
+                "Результат получен для прежнего заявителя, поэтому заменить его другим человеком нельзя. Попросите руководителя аннулировать дело и примите новое заявление",
+                "The result was made for the present applicant, so nobody can take their place. Ask a head to annul the case, and take a new application",
             ));
         }
         let service = self.service(context.catalogue);

@@ -60,7 +60,7 @@ impl Case {
         self.root.edition.is_some_and(|edition| edition.has_result_kinds)
     }
 
-    /// Returns true if the leader has made a result from an answer, and nobody has revoked it.
+    /// Returns true if the leader has made a result from an answer.
     pub(crate) fn has_automatic_result(&self) -> bool {
         self.has_result_kinds()
             && self

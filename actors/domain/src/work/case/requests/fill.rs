@@ -232,6 +232,16 @@ impl DataKind {
         differing.map(|field| &field.label)
     }
 
+    /// Returns true if a request about the applicant has found another СНИЛС or ИНН than theirs, which suggests a namesake.
+    pub fn finds_namesake(&self, details: &BTreeMap<String, String>, filling: &FillContext<'_>) -> bool {
+        let differs = |source: &str| {
+            let both = details.get(source).zip(filling.source_value(source));
+            both.is_some_and(|(found, own)| typed::digits(found) != typed::digits(&own))
+        };
+        self.fields.iter().any(|field| field.fill.starts_with("applicant."))
+            && (differs("applicant.snils") || differs("applicant.inn"))
+    }
+
     /// Prepares an earlier request for resending by the current officer, replacing the original sender's
     /// СНИЛС with theirs.
     pub fn for_resend(
