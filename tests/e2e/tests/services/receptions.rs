@@ -215,3 +215,45 @@ async fn a_reception_prints_no_slip_that_ignores_a_typed_payment() {
         assert!(page.status == status && page.html.contains(words), "{page:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_charges_payment_document_counts_the_payment_recorded_under_its_uin() {
+    let (cluster, _rig) = okno_e2e::rig::Rig::start(1).await;
+    let (officer, uin) = (cluster.officer(), "18810000000000000001");
+    let open = v1::OpenCaseRequest { service: "mvd.passport".into(), ..desk::open(OFFICE, 1) };
+    let case_id = officer.call(open).await.unwrap().case_id;
+    let request = v1::KindRequest {
+        kind: "gmp.charges-by-uin".into(),
+        values: [("uin".into(), uin.into())].into(),
+        ..Default::default()
+    };
+    officer
+        .call(v1::AskKindsRequest { case_id: case_id.clone(), requests: vec![request], ..Default::default() })
+        .await
+        .unwrap();
+    let print = v1::PrintPaymentDocumentRequest {
+        case_id: case_id.clone(),
+        number: 1,
+        uin: uin.into(),
+        ..Default::default()
+    };
+    okno_e2e::eventually("the charge", okno_e2e::PATIENCE, async || officer.call(print.clone()).await).await;
+    for (reference, paid_kopecks, sum) in
+        [("7", 30_000, Some(">2000")), (uin, 30_000, Some(">1700")), (uin, 200_000, None)]
+    {
+        let payment = v1::RecordFeeRequest {
+            case_id: case_id.clone(),
+            reference: reference.into(),
+            paid_kopecks,
+            ..Default::default()
+        };
+        officer.call(payment).await.unwrap();
+        match (officer.call(print.clone()).await, sum) {
+            (Ok(made), Some(sum)) => {
+                assert!(made.sheet.replace(char::is_whitespace, "").contains(sum), "{sum}")
+            }
+            (Err(error), None) => assert!(format!("{error:?}").contains("not paid"), "{error:?}"),
+            other => panic!("{other:?}"),
+        }
+    }
+}

@@ -113,6 +113,13 @@ impl<D> ChargeHistory<D> {
 }
 
 impl Case {
+    /// Returns a charge's balance after the payment that the case records under its УИН. GIS GMP may already count that one.
+    pub fn after_recorded_payment(&self, uin: &str, balance: Balance) -> Balance {
+        let record = self.root.fee.as_ref().filter(|record| record.reference.replace(' ', "").contains(uin));
+        let paid = record.map_or(0, |record| i64::try_from(record.paid_kopecks).unwrap_or(i64::MAX));
+        Balance { to_pay: balance.to_pay.min(balance.amount.saturating_sub(paid)), ..balance }
+    }
+
     /// Returns the requests that clerks made at the desk, as opposed to those of the service's process.
     pub fn desk_requests(&self) -> impl Iterator<Item = &Exchange> {
         let own = |number| {
