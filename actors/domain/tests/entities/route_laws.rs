@@ -209,6 +209,27 @@ fn offline_digests_are_those_of_level_nine() {
     );
 }
 
+/// An office server of release 4d322a4 sends these digests, and its work must replay at every later level.
+#[test]
+fn offline_digests_are_those_of_level_ten() {
+    let mut world = world_on(Route::Authority);
+    world.level = 10;
+    let id = open_with(&mut world, "{}");
+    world.case(&id, &correct([person(), numbered(1)])).unwrap();
+    let digest =
+        |world: &World| format!("{:032x}", u128::from_be_bytes(case(world, &id).precondition(None).digest));
+    let mut apart = Partition::of(world);
+    apart.cluster.level = u32::MAX;
+    let draft = digest(&apart.office);
+    give(&mut apart.office, &id, &Work::Answers(7));
+    step(&mut apart.office, &id, Step::Accept);
+    assert_eq!(apart.conflicts(), []);
+    assert_eq!(
+        [draft, digest(&apart.cluster)],
+        ["4362f655433450bf7663b533731a71ca", "f107a02310427f7122e5f90b2f512493"]
+    );
+}
+
 #[test]
 fn a_service_on_the_spot_reaches_a_case_that_has_changed_in_the_cluster() {
     let mut world = world_on(Route::OnTheSpot);
