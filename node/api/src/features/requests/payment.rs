@@ -71,7 +71,8 @@ impl Backend {
                 "expected the УИН of a charge in this answer",
             )
         })?;
-        let (balance, payee) = (case.after_recorded_payment(uin, balance), &charge.payee);
+        let (balance, payee) =
+            (case.after_recorded_payment(uin, balance).map_err(Failure::Refused)?, &charge.payee);
         balance.expect_payable(&payee.name, &payee.account, &payee.bik).map_err(Failure::Refused)?;
         Ok(ReportedCharge { charge: Charge { to_pay: balance.to_pay, ..charge }, at_ms: known_at_ms, test })
     }

@@ -113,11 +113,22 @@ impl<D> ChargeHistory<D> {
 }
 
 impl Case {
-    /// Returns a charge's balance after the payment that the case records under its УИН. GIS GMP may already count that one.
-    pub fn after_recorded_payment(&self, uin: &str, balance: Balance) -> Balance {
+    /// Returns a charge's balance after the payment that the case records under its УИН. It refuses if the rest is unknown:
+    /// GIS GMP may already count that payment, or the record may add up several.
+    pub fn after_recorded_payment(&self, uin: &str, balance: Balance) -> Result<Balance, Refusal> {
         let record = self.root.fee.as_ref().filter(|record| record.reference.replace(' ', "").contains(uin));
-        let paid = record.map_or(0, |record| i64::try_from(record.paid_kopecks).unwrap_or(i64::MAX));
-        Balance { to_pay: balance.to_pay.min(balance.amount.saturating_sub(paid)), ..balance }
+        let Some(record) = record.filter(|_| balance.status() == ChargeStatus::Due) else {
+            return Ok(balance);
+        };
+        let to_pay = balance.amount.saturating_sub_unsigned(record.paid_kopecks);
+        let digits = |text: &str| text.replace(|letter: char| !letter.is_ascii_digit(), "");
+        if digits(&record.reference) != digits(uin) || to_pay > 0 && balance.to_pay != balance.amount {
+            return Err(not_due(
+                "Остаток нельзя рассчитать: по этому УИН в деле записана оплата, и платежей несколько. Сверьте их в ГИС ГМП. На остаток пошлины печатайте квитанцию на оплату",
+                "a charge whose rest is known: the case records a payment under its УИН, and there are several payments",
+            ));
+        }
+        Ok(Balance { to_pay, ..balance })
     }
 
     /// Returns the requests that clerks made at the desk, as opposed to those of the service's process.
@@ -157,6 +168,25 @@ mod tests {
         let mut history = ChargeHistory::default();
         history.add_charge(DUE, true, "first");
         history
+    }
+
+    #[test]
+    fn a_recorded_payment_counts_only_if_the_rest_is_certain() {
+        for (reference, paid_kopecks, to_pay, rest) in [
+            ("18", 10_000, 40_000, Some(40_000)),
+            ("УИН 1 7", 10_000, 40_000, Some(30_000)),
+            ("17", 40_000, 25_000, Some(0)),
+            ("17", 25_000, 25_000, None),
+            ("17, 18", 10_000, 40_000, None),
+        ] {
+            let mut case = <Case as crate::entity::Entity>::empty("case");
+            case.root.fee = Some(
+                crate::case::FeeRecord { reference: reference.into(), paid_kopecks, ..Default::default() }
+                    .into(),
+            );
+            let balance = case.after_recorded_payment("17", Balance { to_pay, ..DUE });
+            assert_eq!(balance.ok().map(|balance| balance.to_pay), rest, "{reference} {paid_kopecks}");
+        }
     }
 
     #[test]
