@@ -266,6 +266,7 @@ async fn a_replaced_row_does_not_escape_a_persons_erasure() {
     let head = region.0.desk_with(&okno_e2e::channel::issue(&region.0, "operator", okno_e2e::people::HEAD));
     head.call(v1::AnnulCaseRequest { meta: None, case_id, reason: "Не тот срок".into() }).await.unwrap();
     assert_eq!(region.run("import cases F", &table(11), 1)["rejected"], 1);
+    assert_eq!(region.run("import cases F", &table(10).replace("П-1", "П-2"), 1)["rejected"], 1);
     // An earlier release may have left a request that names the replaced case.
     let stale = v1::EraseRecordRequest {
         record: format!("case/{}", first.as_str().unwrap()),

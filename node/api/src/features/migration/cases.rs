@@ -13,6 +13,7 @@ use okno_domain::{
     case::{Case, Command, Event, Lifecycle, Reply, State, import::OldCase},
     directory::Role,
     entity::{Entity, EntityRef, RefusalClass},
+    number::number_words,
 };
 use okno_infra::identity;
 use okno_proto::v1::{self, ImportEffect};
@@ -71,8 +72,8 @@ pub(super) async fn check(
             return Ok((
                 None,
                 skipped(language.t(
-                    "Дело из этой строки аннулировано. Исправьте строку, чтобы перенести его заново",
-                    "This row's case was annulled. Correct the row to import it again",
+                    "Дело из этой строки аннулировано. Исправьте строку, чтобы перенести его заново. Если услуга, даты, состояние и имя заявителя верны, измените номер дела",
+                    "This row's case was annulled. Correct the row to import it again. If its service, dates, state and applicant's name are right, change its number",
                 )),
             ));
         }
@@ -86,11 +87,11 @@ pub(super) async fn check(
             ));
         }
     };
-    for earlier in backend.blocking_read(|| backend.query.snapshot()?.cases_by_old_number(&old.old_number))? {
-        if earlier.is_annulled() && (earlier.head().office == old.office || earlier.has_applicant_of(old)) {
-            super::take_back::expect_no_request(backend, &earlier)?;
-        }
-    }
+    super::take_back::expect_no_request(backend, |named| {
+        let is_same_row = named.head().office == old.office
+            && number_words(named.old_number()) == number_words(&old.old_number);
+        named.imported().is_some() && (is_same_row || named.has_applicant_of(old))
+    })?;
     let mut created = outcome(ImportEffect::Created);
     for event in preview(backend, context, (&this, &Case::empty(&this.id)), &command)?.events {
         match event {

@@ -230,40 +230,44 @@ fn of_case(
     {
         return Err(in_use());
     }
-    expect_no_request(backend, &case)?;
+    expect_no_request(backend, |named| named.id() == case.id())?;
     let command =
         case::Command::Erase(Order::take_back(region_day(&world.directory, backend.wall_ms())).into());
     preview(backend, context, (&this, &case), &command)?;
     Ok(Some((this, AnyCommand::Case(command), number(&case))))
 }
 
-/// Refuses while a person's open request names the case. A new import gets another id, which the request would not reach.
-pub(super) fn expect_no_request(backend: &Backend, case: &Case) -> Result<(), Failure> {
-    let mut after = None;
-    loop {
-        let page = backend
-            .blocking_read(|| backend.query.snapshot()?.privacy_requests(true, after.as_ref(), usize::MAX))?;
-        if let Some((_, request)) = page
-            .items
-            .iter()
-            .find(|(_, one)| one.subjects().iter().any(|subject| subject.record.id == case.id()))
-        {
-            let number = request.number();
-            return Err(Failure::Refused(Refusal {
-                text_ru: format!(
-                    "Перенос нельзя отменить или повторить, пока по делу открыто обращение о персональных данных № {number}"
-                ),
-                text_en: format!(
-                    "The import cannot be taken back or repeated while the privacy request {number} about this case is open"
-                ),
-                ..refuse(IMPORT_IN_USE)
-            }));
+/// Refuses while a person's open request names a case for which `concerns` holds. A new import gets another id, which the request
+/// would not reach.
+pub(super) fn expect_no_request(backend: &Backend, concerns: impl Fn(&Case) -> bool) -> Result<(), Failure> {
+    let found = backend.blocking_read(|| {
+        let (snapshot, mut after) = (backend.query.snapshot()?, None);
+        loop {
+            let page = snapshot.privacy_requests(true, after.as_ref(), usize::MAX)?;
+            for (_, request) in &page.items {
+                for subject in request.subjects().iter().filter(|subject| subject.record.kind == Kind::Case) {
+                    if snapshot.entity::<Case>(&subject.record.id)?.is_some_and(|read| concerns(&read.value))
+                    {
+                        return Ok(Some(request.number()));
+                    }
+                }
+            }
+            after = page.next;
+            if after.is_none() {
+                return Ok(None);
+            }
         }
-        after = page.next;
-        if after.is_none() {
-            return Ok(());
-        }
-    }
+    })?;
+    let Some(number) = found else { return Ok(()) };
+    Err(Failure::Refused(Refusal {
+        text_ru: format!(
+            "Перенос нельзя отменить или повторить, пока по делу открыто обращение о персональных данных № {number}"
+        ),
+        text_en: format!(
+            "The import cannot be taken back or repeated while the privacy request {number} about this case is open"
+        ),
+        ..refuse(IMPORT_IN_USE)
+    }))
 }
 
 async fn of_booking(
