@@ -115,6 +115,8 @@ for_test() {
     # Uploads are checked by a real virus scanner. The test writes its own signatures, so no updater is needed.
     [ -x /usr/sbin/clamd ] || [ -x $clamav/clamd ] || unpacked="$unpacked clamav-daemon"
     have git || missing="$missing git"
+    # A test of the watchdog holds one thread of a node.
+    have strace || missing="$missing strace"
     # Office tests connect network namespaces with a virtual link.
     have ip && have tc || missing="$missing iproute2"
 }
@@ -122,7 +124,6 @@ for_test() {
 # Drills of networks, disks and clocks are reported as skipped without these programs.
 for_drills() {
     have iptables || missing="$missing iptables"
-    have strace || missing="$missing strace"
     have mkfs.ext4 && have e2fsck || missing="$missing e2fsprogs"
     have losetup && have mount && have unshare || missing="$missing mount util-linux"
 }
