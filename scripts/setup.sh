@@ -114,6 +114,9 @@ for_test() {
     fi
     # Uploads are checked by a real virus scanner. The test writes its own signatures, so no updater is needed.
     [ -x /usr/sbin/clamd ] || [ -x $clamav/clamd ] || unpacked="$unpacked clamav-daemon"
+    # Scan tests write AVIF. From Debian 13 on, its encoder is a package of its own.
+    ls /usr/lib/*/libheif/plugins/libheif-aomenc.so >/dev/null 2>&1 || [ ! -d "$(echo /usr/lib/*/libheif/plugins)" ] ||
+        optional="$optional libheif-plugin-aomenc"
     have git || missing="$missing git"
     # A test of the watchdog holds one thread of a node.
     have strace || missing="$missing strace"
