@@ -46,8 +46,13 @@ pub fn decode(
         let arguments: Vec<&str> = start.iter().chain(&flags).map(String::as_str).collect();
         program::run(VIPS, &arguments, file, to)
     };
-    let start = [format!("{loader}_source"), "[descriptor=0]".into(), format.target()];
-    let decoded = run(start, &[&["access=sequential", "fail-on=error"], options].concat())?;
+    let flags = [&["access=sequential", "fail-on=error"], options].concat();
+    let into = |target| run([format!("{loader}_source"), "[descriptor=0]".into(), target], &flags);
+    let decoded = into(format.target())?;
+    // Version 8.16 converts CMYK only for a target that is always in colour.
+    if !decoded.succeeded() && decoded.mentions(&["one or three bands"]) {
+        return into(format.target().replace(".pnm", ".ppm"));
+    }
     let too_old = ["unknown action", "unknown option --fail-on", "is not a known target format"];
     if decoded.succeeded() || !decoded.mentions(&too_old) {
         return Ok(decoded);
