@@ -292,4 +292,11 @@ async fn the_privacy_search_offers_a_namesake_unless_a_valid_snils_tells_them_ap
     let found = oknoctl(&region.0, "privacy find 11223344595", 0);
     let doubts = found["records"].as_array().unwrap().iter().map(|one| one["doubtful"] == true);
     assert_eq!(Vec::from_iter(doubts), [false, true], "{found}");
+
+    // A namesake's case survives a replacement that the open request stops.
+    oknoctl(&region.0, "privacy request add erasure --person 11223344595 --reference 1 --yes", 0);
+    let row = rows[2].replace(&day(-5).to_string(), &day(-4).to_string());
+    let table = format!("Номер дела;Офис;Услуга;Дата приёма;Состояние;Заявитель;СНИЛС\n{row}");
+    assert_eq!(region.run("import cases F --replace", &table, 1)["rejected"], 1);
+    assert!(region.exported("cases").contains("П-12345678964"));
 }

@@ -13,7 +13,6 @@ use okno_domain::{
     case::{Case, Command, Event, Lifecycle, Reply, State, import::OldCase},
     directory::Role,
     entity::{Entity, EntityRef, RefusalClass},
-    number::number_words,
 };
 use okno_infra::identity;
 use okno_proto::v1::{self, ImportEffect};
@@ -87,11 +86,7 @@ pub(super) async fn check(
             ));
         }
     };
-    super::take_back::expect_no_request(backend, |named| {
-        let is_same_row = named.head().office == old.office
-            && number_words(named.old_number()) == number_words(&old.old_number);
-        named.imported().is_some() && (is_same_row || named.has_applicant_of(old))
-    })?;
+    super::take_back::expect_no_request_about(backend, old)?;
     let mut created = outcome(ImportEffect::Created);
     for event in preview(backend, context, (&this, &Case::empty(&this.id)), &command)?.events {
         match event {

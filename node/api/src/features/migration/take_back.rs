@@ -217,6 +217,8 @@ fn of_case(
         if stated(&new) == stated(case) {
             return Ok(None);
         }
+        // The case must stay if its replacement would be refused.
+        expect_no_request_about(backend, &old)?;
     }
     let Some(case) = found else { return Ok(None) };
     let this = EntityRef { kind: Kind::Case, id: case.id().to_owned() };
@@ -237,9 +239,18 @@ fn of_case(
     Ok(Some((this, AnyCommand::Case(command), number(&case))))
 }
 
+/// Refuses a row while an open request names an imported case with its number or its applicant's name.
+pub(super) fn expect_no_request_about(backend: &Backend, old: &case::import::OldCase) -> Result<(), Failure> {
+    expect_no_request(backend, |named| {
+        let is_same_row = named.head().office == old.office
+            && number_words(named.old_number()) == number_words(&old.old_number);
+        named.imported().is_some() && (is_same_row || named.has_applicant_of(old))
+    })
+}
+
 /// Refuses while a person's open request names a case for which `concerns` holds. A new import gets another id, which the request
 /// would not reach.
-pub(super) fn expect_no_request(backend: &Backend, concerns: impl Fn(&Case) -> bool) -> Result<(), Failure> {
+fn expect_no_request(backend: &Backend, concerns: impl Fn(&Case) -> bool) -> Result<(), Failure> {
     let found = backend.blocking_read(|| {
         let (snapshot, mut after) = (backend.query.snapshot()?, None);
         loop {
