@@ -48,7 +48,11 @@ pub enum Action {
     Hold {},
     Release {},
     /// Restores normal behaviour: drops pending commands, removes the delay and releases held answers.
-    Behave {},
+    Behave {
+        /// If true, answers stay held.
+        #[serde(default)]
+        hold: bool,
+    },
     Lose {
         what: Loss,
         #[serde(default)]

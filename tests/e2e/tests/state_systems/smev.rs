@@ -100,7 +100,7 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     let leader = cluster.leader().await;
     cluster.kill(leader);
     rig.kill_connector();
-    rig.order(json!({"do": "behave"})).await;
+    rig.order(json!({"do": "behave", "hold": true})).await;
 
     // Restart the connector as if on another host, with a new certificate and instance and no old state.
     let pair = channel::certificate(&cluster, "smev-2");
@@ -108,6 +108,13 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     rig.set("okno", "key", pair.key.to_str().unwrap());
     rig.set("connector", "instance", "elsewhere");
     rig.start_connector();
+    // The answers stay held until then, because a request that is answered first is not sent again.
+    eventually("the unconfirmed request to be sent again", ANSWERED_WITHIN, async || {
+        let calls = calls(&rig, &marker(1), "none").await;
+        if calls.len() > 1 { Ok(()) } else { Err(calls) }
+    })
+    .await;
+    rig.order(json!({"do": "release"})).await;
     for ((one, mark), fault) in asked.iter().zip(["none", "SMEVFailure", "none"]) {
         let (exchange, answer) = ended(&officer, one).await;
         assert_eq!((exchange.state.as_str(), answer.charges.len()), ("answered", 3), "{exchange:?}");

@@ -120,10 +120,12 @@ impl Hub {
             Action::Rotate {} => self.rotated = true,
             Action::Hold {} => self.holding = true,
             Action::Release {} => self.release(),
-            Action::Behave {} => {
+            Action::Behave { hold } => {
                 (self.rules, self.slow) = Default::default();
                 self.charges = providers::gmp::USUAL_CHARGES;
-                self.release();
+                if !hold {
+                    self.release();
+                }
             }
             Action::Ask { xml } => return self.queue_request(xml, store).map(Some),
             Action::AskProgress { number } => {
