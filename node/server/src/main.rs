@@ -7,12 +7,16 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// jemalloc's options. With huge pages, a write needs a tenth less processor time, because memtables miss the TLB less. A
-/// node then uses about 50 MiB more, so the many nodes of the tests do without.
-#[cfg(not(debug_assertions))]
+/// jemalloc's options. Each arena keeps freed pages for a second instead of ten, which halves the memory that a large file
+/// takes. With huge pages, a write needs a tenth less processor time, because memtables miss the TLB less. A node then uses
+/// about 50 MiB more, so the many nodes of the tests do without.
 #[allow(unsafe_code)]
 #[unsafe(export_name = "malloc_conf")]
-static ALLOCATOR_OPTIONS: &[u8; 29] = b"thp:always,metadata_thp:auto\0";
+static ALLOCATOR_OPTIONS: &u8 = &match cfg!(debug_assertions) {
+    true => c"dirty_decay_ms:1000",
+    false => c"dirty_decay_ms:1000,thp:always,metadata_thp:auto",
+}
+.to_bytes_with_nul()[0];
 
 fn main() -> ExitCode {
     okno_program::record_commit!();
