@@ -204,6 +204,7 @@ fn step(
                 (reception.hidden())
                 button.plain { (l.t("Отложить приём", "Park the reception")) } " "
                 small { (l.t("Окно освободится. Продолжит любой специалист офиса.", "The window becomes free. Any officer of the office can go on.")) }
+                noscript { p { (l.t("Сначала нажмите «Дальше», иначе введённое на этом шаге не сохранится.", "Press “Next” first, or this step's input is not saved.")) } }
             }
         }
         @if !reception.fields.is_empty() {

@@ -24,7 +24,7 @@ const COPIED_FROM: &str = "copied_from";
 /// Fails for a blocked case, because the new case would pass on its data without the block.
 pub fn expect_unblocked(reception: &Reception, case: &v1::Case) -> PageResult<()> {
     let text = reception.l.t(
-        "Данные прежнего дела заблокированы по обращению человека. Перенести их можно только после снятия блокировки. Начатый перенос отложите или сотрите.",
+        "Данные прежнего дела заблокированы по обращению человека. Перенести их можно только после снятия блокировки. Если перенос уже начат, отложите или сотрите его.",
         "The earlier case's data is blocked at a person's request. It can be moved only after the block is lifted. Park or discard a move that has begun.",
     );
     if case.blocked { Err(PageError::new(reception.l, text)) } else { Ok(()) }

@@ -164,7 +164,7 @@ pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageRes
     let title = l.t("Отложенные приёмы", "Parked receptions");
     let content = html! {
         h1 { (title) }
-        @if query.done { (note(l, true, l.t("Приём отложен, всё введённое сохранено.", "The reception is parked with all its input."))) }
+        @if query.done { (note(l, true, l.t("Приём отложен, пройденные шаги сохранены.", "The reception is parked with its completed steps."))) }
         @if found.is_empty() { (empty_message(l.t("Отложенных приёмов нет.", "No reception is parked."))) }
         @else {
             div.field {
