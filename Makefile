@@ -104,7 +104,7 @@ install-tool = micromamba create --yes --quiet --prefix $(1) --override-channels
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e setup-source dist-node test-extended check-deploy check-bucket check-ceph check-vips check-asterisk measure-bucket measure-standby check-released real-services unused python fuzz browsers chromium firefox
+	setup-test check e2e setup-source dist-node test-extended check-deploy check-bucket check-ceph check-vips check-asterisk check-dashboards measure-bucket measure-standby check-released real-services unused python fuzz browsers chromium firefox
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-setup check-install
 
 help: ## list the targets
@@ -193,7 +193,7 @@ test-simulator: build ## a stage of `test`: 1,000 simulator seeds from SEED on
 test-drills: setup-test build ## a stage of `test`: three drills, for an idle host
 	$(BIN)/okno-chaos drill --seed $(SEED) $(DRILLS_CI)
 
-test-extended: chromium firefox check-bucket check-ceph check-vips check-asterisk check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
+test-extended: chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -229,6 +229,10 @@ check-vips: build ## decode pictures with vips 8.12, as Ubuntu 22.04 has it (as 
 check-asterisk: ## run the shipped dial plan on Debian's Asterisk, on loopback (as root; needs a Debian mirror)
 	@sh scripts/setup.sh asterisk
 	python3 scripts/check_asterisk.py $(TOOLS)/asterisk-$(or $(SUITE),bullseye)
+
+check-dashboards: build ## run every query of the dashboards in Debian's Prometheus, which scrapes the demo on loopback
+	@sh scripts/setup.sh dashboards
+	python3 scripts/check_dashboards.py $(BIN)
 
 real-services: setup-test build ## import real catalogues on three nodes and run every form: make real-services DIR=<folder>
 	@test -d "$(DIR)" || { echo "make real-services DIR=<folder with kazan-forms.tar.gz and the lists of Kazan and Yugra>" >&2; exit 2; }

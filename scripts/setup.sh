@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: setup.sh [run|gost|test|python|node|firefox|drills|bench|packages|roots|asterisk|extended|ceph]
+# Usage: setup.sh [run|gost|test|python|node|firefox|drills|bench|packages|roots|asterisk|dashboards|extended|ceph]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo. Of "a|b", the
@@ -169,6 +169,12 @@ for_asterisk() {
     have python3 || missing="$missing python3"
 }
 
+# The dashboards' queries run in a real Prometheus on loopback.
+for_dashboards() {
+    have python3 || missing="$missing python3"
+    have prometheus || unpacked="$unpacked prometheus"
+}
+
 # Prints the first available package of each argument, or nothing if it has none.
 available() {
     for choice in "$@"; do
@@ -215,6 +221,7 @@ unpack() {
     # The package's other `upsd` is a wrapper that reads the service's settings.
     rm -f "$work/files/sbin/upsd" "$work/files/usr/sbin/upsd"
     place /usr/local/bin promtool
+    place /usr/local/bin prometheus
     place /usr/local/bin etcd
     place $nut dummy-ups -V
     place $nut upsd -V
