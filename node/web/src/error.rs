@@ -38,6 +38,14 @@ pub struct PageError {
 /// The result of a screen handler: a response, or an error to display.
 pub type PageResult<T = Response> = Result<T, PageError>;
 
+/// Returns the data of an optional section, or empty data and the note of [`PageError::unloaded`].
+pub fn optional<T: Default>(loaded: PageResult<T>, what: &str) -> (T, Markup) {
+    match loaded {
+        Ok(data) => (data, html! {}),
+        Err(error) => (T::default(), error.unloaded(what)),
+    }
+}
+
 impl PageError {
     /// Creates an error for a check made by the page itself rather than by the cluster.
     pub fn new(l: Language, text: impl Into<String>) -> Self {
@@ -99,6 +107,16 @@ impl PageError {
     /// Returns true if the call needs the cluster and the office is offline.
     pub fn needs_link(&self) -> bool {
         self.is("LINE_NEEDED")
+    }
+
+    /// Renders the note that stands for an optional section, so that a failure does not look like "nothing there". It is
+    /// empty if this user, this release or an offline office has no such section.
+    pub fn unloaded(&self, what: &str) -> Markup {
+        html! { @if self.status.is_server_error() && !self.needs_link() {
+            p.note.unprinted.unloaded role="status" {
+                (self.l.t("Не удалось загрузить ", "Could not load ")) (what) (self.l.t(". Обновите страницу.", ". Reload the page."))
+            }
+        } }
     }
 
     pub fn title(&self) -> &'static str {
@@ -177,4 +195,22 @@ pub async fn add_way_out(State(app): State<Arc<App>>, request: Request, next: Ne
     };
     response.headers_mut().remove(header::CONTENT_LENGTH);
     response.map(|_| page.into_string().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tonic::Status;
+
+    #[test]
+    fn a_failed_section_says_so_and_a_refused_one_is_left_out() {
+        let note = |status: Status| {
+            let error = PageError::of(Language::default(), &okno_client::read_error(&status));
+            optional::<()>(Err(error), "жалобы").1.into_string()
+        };
+        for failure in [Status::internal(""), Status::unavailable(""), Status::deadline_exceeded("")] {
+            assert!(note(failure).contains("Не удалось загрузить жалобы"));
+        }
+        assert_eq!([Status::permission_denied(""), Status::unimplemented("")].map(note), ["", ""]);
+    }
 }

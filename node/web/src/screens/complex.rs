@@ -7,7 +7,7 @@ use super::{
     registers::{FormPairs, attach_to_field},
 };
 use crate::{
-    error::PageResult,
+    error::{PageResult, optional},
     forms,
     routing::post,
     server::App,
@@ -204,7 +204,9 @@ fn reminder(l: Language, case: &v1::ComplexRequestCase) -> Markup {
 
 /// Renders the request that a case belongs to, and the reminder for its next step. Both are empty without a request.
 pub async fn panel(signed: &SignedIn, case: &v1::Case) -> (Markup, Markup) {
-    let Ok(Some(found)) = of(signed, &case.case_id).await else { return (html! {}, html! {}) };
+    let (found, unloaded) =
+        optional(of(signed, &case.case_id).await, signed.l.t("комплексный запрос", "the complex request"));
+    let Some(found) = found else { return (html! {}, unloaded) };
     let (l, id) = (signed.l, &case.case_id);
     let services = names::service_titles(&signed.visit).await.unwrap_or_default();
     let acts = signed.require_role(CASE_ROLES).is_ok() && !case.blocked;

@@ -6,7 +6,7 @@ use super::{
     signing,
 };
 use crate::{
-    error::{PageError, PageResult},
+    error::{PageError, PageResult, optional},
     forms,
     routing::get,
     server::App,
@@ -33,8 +33,10 @@ async fn signable(signed: &SignedIn, case: &str) -> PageResult<Vec<(u32, v1::Fil
 
 /// Renders the links to the documents that an applicant can sign.
 pub async fn links(signed: &SignedIn, case: &str) -> Markup {
-    let (l, all) = (signed.l, signable(signed, case).await.unwrap_or_default());
-    html! { @if !all.is_empty() && signed.require_role(CASE_ROLES).is_ok() { section #by-party.panel {
+    let l = signed.l;
+    let (all, unloaded) =
+        optional(signable(signed, case).await, l.t("документы для подписи", "the documents to sign"));
+    html! { (unloaded) @if !all.is_empty() && signed.require_role(CASE_ROLES).is_ok() { section #by-party.panel {
         h2 { (l.t("Дать подписать заявителю", "Have the applicant sign")) }
         ul { @for (document, file) in &all { li { a href=(format!("/cases/{case}/party-signature/{document}")) { (document) ". " (file.name) } } } }
     } } }

@@ -47,25 +47,33 @@ pub(super) fn record_from(backend: &Backend, message: &v1::RecordFeeRequest) -> 
     }
 }
 
-/// Returns the sums that cases outside this case's batch have recorded for the same payment. A failed search finds none.
-pub(crate) fn other_uses(backend: &Backend, (id, batch): (&str, &str), reference: &str) -> Vec<u64> {
+/// Returns the sums that cases outside this case's batch have recorded for the same payment.
+pub(crate) fn other_uses(
+    backend: &Backend,
+    (id, batch): (&str, &str),
+    reference: &str,
+) -> Result<Vec<u64>, Failure> {
+    if reference.is_empty() {
+        return Ok(Vec::new());
+    }
     let filters = reference.split(',').filter_map(payment_key).map(CaseFilter::Applicant);
-    let lists = filters.filter_map(|filter| {
-        backend.blocking_read(|| backend.query.list_cases(&filter, None, SAME_PAYMENT_MAX)).ok()
-    });
+    let lists = filters.map(|filter| backend.query.list_cases(&filter, None, SAME_PAYMENT_MAX));
+    let lists: Vec<_> = backend.blocking_read(|| lists.collect())?;
     let is_other = |other: &Case| {
         other.id() != id
             && other.state() != State::Withdrawn
             && (batch.is_empty() || other.head().details.batch != batch)
     };
-    lists
+    Ok(lists
+        .into_iter()
         .flat_map(|same| same.cases)
         .filter(|other| is_other(&other.value))
         .map(|other| other.value.paid_kopecks())
-        .collect()
+        .collect())
 }
 
 /// Returns a warning for staff if another case has the payment. An outside system learns nothing about other cases.
+/// The change is committed by now, so a failed search warns too.
 pub(super) fn reuse_warning(
     backend: &Backend,
     context: &CallContext,
@@ -73,7 +81,8 @@ pub(super) fn reuse_warning(
     reference: &str,
 ) -> Option<String> {
     let is_staff = !crate::access::grants::is_outside(context.caller());
-    (is_staff && !other_uses(backend, case, reference).is_empty()).then(|| PAYMENT_REUSED.code.to_owned())
+    (is_staff && !other_uses(backend, case, reference).is_ok_and(|others| others.is_empty()))
+        .then(|| PAYMENT_REUSED.code.to_owned())
 }
 
 /// Normalizes a payment's reference. A УИН loses its separators, and the number of a receipt keeps them.

@@ -183,7 +183,7 @@ pub(crate) async fn print(
         case.expect_refundable(&world.catalogue).map_err(Failure::Refused)?;
         let payment = case.fee(&world.catalogue).map(|fee| fee.reference).unwrap_or_default();
         // A case that records another sum has only its own share of the payment.
-        let others = other_uses(&backend, (case.id(), &case.head().details.batch), &payment);
+        let others = other_uses(&backend, (case.id(), &case.head().details.batch), &payment)?;
         if others.iter().any(|paid| case.is_annulled() || *paid == case.paid_kopecks()) {
             return Err(Failure::Refused(not_due(
                 "Этот платёж зачтён в другом деле. Если он общий, запишите в каждом деле только его долю",

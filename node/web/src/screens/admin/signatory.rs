@@ -19,7 +19,10 @@ pub(super) async fn panel(admin: &Admin, person: &v1::OfficePerson) -> Markup {
         return html! {};
     }
     let query = v1::GetSignatoryRequest { read: None, person_id: person.person_id.clone() };
-    let Ok(known) = admin.call(query).await else { return html! {} };
+    let known = match admin.call(query).await {
+        Ok(found) => found,
+        Err(error) => return error.unloaded(l.t("сведения о подписи", "the signatory")),
+    };
     let hint = l.t("От имени сотрудника принимаются только подписи, в сертификате которых этот СНИЛС. Пусто — подписывать нельзя.", "Only signatures whose certificate has this СНИЛС count as this person's. Empty: they cannot sign.");
     html! {
         form #signatory.panel method="post" action="/admin/people/signatory" {

@@ -13,7 +13,7 @@ use super::{
     steps::explain_conflict,
 };
 use crate::{
-    error::{PageError, PageResult},
+    error::{PageError, PageResult, optional},
     forms,
     routing::get_post,
     screens::{
@@ -225,12 +225,14 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
         region::whereabouts(&signed, &case)
     );
     let batch = batch::others(&signed, &case).await?;
-    let copied = printed.iter().flatten().any(|print| print.form == "paper-copy");
+    let (printed, unloaded) = optional(printed, l.t("напечатанные бланки", "the printed forms"));
+    let copied = printed.iter().any(|print| print.form == "paper-copy");
     let today = time::today(signed.office()?.utc_offset_minutes);
     let title = l.t("Выдать результат", "Hand out the result");
     let content = html! {
         h1 { (title) }
         p.subject { a href=(format!("/cases/{id}")) { (super::page::title(l, &case)) } " · " (case.service_name) }
+        (unloaded)
         div.columns {
             @if !region::blocks(&signed, &case, "issue") {
                 form.panel.issue method="post" action=(format!("/handing-out/{id}")) data-steps {

@@ -2,7 +2,14 @@
 //! signatures. It can be reprinted.
 
 use super::{CASE_ROLES, applicant, case, catalogue::Titles, handing_out::is_ready, list::list_page};
-use crate::{error::PageResult, routing::get, screens::prints, server::App, ui::page, visit::SignedIn};
+use crate::{
+    error::{PageResult, optional},
+    routing::get,
+    screens::prints,
+    server::App,
+    ui::page,
+    visit::SignedIn,
+};
 use axum::{
     Router,
     extract::{Path, Query},
@@ -28,22 +35,20 @@ fn holder<'a>(owner: &'a str, location: Option<&'a v1::CaseLocation>) -> &'a str
     location.map_or(owner, |location| &location.holding_office)
 }
 
-/// Returns the same applicant's other cases that are ready at this office. This is only a hint, so errors
-/// yield an empty list.
-async fn others(signed: &SignedIn, case: &v1::Case) -> Vec<v1::CaseSummary> {
+/// Returns the same applicant's other cases that are ready at this office.
+async fn others(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<v1::CaseSummary>> {
     // With several parties, the visitor need not be the first of them.
     let Some(number) =
         case.applicants.first().filter(|_| case.applicants.len() == 1).and_then(applicant::number)
     else {
-        return Vec::new();
+        return Ok(Vec::new());
     };
-    let found =
-        list_page(signed, By::Applicant(number), "", 50).await.map(|page| page.cases).unwrap_or_default();
+    let found = list_page(signed, By::Applicant(number), "", 50).await?.cases;
     let here = holder(&case.office, case.location.as_ref());
-    found
+    Ok(found
         .into_iter()
         .filter(|one| holder(&one.office, one.location.as_ref()) == here && is_ready(one.state()))
-        .collect()
+        .collect())
 }
 
 async fn show(
@@ -56,6 +61,7 @@ async fn show(
     let (case, titles) = tokio::try_join!(case(&signed, &id), Titles::load(&signed))?;
     let sheet = prints::stored_sheet(&signed, &id, "issue", !query.print.is_empty());
     let (sheet, others) = tokio::join!(sheet, others(&signed, &case));
+    let (others, unloaded) = optional(others, l.t("другие дела заявителя", "the applicant's other cases"));
     let title = l.t("Расписка о выдаче", "Receipt of the result");
     let content = html! {
         h1.unseen { (title) }
@@ -64,6 +70,7 @@ async fn show(
             a href=(format!("/cases/{id}")) { (l.t("К делу", "To the case")) } " · "
             a href="/handing-out" { (l.t("К выдаче", "To what lies ready")) }
         }
+        (unloaded)
         @for one in &others {
             p.note.unprinted {
                 (l.t("Этому заявителю готово ещё: ", "This applicant has more to collect: ")) (titles.service(&one.service)) " "

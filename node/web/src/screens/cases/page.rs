@@ -5,7 +5,7 @@ use super::{
     parties, people, steps,
 };
 use crate::{
-    error::PageResult,
+    error::{PageResult, optional},
     routing::get,
     screens::{
         complex, corrections, handover, names, notices, prints, region,
@@ -187,11 +187,12 @@ async fn working_panels(
         notices => notices::section(l, case, &notices?, offset),
     };
     // A node of the previous release does not support scans. Display the case anyway.
-    let (scans, printed) = (scans.unwrap_or_default(), printed.unwrap_or_default());
+    let (scans, no_scans) = optional(scans, l.t("сканы", "the scans"));
+    let (printed, no_prints) = optional(printed, l.t("напечатанные бланки", "the printed forms"));
     let draft = case.state() == CaseState::Draft;
     let next = html! {
         (steps::section(signed, case, catalogue, &related_actions(l, case)))
-        (awaited_result)
+        (awaited_result) (no_scans) (no_prints) (asked.unloaded)
         @if asked.are_needed() { p.note.unprinted { a href="#asks" { (l.t("Нужно запросить сведения", "Data must be requested")) } } }
         // The review of an electronic application belongs beside its acceptance.
         @if draft { (handover) }

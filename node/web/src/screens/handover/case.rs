@@ -54,7 +54,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
         Err(error) if error.needs_link() && case.state() == CaseState::Accepted => {
             offline_section(l, "set", l.t("Комплект для ведомства", "Set for the authority"))
         }
-        Err(_) => html! {},
+        Err(error) => error.unloaded(l.t("комплект для ведомства", "the set for the authority")),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::{office_choices, office_names, open_office_names, works_in};
 use crate::{
-    error::PageResult,
+    error::{PageResult, optional},
     forms,
     routing::post,
     screens::{
@@ -101,12 +101,14 @@ pub(super) fn facts(
     }
 }
 
-/// Fetches the offices' names if a choice among them is possible now.
-async fn selectable(signed: &SignedIn) -> Option<Names> {
+/// Fetches the offices' names if a choice among them is possible now. The note says if that has failed.
+async fn selectable(signed: &SignedIn) -> (Option<Names>, Markup) {
     if signed.visit.is_offline() || !signed.has_editions() {
-        return None;
+        return Default::default();
     }
-    open_office_names(signed).await.ok().filter(|names| names.len() > 1)
+    let (names, unloaded) =
+        optional(open_office_names(signed).await, signed.l.t("список офисов", "the offices"));
+    ((names.len() > 1).then_some(names), unloaded)
 }
 
 fn issuer_field(l: Language, current: &str, names: &Names) -> Markup {
@@ -117,8 +119,9 @@ fn issuer_field(l: Language, current: &str, names: &Names) -> Markup {
 /// Renders the panel of a case's page.
 pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     let is_collected = !is_finished(case.state()) && case.route() != Route::IssuedByAuthority;
-    let names = if is_collected || case.location.is_some() { selectable(signed).await } else { None };
-    let Some(names) = names else { return html! {} };
+    let (names, unloaded) =
+        if is_collected || case.location.is_some() { selectable(signed).await } else { Default::default() };
+    let Some(names) = names else { return unloaded };
     let (l, location) = (signed.l, location(&case.office, case.location.as_ref()));
     let is_holder = works_in(signed, &location.holding_office);
     let paper_state = if case.awaits_paper { CaseState::AtAuthority } else { case.state() };
@@ -144,8 +147,9 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
 
 /// Renders the choice of the issuing office for the last page of a reception. `saved` is the earlier choice, if any.
 pub async fn offer(signed: &SignedIn, route: Route, saved: &str) -> Markup {
-    let names = if route == Route::IssuedByAuthority { None } else { selectable(signed).await };
-    let (Some(names), Ok(own)) = (names, signed.office()) else { return html! {} };
+    let (names, unloaded) =
+        if route == Route::IssuedByAuthority { Default::default() } else { selectable(signed).await };
+    let (Some(names), Ok(own)) = (names, signed.office()) else { return unloaded };
     let current = if names.contains_key(saved) { saved } else { own.code.as_str() };
     html! {
         details #collect-elsewhere.handover open[current != own.code] {

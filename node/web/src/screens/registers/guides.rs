@@ -44,13 +44,16 @@ pub fn url(service: &str) -> String {
 }
 
 /// Renders a service's guide as a panel, with its checklists expanded if `checking` is set. It renders
-/// nothing if there is no guide or it cannot be read, so that work can continue.
+/// nothing if there is no guide, and only a note if it cannot be read, so that work can continue.
 pub async fn panel(signed: &SignedIn, service: &str, checking: bool) -> Markup {
     let l = signed.l;
     let found = if service.is_empty() {
         Vec::new()
     } else {
-        guide(signed, service).await.unwrap_or_default().articles
+        match guide(signed, service).await {
+            Ok(found) => found.articles,
+            Err(error) => return error.unloaded(l.t("подсказки", "the guide")),
+        }
     };
     html! {
         @if !found.is_empty() {

@@ -20,6 +20,8 @@ pub struct Requests {
     waits: bool,
     /// The time at which the office went offline, in milliseconds since the Unix epoch.
     offline_ms: Option<i64>,
+    /// The note that a list could not be loaded.
+    pub unloaded: Markup,
 }
 
 /// Returns true if the case needs this request and has not sent it.
@@ -47,7 +49,12 @@ pub async fn load(signed: &SignedIn, id: &str) -> Requests {
     );
     let waits = proposed.as_ref().is_err_and(|error| error.needs_link());
     let offline_ms = signed.visit.app.settings.offline_since_ms();
+    let errors = [proposed.as_ref().err(), made.as_ref().err()].into_iter().flatten();
+    let unloaded = errors
+        .map(|error| error.unloaded(signed.l.t("запросы в ведомства", "the requests to authorities")))
+        .find(|note| !note.0.is_empty());
     Requests {
+        unloaded: unloaded.unwrap_or_default(),
         proposed: proposed.unwrap_or_default(),
         made: made.unwrap_or_default().requests,
         waits,

@@ -57,7 +57,10 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     let own = signed.me.works_in.iter().find(|own| own.code == case.office).or(signed.office().ok());
     let request = v1::ListCommentsRequest { read: None, case_id: case.case_id.clone() };
     let team = Team::load(signed, own.map_or(&case.office, |own| &own.code));
-    let Ok((found, team)) = tokio::try_join!(signed.call(request), team) else { return html! {} };
+    let (found, team) = match tokio::try_join!(signed.call(request), team) {
+        Ok(found) => found,
+        Err(error) => return error.unloaded(signed.l.t("комментарии", "the comments")),
+    };
     html! {
         @if can_write(signed) || !found.comments.is_empty() { (comments::section(signed, case, &found.comments, &team)) }
         @if can_write(signed) && signed.is("head") && !is_finished(case.state()) { (assign::section(signed.l, case, &team)) }

@@ -5,7 +5,7 @@
 
 use super::{CaseTable, Filter, comments, filter::NOBODY, list::count, team::Team};
 use crate::{
-    error::PageResult,
+    error::{PageResult, optional},
     screens::{cases::CASE_ROLES, names},
     ui::{Language, page, parts::empty_message, time},
     visit::SignedIn,
@@ -29,15 +29,15 @@ async fn counts(signed: &SignedIn, filter: v1::WorkFilter) -> PageResult<v1::Wor
     Ok(signed.call(request).await?.counts.unwrap_or_default())
 }
 
-/// Renders one line about urgent work for the queue's page. It is empty on any failure, because the queue must open.
+/// Renders one line about urgent work for the queue's page. A failure is only noted, because the queue must open.
 pub async fn reminder(signed: &SignedIn, office: &str) -> Markup {
     let l = signed.l;
     let urgent = async { counts(signed, duties(signed, office, &Team::load(signed, office).await?)).await };
-    let Ok((counts, unread)) =
-        tokio::try_join!(urgent, signed.call(v1::ListUnreadCommentsRequest::default()))
-    else {
-        return html! {};
-    };
+    let (counts, unread) =
+        match tokio::try_join!(urgent, signed.call(v1::ListUnreadCommentsRequest::default())) {
+            Ok(found) => found,
+            Err(error) => return error.unloaded(l.t("срочные дела", "the urgent work")),
+        };
     let items: [(&str, usize); 3] = [
         (l.t("Вам написали", "Comments for you"), unread.comments.len()),
         (
@@ -153,20 +153,18 @@ async fn other_work(signed: &SignedIn, office: &str) -> Markup {
     let complaints = async {
         let request =
             v1::ListComplaintsRequest { office: office.to_owned(), pending_only: true, ..Default::default() };
-        if is_head {
-            signed.call(request).await.unwrap_or_default()
-        } else {
-            v1::ListComplaintsResponse::default()
-        }
+        if is_head { signed.call(request).await } else { Ok(v1::ListComplaintsResponse::default()) }
     };
     let requests = signed.call(v1::ListInternalRequestsRequest { read: None, office: office.to_owned() });
     let (requests, complaints) = tokio::join!(requests, complaints);
-    let addressees =
-        requests.unwrap_or_default().requests.into_iter().filter_map(|one| one.request?.addressee);
+    let (requests, no_requests) = optional(requests, l.t("внутренние запросы", "the internal requests"));
+    let (complaints, no_complaints) = optional(complaints, l.t("жалобы", "the complaints"));
+    let addressees = requests.requests.into_iter().filter_map(|one| one.request?.addressee);
     let requests = addressees
         .filter(|to| is_head || (to.kind() == v1::AddresseeKind::Officer && to.name == signed.me.id))
         .count();
     html! {
+        (no_requests) (no_complaints)
         @if requests > 0 { p.note { a href="/requests/internal" { (l.t("Внутренние запросы без ответа: ", "Unanswered internal requests: ")) (requests) } } }
         @if !complaints.complaints.is_empty() {
             p.note { a href="/complaints" {
