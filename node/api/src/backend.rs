@@ -156,11 +156,11 @@ impl Backend {
     ) -> Result<(AnyReply, Option<v1::WriteMeta>), Failure> {
         let request_id = request.request_id;
         // Pages, kiosks and connectors may make their ids on a node's own host, so they say nothing about its clock.
-        if let (Platform::Node(member), 1, None) = (&self.platform, request.attempt, &context.session)
+        if let (Platform::Node(member), None) = (&self.platform, &context.session)
             && ["operator", "admin", "portal"].contains(&context.caller().kind.name())
             && let Ok(id_ms) = okno_runtime::shard::check_request_id(request_id)
         {
-            member.time.witness(&context.caller().principal, id_ms);
+            member.time.witness(&member.cluster, &context.caller().principal, id_ms, request.attempt != 1);
         }
         // The leader may run the previous release, which could not decode a newer command.
         self.require_level(context, command.row().level).await?;

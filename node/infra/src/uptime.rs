@@ -12,6 +12,14 @@ pub fn millis() -> i64 {
     time.tv_sec * 1_000 + time.tv_nsec / 1_000_000
 }
 
+/// Returns true if a time service has told the kernel that the wall clock is right.
+#[allow(unsafe_code)]
+pub fn is_synchronised() -> bool {
+    // SAFETY: all zeros are a valid timex that changes nothing, and it outlives the call.
+    let state = unsafe { libc::adjtimex(&mut std::mem::zeroed()) };
+    (libc::TIME_OK..libc::TIME_ERROR).contains(&state)
+}
+
 /// Returns the kernel's random id of this start of the host, or 0 if it is unreadable.
 pub fn boot_id() -> u128 {
     static ID: LazyLock<u128> = LazyLock::new(|| {

@@ -42,6 +42,9 @@
     that: surroundings.rc == 0
     fail_msg: "{{ ansible_host }} has no folder {{ okno_backup_target }}. Mount the backup share there. Nothing was changed."
 
+- name: Check the time service
+  ansible.builtin.import_tasks: clock.yml
+
 - name: Refuse a standby that was promoted
   when: "'okno_standby' in group_names"
   ansible.builtin.assert:

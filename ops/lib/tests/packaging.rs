@@ -27,6 +27,12 @@ fn the_unit_lets_compactions_and_backups_lower_their_priority() {
     );
 }
 
+#[test]
+fn the_unit_lets_the_node_ask_about_the_clock_but_not_set_it() {
+    assert_eq!(values("SystemCallFilter").last(), Some(&"adjtimex clock_adjtime"));
+    assert_eq!((values("ProtectClock"), values("CapabilityBoundingSet")), (vec![], vec![""]));
+}
+
 /// FSTEC's recommendations set `user.max_user_namespaces = 0`, and a unit with `PrivateUsers=` then never starts.
 #[test]
 fn no_unit_needs_a_user_namespace() {

@@ -41,18 +41,19 @@ fn turn(guard: &TimeGuard, cluster: &ClusterHandle, alarms: &Alarms) {
     let latest_ms = okno_ops::backup::now_ms() + offsets(cluster).last().copied().unwrap_or(0);
     let lead = TimeGuard::lead(cluster, latest_ms);
     let ahead = lead.map(|(lead_ms, before)| {
-        format!(
-            "replicated time is {} ahead of all clocks; entry {before} is the last one before the step",
-            span(lead_ms)
-        )
+        let entry = match before {
+            Ok(index) => format!("entry {index} is the last one before the step"),
+            Err(index) => format!("the journal is unreadable at {index}"),
+        };
+        format!("replicated time is {} ahead of all clocks; {entry}", span(lead_ms))
     });
     alarms.set(kinds::TIME_AHEAD, ahead);
-    let jumped = guard.probation(cluster).filter(|one| one.is_jump && lead.is_none()).map(|one| {
-        format!(
-            "the clocks went {} ahead after entry {}, and nobody has confirmed that",
-            span(one.steps_ms),
-            one.before
-        )
+    let jumped = guard.probation(cluster).filter(|_| lead.is_none()).and_then(|one| {
+        let unreadable =
+            one.unreadable.map(|index| format!("the journal is unreadable at {index}, and may hide a step"));
+        unreadable.or(one.jumps.map(|(before, ms)| {
+            format!("the clocks went {} ahead after entry {before}, and nobody has confirmed that", span(ms))
+        }))
     });
     alarms.set(kinds::TIME_JUMPED, jumped);
 }

@@ -201,6 +201,13 @@ async fn accept_clock(
             &format!("the node's clock shows {shown}: correct the wrong clock first"),
         ));
     }
+    if okno_infra::time_guard::TimeGuard::lead(&backend.cluster, okno_ops::backup::now_ms()).is_some() {
+        return Err(Failure::field(
+            "now",
+            "время кластера опережает часы, и подтверждение этого не исправит: см. инструкцию clock-deviates",
+            "the cluster's time is ahead of the clocks, which accepting cannot undo: see the runbook clock-deviates",
+        ));
+    }
     backend.record_operated(&context, &format!("clock {shown}"))?;
     let changed = tokio::task::block_in_place(|| backend.time.confirm(&backend.cluster));
     Ok(v1::AcceptClockResponse { served_by: backend.node_id, time: Some(own.into()), changed })
