@@ -765,8 +765,8 @@ groups:
           summary: The site serves without its backup target
           summary_ru: Площадка работает без хранилища копий
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
-          runbook_url: file:///usr/share/doc/okno/runbooks/site-fenced.md
-          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/site-fenced.md
+          runbook_url: file:///usr/share/doc/okno/runbooks/site-unarchived.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/site-unarchived.md
       - alert: OknoTimeInDoubt
         expr: 'okno_alarm{kind=~"TIME_JUMPED|TIME_AHEAD"} == 1'
         labels: {severity: critical}

@@ -202,13 +202,14 @@ struct Node {
     started_at: SystemTime,
 }
 
-async fn serve(settings: Settings, logs: Arc<Logs>, peer_threads: Handle) -> Result<()> {
+async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) -> Result<()> {
     // Install the handlers before any slow step, so that a signal during startup is not lost.
     let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
     let mut hang_up = signal(SignalKind::hangup()).context("watching SIGHUP")?;
 
     let claim = LockedDirectory::take(&settings)?;
+    backups::confine_rehearsal(&mut settings)?;
     let starting = watchdog::Starting::begin();
     let mut supplies = power::Power::start(&settings)?;
     if let Some(supplies) = &mut supplies {

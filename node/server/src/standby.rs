@@ -220,7 +220,7 @@ pub async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         let socket = TcpListener::bind(listen)
             .await
             .with_context(|| format!("peers.listen: cannot listen at {listen}"))?;
-        tokio::spawn(witness::serve(standby.clone(), socket, sides.peers.clone()));
+        tokio::spawn(witness::serve(standby.clone(), socket, sides.peers.clone(), settings.standby.lease));
         tokio::spawn(okno_infra::tls::watch(
             vec![sides.peers.clone()],
             Arc::default(),

@@ -172,6 +172,17 @@ const ALL: &[Advice] = &[
         "Run `oknoctl standby status`. Start the silent members; after a gap in the archive, run `oknoctl backup now`.",
     ),
     advice(
+        "site-unarchived",
+        "This site serves without its backup target, so its new work exists nowhere else",
+        "Позвоните инженеру сейчас: приём идёт, но новая работа не попадает в резервные копии.",
+        "Call the engineer now: visitors are served, but new work reaches no backup.",
+    )
+    .remedy(
+        Area::Standby,
+        "Восстановите связь с хранилищем копий. До этого не останавливайте серверы резервной площадки и не переключайтесь на неё.",
+        "Repair the way to the backup target. Until then, neither stop nor promote the standby.",
+    ),
+    advice(
         "site-fenced",
         "This site has closed for the second one, or both may be serving",
         "Позвоните инженеру сейчас и ничего не перезапускайте. Офисы со своим сервером продолжают приём без связи.",

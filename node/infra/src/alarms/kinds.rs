@@ -99,7 +99,7 @@ kinds! {
     STANDBY_SILENT: Warning, false, "standby", "Резервная площадка не отвечает";
     SITE_UNCONFIRMED: Alarm, true, "site-fenced", "Сервер закрыт: он не может проверить, не приняла ли работу резервная площадка";
     SITE_FENCED: Alarm, true, "site-fenced", "Эта площадка закрыта: работу принимает резервная";
-    SITE_UNARCHIVED: Alarm, false, "site-fenced", "Работа идёт без хранилища резервных копий: при потере площадки она пропадёт";
+    SITE_UNARCHIVED: Alarm, false, "site-unarchived", "Работа идёт без хранилища резервных копий: при потере площадки она пропадёт";
     SITE_CONFLICT: Alarm, false, "site-fenced", "Работу могут принимать две площадки одновременно";
     // Erasure, encryption and proof (R-S4, R-S7, R-I21).
     ERASURE_LEDGER_BEHIND: Alarm, false, "erasure-ledger", "Сведения об уничтоженных данных не записываются в хранилище резервных копий";

@@ -37,18 +37,20 @@ impl PeerDialer {
 
     /// Connects to `address` (host:port) and verifies that the peer is `node`.
     pub async fn dial(&self, node: u64, address: &str) -> io::Result<TlsStream<TcpStream>> {
+        tokio::time::timeout(DIAL_TIMEOUT, self.connect(node, address))
+            .await
+            .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no connection within 3 s"))?
+    }
+
+    /// Like [`Self::dial`], for a caller that has a time limit of its own.
+    pub async fn connect(&self, node: u64, address: &str) -> io::Result<TlsStream<TcpStream>> {
         let config = self.config(node).map_err(io::Error::other)?;
         // This name is only sent in the TLS hello; the verifier checks the identity.
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        let connect = async {
-            let tcp = TcpStream::connect(address).await?;
-            tcp.set_nodelay(true)?;
-            TlsConnector::from(Arc::new(config)).connect(name, tcp).await
-        };
-        tokio::time::timeout(DIAL_TIMEOUT, connect)
-            .await
-            .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no connection within 3 s"))?
+        let tcp = TcpStream::connect(address).await?;
+        tcp.set_nodelay(true)?;
+        TlsConnector::from(Arc::new(config)).connect(name, tcp).await
     }
 
     /// Opens a gRPC channel to a peer. Each reconnection is verified again with the certificates that are

@@ -8,7 +8,7 @@ use crate::tasks::{
 };
 use anyhow::{Context, Result};
 use okno_ops::{
-    backup::ledger::Pending,
+    backup::{ledger::Pending, lineage::Lineage},
     standby::{local::Promoted, site::Cut},
 };
 use tokio::sync::watch;
@@ -35,7 +35,17 @@ impl Node {
         let repeated = CancellationToken::new();
         let promoted = Promoted::open(&self.settings.node.data_dir, self.cluster.status().cluster)?;
         let lossless = promoted.is_some_and(|promoted| matches!(promoted.cut, Cut::Lossless(_)));
-        let repeat = Repeat::new(backend.clone(), pending, places, repeated.clone()).lossless(lossless);
+        // If the record is unreadable, the terms stay paused, and the survey of the target names it.
+        let lineage =
+            Lineage::open(&self.settings.node.data_dir, self.cluster.status().cluster).unwrap_or_default();
+        let repeat = Repeat::new(
+            backend.clone(),
+            pending,
+            places,
+            self.settings.standby.target_wait(),
+            repeated.clone(),
+        )
+        .lossless(lossless, lineage.map(|own| own.replaces_generation));
         self.tasks.spawn(repeat.run(self.alarms.clone()));
 
         let (sender, phases) = watch::channel(NodePhase::Starting);

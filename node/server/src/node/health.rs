@@ -71,7 +71,10 @@ impl Node {
     /// Starts the tasks that raise alarms about the host, the calendars, the signer and the connectors.
     pub(super) fn start_checks(&self, backend: &Arc<NodeBackend>, clients: &Arc<MiddlewareState>) {
         let (alarms, stop) = (&self.alarms, &self.stop);
-        let absent = "neither backup.target nor backup.bucket is set, so this node takes no backups";
+        let absent = match okno_ops::backup::lineage::is_rehearsal(&self.settings.node.data_dir) {
+            Ok(true) => "this node is a REHEARSAL, and takes backups only on a target of its own",
+            _ => "neither backup.target nor backup.bucket is set, so this node takes no backups",
+        };
         alarms.set(kinds::BACKUP_ABSENT, (!self.settings.backup.has_target()).then(|| absent.to_owned()));
         self.tasks.spawn(host_alarms::run(alarms.clone(), stop.clone()));
         if !self.settings.ops.accepted_alarms.iter().any(|kind| kind == kinds::SCAN_DECODER_UNFIT) {

@@ -58,9 +58,21 @@ impl Node {
         }
         let promoted = Promoted::open(data, cluster)?;
         if let Some((promoted, place)) = promoted.clone().zip(crate::standby::followed(&self.settings)?) {
-            let late = repeat::follow_old_site(backend.clone(), place.clone(), promoted.clone());
+            let late = repeat::follow_old_site(
+                backend.clone(),
+                place.clone(),
+                promoted.clone(),
+                self.alarms.clone(),
+            );
             self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(late));
-            let task = announce(promoted, place, self.cluster.clone(), phases.clone(), self.alarms.clone());
+            let task = announce(
+                promoted,
+                place,
+                self.cluster.clone(),
+                phases.clone(),
+                self.alarms.clone(),
+                self.settings.standby.target_wait(),
+            );
             self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(task));
         }
         let header = |id: Uuid| HeaderValue::try_from(id.to_string()).ok();

@@ -6,7 +6,7 @@
 use okno_api::node_backend::NodeBackend;
 use okno_domain::{
     access::RESTORE_ADMIN,
-    channel,
+    channel, directory,
     entity::{EntityRef, Kind, Principal, RefusalClass},
     exchange::sha256,
     registry::{AnyCommand, AnyReply},
@@ -16,6 +16,7 @@ use okno_runtime::{CallResult, work::entity_key};
 use okno_storage::{commit::SystemOp, error::StorageError};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -107,6 +108,29 @@ pub async fn withdraw(
     }
     // Sessions are checked against this node's own state.
     caught_up().await
+}
+
+/// Lets the retention terms run in this generation if they ran in the `former` one.
+pub async fn continue_terms(backend: &NodeBackend, former: u64) -> Result<(), String> {
+    backend.platform.read_index(Instant::now() + CALL_TIMEOUT).await.map_err(|error| error.to_string())?;
+    let world = backend.query.world();
+    let policy = world.directory.privacy();
+    let Some(rule) = policy.rules().next().filter(|_| !policy.is_paused(former)) else { return Ok(()) };
+    // Setting one term again resumes all. Another node may serve already, so the term must still be as it was read.
+    let command = directory::Command::Resting {
+        seen: directory::Seen::As(vec![directory::Part::Retention(Arc::new(rule.clone()))]),
+        change: Box::new(directory::Command::PutRetention { rule: rule.clone(), confirmed: true }),
+    };
+    let by = Principal { kind: "admin".to_owned(), id: RESTORE_ADMIN.to_owned() };
+    let entity = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
+    match backend.internal_command_as(by, entity, AnyCommand::Directory(command), "", CALL_TIMEOUT).await {
+        CallResult::Done { .. } => {}
+        CallResult::Refused(refusal) => {
+            tracing::warn!(reason = refusal.text_en, "the retention terms are not resumed")
+        }
+        CallResult::NotApplied { reason, .. } | CallResult::Unknown { reason } => return Err(reason),
+    }
+    Ok(())
 }
 
 /// Returns the channels that the restored data has, each with true if an external system may owe it an answer.

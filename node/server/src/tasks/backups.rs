@@ -17,8 +17,10 @@ use okno_ops::backup::{
     archive::{LogSource, Position},
     files::copy::FileSource,
     fork::Fork,
+    lineage,
     software::{LEFT_OUT, SETTINGS},
     take::{BackupInfo, Source},
+    target::Target,
     tasks::{self, BackupAlarm, Figures, MemberView, Targets},
 };
 use okno_storage::{
@@ -32,7 +34,7 @@ use okno_storage::{
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Instant,
 };
 use uuid::Uuid;
 
@@ -40,9 +42,6 @@ use uuid::Uuid;
 const SETTINGS_FILE: &str = "backup-settings.toml";
 /// The file in the data directory that lists what this node's last backup left out.
 const LEFT_OUT_FILE: &str = "backup-left-out.txt";
-
-/// The time for which a backup's thread waits for the leader.
-const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The proof that the cluster's history has forked, once the node has one.
 pub type ForkProof = Arc<parking_lot::Mutex<Option<Fork>>>;
@@ -69,6 +68,19 @@ pub struct BackupSource {
 }
 
 pub type Backups = Targets<BackupSource>;
+
+/// Keeps a rehearsal that was given a real cluster's settings away from that cluster's targets, files and outside systems.
+/// A target that cannot be read may be a real one.
+pub fn confine_rehearsal(settings: &mut Settings) -> Result<(), BackupError> {
+    let admit = |place| lineage::admit_rehearsal(&Target::open(place)?);
+    if lineage::is_rehearsal(&settings.node.data_dir)?
+        && let Err(reason) = settings.backup.places()?.into_iter().try_for_each(admit)
+    {
+        tracing::warn!(%reason, "this node is a rehearsal, and ignores [backup], files.bucket and [connectors]");
+        (settings.backup, settings.files.bucket, settings.connectors) = Default::default();
+    }
+    Ok(())
+}
 
 /// Creates the backup service. Returns `None` if no target is configured, or if the node is quarantined and
 /// its data must not be touched.
@@ -199,7 +211,8 @@ impl tasks::Node for BackupSource {
     }
 
     fn read_index(&self) -> Option<u64> {
-        let (cluster, deadline) = (self.parts.cluster.clone(), Instant::now() + READ_TIMEOUT);
+        let (cluster, deadline) =
+            (self.parts.cluster.clone(), Instant::now() + self.settings.standby.target_wait());
         let index = self.wait_for(async move { cluster.read_index(deadline).await })?.ok()?;
         (self.applied() >= index).then(|| self.applied())
     }

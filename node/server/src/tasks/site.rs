@@ -32,10 +32,6 @@ const GATE_INTERVAL: Duration = Duration::from_millis(100);
 const LOOK_INTERVAL: Duration = Duration::from_secs(3);
 /// How long a starting node may wait for its first lease without an alarm.
 const FIRST_LEASE_WITHIN: Duration = Duration::from_secs(5);
-/// How long a starting node keeps clients waiting until it has compared its history with its targets'.
-const COMPARE_WITHIN: Duration = Duration::from_secs(5);
-/// How long a fenced node tries to hand its audit trail over before it lets the promotion go on without it.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(20);
 const REMEDY: &str =
     "leave this site closed, and make it the new site's standby as the runbook site-fenced says";
 
@@ -87,10 +83,13 @@ impl SiteGuard {
             let (status, closed) = (guard.cluster.status(), *guard.closed.lock());
             let members = status.members.iter().map(|member| member.id).collect();
             let chain_at = |index: u64| {
+                // A standby takes an empty chain for unknown, and calls no switchover lossless with it.
+                let rows = guard.cluster.state().view().journal(index.saturating_sub(1), 1);
                 let rows =
-                    guard.cluster.state().view().journal(index.saturating_sub(1), 1).unwrap_or_default();
-                rows.first()
-                    .filter(|row| row.index == index)
+                    rows.inspect_err(|error| tracing::error!(index, %error, "the hash chain cannot be read"));
+                rows.iter()
+                    .flatten()
+                    .find(|row| row.index == index)
                     .map(|row| hex::encode(row.chain))
                     .unwrap_or_default()
             };
@@ -133,8 +132,8 @@ impl SiteGuard {
         let gate = self.watch.gate(now());
         let (fork, mut targets) =
             (self.fork.lock().clone(), self.backups.iter().flat_map(|backups| backups.each()));
-        let is_comparing =
-            self.started.elapsed() < COMPARE_WITHIN && targets.any(|tasks| !tasks.has_compared());
+        let is_comparing = self.started.elapsed() < self.watch.settings().target_wait()
+            && targets.any(|tasks| !tasks.has_compared());
         let phase = match &gate {
             Gate::Open => match fork {
                 Some(fork) => NodePhase::Closed { reason: fork.reason() },
@@ -199,27 +198,27 @@ impl SiteGuard {
             .backups
             .iter()
             .flat_map(|backups| backups.each())
-            .filter(|tasks| tasks.is_silent(COMPARE_WITHIN));
-        let silent = silent.map(|tasks| {
-            format!("{} does not respond, so a revert would go unnoticed", tasks.target().display())
-        });
+            .filter_map(|tasks| tasks.silence(self.watch.settings().target_wait()));
+        let silent = silent.map(|why| format!("{why}, so a revert would go unnoticed"));
         self.alarms.set(kinds::BACKUP_TARGET_SILENT, reason(silent.collect()));
     }
 
     /// Notes an index that covers every response of this node, which gives none any more.
     async fn acknowledge(&self, fence: u64) {
         let is_done = self.closed.lock().is_some_and(|(number, _)| number == fence);
-        if !is_done && let Ok(index) = self.cluster.read_index(Instant::now() + TURN).await {
-            self.hand_over_trail(fence).await;
+        let until = Instant::now() + self.watch.settings().closing_time();
+        if !is_done && let Ok(index) = self.cluster.read_index(until).await {
+            self.hand_over_trail(fence, until).await;
             *self.closed.lock() = Some((fence, index));
         }
     }
 
-    async fn hand_over_trail(&self, fence: u64) {
+    /// If this fails, the promotion goes on, and its command reports the loss.
+    async fn hand_over_trail(&self, fence: u64, until: Instant) {
         let Some(backups) = self.backups.clone() else { return };
-        let until = Instant::now() + HAND_OVER_WITHIN;
+        let watch = self.watch.clone();
         let work = move || {
-            for tasks in backups.each().iter().filter(|tasks| tasks.is_fenced()) {
+            for tasks in backups.each().iter().filter(|tasks| watch.is_fenced_on(tasks.target())) {
                 // The nodes take turns.
                 while let Err(error) = tasks.hand_over_trail(fence) {
                     if Instant::now() >= until {
@@ -273,9 +272,10 @@ pub async fn announce(
     cluster: Arc<ClusterHandle>,
     phases: watch::Receiver<NodePhase>,
     alarms: Arc<Alarms>,
+    wait: Duration,
 ) {
     loop {
-        if phases.borrow().is_serving() && cluster.read_index(Instant::now() + TURN).await.is_ok() {
+        if phases.borrow().is_serving() && cluster.read_index(Instant::now() + wait).await.is_ok() {
             let (promoted, place) = (promoted.clone(), place.clone());
             match tokio::task::spawn_blocking(move || promoted.announce(&Target::open(place)?)).await {
                 Ok(Ok(conflict)) => return alarms.set(kinds::SITE_CONFLICT, conflict),

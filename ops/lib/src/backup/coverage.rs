@@ -8,7 +8,9 @@ use super::{
     inventory::Inventory,
     manifest::Manifest,
     planted::{self, Planted},
+    rehearsal::Receipt,
     retention::BackupState,
+    target::Record,
 };
 use serde::Serialize;
 use std::{
@@ -204,10 +206,17 @@ impl Inventory {
     /// Says what the spans rest on: a listing, the checksums, or a real restore.
     pub fn evidence(&self) -> String {
         let day = |ms: i64| format_time(ms - ms % 1_000);
-        let checked = self.scrubbed.as_ref().map_or("listed, never checksummed".to_owned(), |scrub| {
-            format!("checksummed at {}", day(scrub.at_ms))
-        });
+        let checked = match &self.scrubbed {
+            None if self.scrub_unreadable.is_some() => {
+                "listed, the last scrub's record is UNREADABLE".to_owned()
+            }
+            None => "listed, never checksummed".to_owned(),
+            Some(scrub) => format!("checksummed at {}", day(scrub.at_ms)),
+        };
         let restored = match &self.rehearsed {
+            None if self.unreadable.iter().any(|error| error.contains(Receipt::FILE)) => {
+                "the last rehearsal's record is UNREADABLE".to_owned()
+            }
             None => "never restored".to_owned(),
             Some(receipt) if receipt.error.is_some() => format!("NOT restored at {}", day(receipt.at_ms)),
             Some(receipt) => format!("restored at {} in {:.0} s", day(receipt.at_ms), receipt.seconds),
@@ -258,7 +267,7 @@ impl Inventory {
         let future = newest
             .filter(|newest| age(newest.created_ms) < -FUTURE_MAX_MS && !planted::is(Planted::FutureIsFresh));
         let unreadable = self.backups.iter().rev().skip(1).find(|(_, read)| read.is_err());
-        let rehearsal = self.rehearsed.as_ref().and_then(|receipt| match &receipt.error {
+        let rehearsal = |receipt: &Receipt| match &receipt.error {
             Some(error) => Some(format!("the last rehearsal of a restore failed: {error}")),
             None if receipt.seconds > RESTORE_TIME_MAX.as_secs_f64() => Some(format!(
                 "the last rehearsal of a restore took {:.1} h, and 4 h are allowed",
@@ -266,15 +275,27 @@ impl Inventory {
             )),
             None => (age(receipt.at_ms) > REHEARSAL_AGE_MAX_MS)
                 .then(|| format!("no restore was rehearsed since {}", format_time(receipt.at_ms))),
+        };
+        let copies = self.pulled.iter().flat_map(|(file, pulled)| {
+            let pull = match &pulled.problem {
+                Some(problem) => Some(format!("the pulled copy has a problem: {problem}")),
+                None => (age(pulled.at_ms) > PULL_AGE_MAX_MS)
+                    .then(|| format!("no copy was pulled since {}", format_time(pulled.at_ms))),
+            };
+            let name = pulled.copy.as_ref().map_or(file.clone(), |copy| format!("{copy}, {file}"));
+            pull.into_iter()
+                .chain(pulled.rehearsed.as_ref().and_then(rehearsal))
+                .map(move |text| format!("{text} ({name})"))
         });
-        let copy = self.pulled.as_ref().and_then(|pulled| match &pulled.problem {
-            Some(problem) => Some(format!("the pulled copy has a problem: {problem}")),
-            None => (age(pulled.at_ms) > PULL_AGE_MAX_MS)
-                .then(|| format!("no copy was pulled since {}", format_time(pulled.at_ms))),
-        });
+        let records = self.unreadable.iter().map(|error| format!("a record cannot be read: {error}"));
+        let scrub = self
+            .scrub_unreadable
+            .as_ref()
+            .map(|error| format!("damage may be hidden until `oknoctl backup scrub` has run: {error}"));
         let all = [
             (FaultKind::Loss, self.loss(live.archived)),
             (FaultKind::Obstacle, self.obstacle.as_ref().map(|what| format!("a restore may fail: {what}"))),
+            (FaultKind::Obstacle, scrub),
             (FaultKind::Keys, keys),
             (
                 FaultKind::Future,
@@ -290,9 +311,9 @@ impl Inventory {
                     .as_ref()
                     .map(|name| format!("nothing is pruned while a backup is renamed to {name}")),
             ),
-            (FaultKind::Upkeep, rehearsal),
-            (FaultKind::Upkeep, copy),
+            (FaultKind::Upkeep, self.rehearsed.as_ref().filter(|one| !one.is_of_copy).and_then(rehearsal)),
         ];
-        all.into_iter().filter_map(|(kind, text)| Some(Fault { kind, text: text? })).collect()
+        let upkeep = copies.chain(records).map(|text| (FaultKind::Upkeep, Some(text)));
+        all.into_iter().chain(upkeep).filter_map(|(kind, text)| Some(Fault { kind, text: text? })).collect()
     }
 }

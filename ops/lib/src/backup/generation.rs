@@ -12,6 +12,7 @@ use super::{
     medium::Medium,
     target::{Folder, Target},
 };
+use crate::standby::site::Site;
 use std::path::{Path, PathBuf};
 use uuid::Uuid;
 
@@ -46,7 +47,12 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
     }
     let generation = next(from, restored)?.generation;
     match medium.create(&own, &encode(generation, index)) {
-        Ok(true) => Ok(Claimed { generation, unrecorded: false }),
+        Ok(true) => {
+            if let Err(error) = Site(from.clone()).note_restore(cluster) {
+                tracing::warn!(%error, "the target does not remember the old cluster's last heartbeats");
+            }
+            Ok(Claimed { generation, unrecorded: false })
+        }
         // Another host recorded its claim first.
         Ok(false) => match read(medium, &own)? {
             Some(claimed) => check_same_index(claimed, cluster, index),
@@ -119,20 +125,6 @@ pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
     }
     found.sort();
     Ok(found.into_iter().rev().map(|((_, index), cluster)| (cluster, index)).collect())
-}
-
-/// Returns the first backup of each other cluster on the target that continues this history in a later generation.
-pub fn successors(
-    from: &Folder,
-    genesis: &str,
-    generation: u64,
-) -> Result<Vec<manifest::Manifest>, BackupError> {
-    let (target, mut found) = (Target::of(from), Vec::new());
-    for cluster in target.clusters()?.into_iter().filter(|cluster| *cluster != from.cluster) {
-        let backups = manifest::readable(&target.folder(cluster))?;
-        found.extend(backups.into_iter().find(|one| one.genesis == genesis && one.generation > generation));
-    }
-    Ok(found)
 }
 
 /// Returns the time at which a cluster with this id was restored or promoted from the target of `from`, if one was.

@@ -6,13 +6,14 @@ use super::{
     archive::{self, SegmentName},
     files::{follow, sample},
     generation,
-    manifest::{self, Manifest},
+    lineage::Lineage,
+    manifest::{self, Listed, Manifest},
     objects::StoredForms,
     planted::{self, Planted},
     pull::Pulled,
     rehearsal::Receipt,
-    retention::{self, BackupState},
-    scrub::{self, Damage, ScrubRecord},
+    retention::{self, BackupState, Policy},
+    scrub::{Damage, ScrubRecord},
     sidecar::{Sidecar, Sidecars},
     target::Folder,
 };
@@ -52,25 +53,39 @@ pub struct Inventory {
     pub renamed: Option<String>,
     pub scrubbed: Option<ScrubRecord>,
     pub rehearsed: Option<Receipt>,
-    pub pulled: Option<Pulled>,
+    /// The status of each pulled copy, with the name of its file.
+    pub pulled: Vec<(String, Pulled)>,
+    /// Why the last scrub's record cannot be read. Any backup may then have damage that was known.
+    pub scrub_unreadable: Option<String>,
+    /// The errors of the other records that cannot be read.
+    pub unreadable: Vec<String>,
 }
 
-/// Lists the backups with their states, oldest first.
-pub fn backups(folder: &Folder) -> Result<Vec<Backup>, BackupError> {
-    let listed = manifest::list(folder)?;
+/// Adds its state to each backup.
+pub(super) fn backups(folder: &Folder, listed: Vec<Listed>, damage: &Damage) -> Vec<Backup> {
     let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-    let damage = Damage::on(folder)?;
     let with_state = |manifest| {
-        let state = retention::state(folder, &manifest, &stored, &damage);
+        let state = retention::state(folder, &manifest, &stored, damage);
         (manifest, state)
     };
-    Ok(listed.into_iter().map(|(id, manifest)| (id, manifest.map(with_state))).collect())
+    listed.into_iter().map(|(id, manifest)| (id, manifest.map(with_state))).collect()
 }
 
 /// Returns the index that the archive had reached if all of it is gone, or else 0. The file archive never passes it.
 fn vanished_end(folder: &Folder) -> Result<u64, BackupError> {
     let reached = follow::reached(folder);
-    Ok(if archive::generations(folder)?.is_empty() { reached } else { 0 })
+    if archive::generations(folder)?.is_empty() { reached } else { Ok(0) }
+}
+
+/// Adds a file's error to `errors`, so that the rest of the folder is still surveyed.
+fn noting<T: Default>(read: Result<T, BackupError>, errors: &mut Vec<String>) -> Result<T, BackupError> {
+    match read {
+        Err(error) if !error.is_of_bucket() => {
+            errors.push(error.to_string());
+            Ok(T::default())
+        }
+        read => read,
+    }
 }
 
 impl Archive {
@@ -80,7 +95,7 @@ impl Archive {
         Ok(archive::last_segment(folder, generation, 0)?.map_or(0, |last| last.to).max(known))
     }
 
-    fn read(folder: &Folder, generation: u64, damage: &Damage) -> Result<Self, BackupError> {
+    fn read(folder: &Folder, generation: u64, damage: &Damage, vanished: u64) -> Result<Self, BackupError> {
         // The sidecars are listed first, so each of their segments has been written by the second listing.
         let (sidecars, directory) = (Sidecars::list(folder, generation)?, folder.archive(generation));
         let sizes = folder.medium().sizes(&directory)?;
@@ -94,7 +109,7 @@ impl Archive {
                 size == 0 || sidecar.is_none() && !written.is_empty() || damage.has(folder, &path);
             Segment { name, sidecar, is_damaged: is_damaged && !planted::is(Planted::SegmentIsUnchecked) }
         };
-        let end = names.last().map_or(0, |last| last.to).max(sidecars.end()).max(vanished_end(folder)?);
+        let end = names.last().map_or(0, |last| last.to).max(sidecars.end()).max(vanished);
         Ok(Self { segments: names.into_iter().map(segment).collect(), end })
     }
 }
@@ -107,29 +122,40 @@ impl Inventory {
     }
 
     fn read(folder: &Folder) -> Result<Self, BackupError> {
-        let (backups, scrubbed) = (backups(folder)?, scrub::last(folder));
-        let (damage, mut archives) = (Damage::found_by(folder, scrubbed.as_ref()), BTreeMap::new());
+        let (mut of_scrub, mut obstacles, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
+        let (listed, scrubbed) = (manifest::list(folder)?, noting(folder.record(), &mut of_scrub)?);
+        let damage = Damage::found_by(folder, scrubbed.as_ref())?;
+        let (backups, mut archives) = (backups(folder, listed, &damage), BTreeMap::new());
+        let vanished = noting(vanished_end(folder), &mut obstacles)?;
         for (manifest, _) in backups.iter().filter_map(|(_, read)| read.as_ref().ok()) {
             if let std::collections::btree_map::Entry::Vacant(place) = archives.entry(manifest.generation) {
-                place.insert(Archive::read(folder, manifest.generation, &damage)?);
+                place.insert(Archive::read(folder, manifest.generation, &damage, vanished)?);
             }
         }
-        let claims = match generation::highest_claim(folder) {
-            Err(error @ BackupError::Damaged { .. }) => Some(error.to_string()),
-            other => other.map(|_| None)?,
-        };
+        noting(generation::highest_claim(folder), &mut obstacles)?;
+        noting(folder.record::<Policy>(), &mut unreadable)?;
+        noting(folder.record::<Lineage>(), &mut unreadable)?;
+        let mut pulled = Vec::new();
+        for name in folder.medium().names(folder.path())? {
+            pulled.extend(noting(Pulled::read(folder, &name), &mut unreadable)?.map(|one| (name, one)));
+        }
         let ledger = damage.of_ledger(folder).map(|path| format!("{} is damaged", path.display()));
         let newest = backups.last().and_then(|(_, read)| read.as_ref().ok());
         Ok(Self {
-            scans_lost: newest.map_or(Ok(None), |(manifest, _)| sample::loss(folder, manifest))?,
+            scans_lost: noting(
+                newest.map_or(Ok(None), |(manifest, _)| sample::loss(folder, manifest)),
+                &mut unreadable,
+            )?,
             renamed: folder.renamed_backup()?,
             backups,
             archives,
-            files_to: follow::reached(folder),
-            obstacle: claims.or(ledger),
+            files_to: noting(follow::reached(folder), &mut unreadable)?,
+            obstacle: obstacles.pop().or(ledger),
             scrubbed,
-            rehearsed: folder.record(),
-            pulled: folder.record(),
+            rehearsed: noting(folder.record(), &mut unreadable)?,
+            pulled,
+            scrub_unreadable: of_scrub.pop(),
+            unreadable,
         })
     }
 }

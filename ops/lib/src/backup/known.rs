@@ -13,7 +13,7 @@ use super::{
     medium::Stat,
     now_ms,
     objects::{self, StoredForms},
-    scrub::{self, ScrubRecord},
+    scrub::ScrubRecord,
     target::Folder,
 };
 use serde::{Deserialize, Serialize};
@@ -90,11 +90,13 @@ pub struct Known<'a> {
 impl<'a> Known<'a> {
     pub fn load(work: &Path, folder: &'a Folder, recipients: &'a Recipients) -> Result<Self, BackupError> {
         let file = work.join(FILES[usize::from(folder.medium().is_bucket())]);
+        // If the known damage is unreadable, every object is read again.
+        let scrubbed = folder.record();
         Ok(Self {
-            before: ledger::read(&file).ok().flatten().unwrap_or_default(),
+            before: ledger::read(&file).ok().flatten().filter(|_| scrubbed.is_ok()).unwrap_or_default(),
             now: BTreeMap::new(),
             objects: folder.medium().stats(&folder.objects())?,
-            scrubbed: scrub::last(folder).unwrap_or_default(),
+            scrubbed: scrubbed.ok().flatten().unwrap_or_default(),
             begun_ms: now_ms(),
             folder,
             recipients,

@@ -9,6 +9,7 @@ use super::{
     target::{self, make_folder, sync_folder},
 };
 use okno_bucket::{Bucket, BucketError, Condition, Upload};
+use serde::{Serialize, de::DeserializeOwned};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -18,6 +19,8 @@ use std::{
     time::UNIX_EPOCH,
 };
 use uuid::Uuid;
+
+const JSON_BYTES_MAX: u64 = 1024 * 1024;
 
 #[derive(Debug, Clone)]
 pub enum Medium {
@@ -55,6 +58,15 @@ pub(super) fn key(bucket: &Bucket, path: &Path) -> String {
 /// Returns the prefix of the keys in the folder `path`.
 fn prefix(bucket: &Bucket, path: &Path) -> String {
     Some(key(bucket, path)).filter(|key| !key.is_empty()).map(|key| key + "/").unwrap_or_default()
+}
+
+/// Returns `None` only if nothing is there. A share calls a file stale that another host has just removed.
+fn metadata(path: &Path) -> Result<Option<fs::Metadata>, BackupError> {
+    use io::ErrorKind::{NotADirectory, NotFound, StaleNetworkFileHandle};
+    match path.metadata() {
+        Err(error) if matches!(error.kind(), NotFound | NotADirectory | StaleNetworkFileHandle) => Ok(None),
+        found => found.map(Some).map_err(BackupError::io(path)),
+    }
 }
 
 fn parent(path: &Path) -> &Path {
@@ -126,10 +138,22 @@ impl Medium {
         Ok(Some(bytes))
     }
 
-    /// Returns `None` if the file is missing. In a directory, a file that cannot be examined counts as missing.
+    /// Reads a small JSON file. Returns `None` only if it is missing.
+    pub fn read_json<T: DeserializeOwned>(&self, path: &Path) -> Result<Option<T>, BackupError> {
+        let Some(bytes) = self.read(path, JSON_BYTES_MAX)? else { return Ok(None) };
+        serde_json::from_slice(&bytes).map(Some).map_err(|error| {
+            BackupError::damaged(path.display().to_string(), format!("is unreadable: {error}"))
+        })
+    }
+
+    pub fn write_json(&self, path: &Path, value: &impl Serialize) -> Result<(), BackupError> {
+        self.write(path, &serde_json::to_vec_pretty(value).expect("plain values have a JSON form"))
+    }
+
+    /// Returns `None` if the file is missing.
     pub fn stat(&self, path: &Path) -> Result<Option<Stat>, BackupError> {
         match self {
-            Self::Directory => Ok(path.metadata().ok().filter(fs::Metadata::is_file).as_ref().map(Stat::of)),
+            Self::Directory => Ok(metadata(path)?.filter(fs::Metadata::is_file).as_ref().map(Stat::of)),
             Self::Bucket(bucket) => {
                 let found = bucket.stat(&key(bucket, path)).map_err(BackupError::bucket(path))?;
                 Ok(found.map(|object| Stat { size: object.size, modified_ms: object.modified_ms }))
@@ -171,11 +195,11 @@ impl Medium {
         match self {
             Self::Directory => {
                 for path in target::names(folder)?.into_iter().map(|name| folder.join(name)) {
-                    match path.metadata() {
-                        Ok(found) if found.is_dir() => stats.extend(self.stats(&path)?),
-                        Ok(found) => drop(stats.insert(path, Stat::of(&found))),
+                    match metadata(&path)? {
+                        Some(found) if found.is_dir() => stats.extend(self.stats(&path)?),
+                        Some(found) => drop(stats.insert(path, Stat::of(&found))),
                         // The file was removed after it was listed.
-                        Err(_) => {}
+                        None => {}
                     }
                 }
             }

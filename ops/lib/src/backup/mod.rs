@@ -21,7 +21,7 @@
 //! - [`scrub`]: a periodic check of all stored bytes that needs no key.
 //! - [`restore`]: creating the data directories of a new cluster; [`member`] is its last step.
 //! - [`dropped`]: the history that a restore to an earlier moment leaves behind.
-//! - [`generation`]: numbering the clusters that share a history.
+//! - [`generation`]: numbering the clusters that share a history; [`lineage`]: which of them replaces which.
 //! - [`ledger`]: the erased records, which a restored cluster erases again.
 //! - [`files`]: scans and forms, which are stored outside the Raft log.
 //! - [`tasks`]: a node's automatic backup tasks.
@@ -40,6 +40,7 @@ pub mod generation;
 pub mod inventory;
 mod known;
 pub mod ledger;
+pub mod lineage;
 mod lock;
 pub mod manifest;
 pub mod medium;

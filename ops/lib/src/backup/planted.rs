@@ -11,6 +11,8 @@ pub(crate) enum Planted {
     ForeignNameIsBackup,
     NewKeysWait,
     SegmentIsUnchecked,
+    UnreadableIsAbsent,
+    CopyTrustsSize,
 }
 
 #[cfg(test)]

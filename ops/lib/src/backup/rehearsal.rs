@@ -34,6 +34,9 @@ pub struct Receipt {
     pub seconds: f64,
     pub scans_read: u64,
     pub error: Option<String>,
+    /// True if a pull has brought the receipt from its copy, whose status has it too.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_copy: bool,
 }
 
 impl Record for Receipt {

@@ -17,7 +17,9 @@ use super::{
     generation,
     inventory::{Archive, Inventory},
     ledger::{Ledger, Origin, PENDING, Pending},
+    lineage::{self, Lineage},
     manifest::{self, Manifest},
+    medium::Medium,
     member::{self, NewMember},
     objects::{Progress, StoredForms, fetch},
     target::{Folder, Target, names, remove, rename_durably, sync_folder},
@@ -174,7 +176,7 @@ pub fn run(
         if let Some(review) = review {
             dropped::review(plan, (manifest.generation, restored.index), &work, review, observer)?;
         }
-        let erasures = finish(plan, &manifest, &restored, &work, observer)?;
+        let erasures = finish(plan, &manifest, &restored, &work, observer, rehearsal)?;
         Ok(Restored { erasures, ..restored })
     });
     let restored = restored.map_err(|error| with_advice(plan, &manifest, error));
@@ -280,7 +282,14 @@ fn prepare(
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mut state = StateStore::open(shared, no_genesis())?;
     // The end is read first, because a running archiver moves it.
-    let end = Archive::end_of(plan.folder, manifest.generation)?;
+    let end = match Archive::end_of(plan.folder, manifest.generation) {
+        Err(BackupError::Damaged { .. })
+            if plan.accept_loss || matches!(plan.until, Until::Backup | Until::Index(_)) =>
+        {
+            0
+        }
+        end => end?,
+    };
     let reached = replay(plan, manifest, &mut state, observer)?;
     observer.step("digest")?;
     let AppliedPosition { index, term, chain, time_ms, .. } = state.position().clone();
@@ -449,6 +458,7 @@ fn finish(
     restored: &Restored,
     work: &Path,
     observer: &dyn Observer,
+    rehearsal: bool,
 ) -> Result<BTreeMap<Uuid, usize>, BackupError> {
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
@@ -486,6 +496,12 @@ fn finish(
         }
         dropped::install(&directory.join(WORK), directory)?;
         rename_durably(&directory.join(WORK).join(PENDING), &directory.join(PENDING))?;
+        let (replaces, replaces_generation) = new.from;
+        Lineage { cluster: plan.cluster, replaces, replaces_generation, after: restored.index }
+            .save(directory)?;
+        if rehearsal {
+            lineage::mark_rehearsal(&Medium::Directory, directory)?;
+        }
         member::install(directory, &directory.join(WORK), *node_id, &first)?;
     }
     Ok(erasures)

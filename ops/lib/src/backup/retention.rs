@@ -7,7 +7,7 @@ use super::{
     BackupError, Observer, Phase, archive,
     files::maintenance,
     inventory,
-    manifest::{FileEntry, Manifest},
+    manifest::{self, FileEntry, Manifest},
     objects::{self, StoredForms},
     scrub::Damage,
     sidecar::Sidecars,
@@ -140,7 +140,7 @@ pub fn state(folder: &Folder, manifest: &Manifest, stored: &StoredForms, damage:
     let is_there = |file: &FileEntry| {
         let forms = stored.forms(&manifest.recipients_name, &file.sha256);
         let right = |size| size == file.stored_size || forms.iter().any(|(other, _)| size == *other);
-        damage.size(folder, &location(&file.sha256)).is_some_and(right)
+        damage.size(&location(&file.sha256)).is_some_and(right)
     };
     if !manifest.files().all(is_there) {
         BackupState::FilesMissing
@@ -177,7 +177,11 @@ pub(super) fn prune_by(
     observer: &dyn Observer,
 ) -> Result<Pruned, BackupError> {
     let observer = &WhileHeld { held, inner: observer };
-    let found = inventory::Inventory { backups: inventory::backups(folder)?, ..Default::default() };
+    let listed = manifest::list(folder)?;
+    let found = inventory::Inventory {
+        backups: inventory::backups(folder, listed, &Damage::on(folder)?),
+        ..Default::default()
+    };
     let retained = choose(&Vec::from_iter(found.usable()));
     let (mut pruned, mut needed) =
         (Pruned { held_by: folder.renamed_backup()?, ..Pruned::default() }, Vec::new());

@@ -17,7 +17,6 @@ use super::{
 };
 use serde::{Deserialize, Serialize};
 use std::{
-    cell::OnceCell,
     collections::BTreeMap,
     path::{Path, PathBuf},
     time::Duration,
@@ -59,27 +58,29 @@ impl Record for ScrubRecord {
 pub struct Damage {
     at_ms: i64,
     places: Vec<PathBuf>,
-    /// One listing of all objects, made at first use. Asking a bucket for each object would take minutes.
-    sizes: OnceCell<BTreeMap<PathBuf, u64>>,
+    /// One listing of all objects. Asking a bucket for each object would take minutes.
+    sizes: BTreeMap<PathBuf, u64>,
 }
 
 impl Damage {
     /// Examines a folder. Call it after listing the manifests, so that it knows all of their objects.
     pub fn on(folder: &Folder) -> Result<Self, BackupError> {
-        let sizes = folder.medium().sizes(&folder.objects())?.into();
-        Ok(Self { sizes, ..Self::found_by(folder, last(folder).as_ref()) })
+        Self::found_by(folder, folder.record()?.as_ref())
     }
 
-    pub(super) fn found_by(folder: &Folder, scrub: Option<&ScrubRecord>) -> Self {
-        let Some(ScrubRecord { at_ms, places, .. }) = scrub else { return Self::default() };
+    pub(super) fn found_by(folder: &Folder, scrub: Option<&ScrubRecord>) -> Result<Self, BackupError> {
+        let sizes = folder.medium().sizes(&folder.objects())?;
+        let Some(ScrubRecord { at_ms, places, .. }) = scrub else {
+            return Ok(Self { sizes, ..Self::default() });
+        };
         let target = Target::of(folder);
         let whole = |place: &PathBuf| {
             if place.starts_with(ledger::FOLDER) { target.root() } else { folder.path() }.join(place)
         };
         // The medium's own clock dates the files, so it must date the scrub too.
-        let written = folder.medium().stat(&folder.path().join(ScrubRecord::FILE)).ok().flatten();
+        let written = folder.medium().stat(&folder.path().join(ScrubRecord::FILE))?;
         let at_ms = written.map_or(*at_ms, |written| written.modified_ms);
-        Self { at_ms, places: places.iter().map(whole).collect(), sizes: OnceCell::new() }
+        Ok(Self { at_ms, places: places.iter().map(whole).collect(), sizes })
     }
 
     /// Returns a file of the erasure ledger that is still damaged.
@@ -89,11 +90,8 @@ impl Damage {
     }
 
     /// Returns an object's size, or `None` if it is missing.
-    pub fn size(&self, folder: &Folder, location: &Path) -> Option<u64> {
-        self.sizes
-            .get_or_init(|| folder.medium().sizes(&folder.objects()).unwrap_or_default())
-            .get(location)
-            .copied()
+    pub fn size(&self, location: &Path) -> Option<u64> {
+        self.sizes.get(location).copied()
     }
 
     /// Returns true if the last scrub found the object damaged, and it has not been rewritten since.
@@ -119,12 +117,6 @@ impl ScrubRecord {
         let first = self.named.first()?;
         Some(format!("{} of {} files damaged, as {first}", self.damaged, self.files))
     }
-}
-
-/// Reads the record of the last scrub. Returns `None` if it is missing or unreadable, which makes a scrub
-/// due.
-pub fn last(folder: &Folder) -> Option<ScrubRecord> {
-    folder.record()
 }
 
 /// Returns the time until the next scrub is due.

@@ -11,7 +11,7 @@
 //!     backups/<id>/manifest.json manifest.sha256
 //!     archive/<generation>/<from>-<to>-<chain>.seg[.age]
 //!     sidecars/<generation>/                    facts about each segment (see `sidecar`)
-//!     *.json                                    the retention policy, and the last scrub, rehearsal and pull
+//!     *.json                                    the retention policy, the lineage, and the last scrub, rehearsal and pulls
 //!     files/<recipients>/ab/<sha-256>[.age]     scans, signatures, printed forms (see `files`)
 //!     tmp/                                      incomplete files; cleared by the next lock holder
 //! ```
@@ -21,7 +21,7 @@
 
 pub use super::lock::WorkLock;
 use super::{
-    BackupError,
+    BackupError, lineage,
     manifest::{FILE, Manifest, SUM},
     medium::Medium,
     planted::{self, Planted},
@@ -41,7 +41,6 @@ use uuid::Uuid;
 pub const TARGET_FORMAT: u32 = 1;
 const MARKER: &str = "okno-target.json";
 const MARKER_BYTES_MAX: u64 = 64 * 1024;
-const RECORD_BYTES_MAX: u64 = 1024 * 1024;
 
 #[derive(Serialize, Deserialize)]
 struct Marker {
@@ -220,16 +219,21 @@ impl Target {
         Folder { path: self.root.join(cluster.to_string()), medium: self.medium.clone(), cluster }
     }
 
-    /// Returns the folders of the clusters that have a backup and no successor with one.
+    /// Returns the folders of the clusters that have a backup, even an unreadable one, and no successor with one. A
+    /// rehearsal counts only on a target without a real cluster.
     pub fn latest(&self) -> Result<Vec<Folder>, BackupError> {
-        let mut all = Vec::new();
-        for cluster in self.clusters()? {
-            all.extend(self.folder(cluster).newest()?);
+        let (mut real, mut rehearsals) = (Vec::new(), Vec::new());
+        for folder in self.clusters()?.into_iter().map(|cluster| self.folder(cluster)) {
+            let is_latest = match folder.newest()? {
+                Some(own) => !lineage::successors(&folder, &own.genesis, own.generation)?
+                    .iter()
+                    .any(|other| other.has_backup && other.replaces(Some(own.created_ms))),
+                None => !folder.backup_ids()?.is_empty(),
+            };
+            let list = if folder.is_rehearsal()? { &mut rehearsals } else { &mut real };
+            list.extend(is_latest.then_some(folder));
         }
-        let is_replaced = |one: &Manifest| {
-            all.iter().any(|other| other.genesis == one.genesis && other.generation > one.generation)
-        };
-        Ok(all.iter().filter(|one| !is_replaced(one)).map(|one| self.folder(one.cluster)).collect())
+        Ok(if real.is_empty() { rehearsals } else { real })
     }
 
     /// Returns the folder of the given cluster. With `None`, the target must hold exactly one cluster.
@@ -239,8 +243,12 @@ impl Target {
             let latest = self.latest().unwrap_or_default();
             let line = |cluster: &Uuid| match self.folder(*cluster).newest() {
                 Ok(Some(Manifest { cluster_name, generation, time, .. })) => {
-                    let mark =
-                        if latest.iter().any(|one| one.cluster == *cluster) { ", THE LATEST" } else { "" };
+                    let mark = match (self.folder(*cluster).is_rehearsal(), &latest[..]) {
+                        (Ok(true), _) => ", A REHEARSAL",
+                        (_, [only]) if only.cluster == *cluster => ", THE LATEST",
+                        _ if latest.iter().any(|one| one.cluster == *cluster) => ", not replaced",
+                        _ => "",
+                    };
                     format!(
                         "\n  {cluster}  {cluster_name}, generation {generation}, newest backup of {time}{mark}"
                     )
@@ -306,30 +314,22 @@ impl Folder {
         self.path.join("tmp")
     }
 
-    /// Reads a record. Returns `None` if it is missing or unreadable.
-    pub fn record<T: Record>(&self) -> Option<T> {
-        self.try_record().ok()?
-    }
-
-    /// Reads a record that decides what is deleted. Returns `None` only if it is missing.
-    pub fn try_record<T: Record>(&self) -> Result<Option<T>, BackupError> {
-        let path = self.path.join(T::FILE);
-        let Some(bytes) = self.medium.read(&path, RECORD_BYTES_MAX)? else { return Ok(None) };
-        serde_json::from_slice(&bytes).map(Some).map_err(|error| {
-            BackupError::damaged(path.display().to_string(), format!("is unreadable: {error}"))
-        })
+    /// Reads a record. Returns `None` only if it is missing.
+    pub fn record<T: Record>(&self) -> Result<Option<T>, BackupError> {
+        match self.medium.read_json(&self.path.join(T::FILE)) {
+            Err(_) if planted::is(Planted::UnreadableIsAbsent) => Ok(None),
+            read => read,
+        }
     }
 
     pub fn put_record<T: Record>(&self, record: &T) -> Result<(), BackupError> {
-        let text = serde_json::to_vec_pretty(record).expect("plain values have a JSON form");
-        self.medium.write(&self.path.join(T::FILE), &text)
+        self.medium.write_json(&self.path.join(T::FILE), record)
     }
 
-    /// Returns the name of a folder that holds a manifest, but is not named as a backup.
+    /// Returns the name of a folder that may hold a manifest, but is not named as a backup.
     pub fn renamed_backup(&self) -> Result<Option<String>, BackupError> {
-        let has_manifest = |name: &String| {
-            self.medium.stat(&self.backups().join(name).join(FILE)).is_ok_and(|found| found.is_some())
-        };
+        let has_manifest =
+            |name: &String| !matches!(self.medium.stat(&self.backups().join(name).join(FILE)), Ok(None));
         Ok(self
             .medium
             .names(&self.backups())?

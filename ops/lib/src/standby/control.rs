@@ -6,7 +6,7 @@ use super::{
     settings::LAG_MAX,
     site::{Cut, Fence, Report, Site, Sites, Stage},
 };
-use crate::backup::{BackupError, generation, inventory::Inventory, manifest, target::Target};
+use crate::backup::{BackupError, generation, inventory::Inventory, lineage, manifest, target::Target};
 use uuid::Uuid;
 
 /// What the operator allows a promotion to do.
@@ -29,8 +29,8 @@ pub fn choose(target: &Target, of: Option<Uuid>) -> Result<Site, BackupError> {
     let (mut open, mut done) = (Vec::new(), Vec::new());
     for cluster in target.clusters()? {
         let sites = Site(target.folder(cluster)).read()?;
-        match sites.fence().filter(|_| sites.cut().is_some()) {
-            Some(fence) => done.push((fence.at_ms, cluster)),
+        match sites.cut() {
+            Some(_) => done.push((target.folder(cluster).newest()?.map(|own| own.generation), cluster)),
             None if !sites.reports.is_empty() => open.push(cluster),
             None => {}
         }
@@ -64,17 +64,21 @@ pub fn choose_standby(sites: &Sites, to: Option<Uuid>) -> Result<Uuid, BackupErr
 /// Describes the cluster that a restore or recovery has put in the place of a silent primary, if there is one. It knows
 /// nothing of the standby, so no fence would close it.
 pub fn successor(site: &Site, sites: &Sites) -> Result<Option<String>, BackupError> {
-    let Some(own) = manifest::readable(&site.0)?.pop() else { return Ok(None) };
-    let later = generation::successors(&site.0, &own.genesis, own.generation)?;
+    let own = manifest::readable(&site.0)?.pop();
+    let (genesis, generation) = own.map(|own| (own.genesis, own.generation)).unwrap_or_default();
+    let later = lineage::successors(&site.0, &genesis, generation)?;
     let mut found = Vec::from_iter(later.iter().map(|first| first.cluster));
     // A restore without a backup of its own was a trial if the primary has worked since.
     for (cluster, _) in generation::unstarted(&site.0)? {
-        if generation::claimed_ms(&site.0, cluster)? > sites.heard_ms() {
-            found.push(cluster);
-        }
+        let is_silent_since = match site.beats_at_restore(cluster)? {
+            Some(then) => sites.heartbeats.iter().all(|beat| then.contains(beat)),
+            // An earlier release has left only the time.
+            None => generation::claimed_ms(&site.0, cluster)? > sites.heard_ms(),
+        };
+        found.extend(is_silent_since.then_some(cluster));
     }
     Ok(found.first().map(|cluster| {
-        format!("cluster {cluster} was restored or recovered in the place of cluster {}", own.cluster)
+        format!("cluster {cluster} was restored or recovered in the place of cluster {}", site.0.cluster)
     }))
 }
 
@@ -82,6 +86,11 @@ pub fn successor(site: &Site, sites: &Sites) -> Result<Option<String>, BackupErr
 pub fn check_restore(site: &Site) -> Result<(), BackupError> {
     // A standby follows the archive, so its report is read first.
     let sites = site.read()?;
+    if let Err(error) = sites.expect_readable("standby-") {
+        return refuse(format!(
+            "{error}, so the standby may have more than the target; --accept-loss restores anyway"
+        ));
+    }
     let following =
         sites.reports.iter().filter(|one| sites.fence().is_none() && !sites.is_forgotten(one.standby));
     let Some(report) = following.max_by_key(|report| report.index) else { return Ok(()) };
@@ -125,12 +134,18 @@ impl Observed {
         changed.map(|beat| beat.node).collect()
     }
 
+    pub fn whole_primary_runs(&self) -> bool {
+        let running = self.running_primary();
+        !running.is_empty() && self.after.primary().iter().all(|(id, _)| running.contains(id))
+    }
+
     pub fn running_members(&self, standby: Uuid) -> Vec<&Report> {
         self.after.reports_of(standby).filter(|report| !self.before.reports.contains(report)).collect()
     }
 
     /// Fails with the reason why `standby` must not be promoted now.
     pub fn check(&self, site: &Site, standby: Uuid, consent: Consent) -> Result<(), BackupError> {
+        self.after.expect_readable(&format!("cut-{standby}"))?;
         let primary = self.running_primary();
         if primary.is_empty()
             && !consent.force
@@ -199,8 +214,25 @@ impl Observed {
                 list(&primary)
             ));
         }
-        let all_answer =
-            !primary.is_empty() && self.after.primary().iter().all(|(id, _)| primary.contains(id));
+        let all_answer = self.whole_primary_runs();
+        if consent.switchover && !consent.accept_loss {
+            let doubt = if all_answer {
+                let mut beats = self.after.primary().into_iter().filter_map(|(_, beat)| beat);
+                beats.find(|beat| beat.chain.is_empty()).map(|beat| {
+                    format!("node {} does not report its hash chain: upgrade or repair it", beat.node)
+                })
+            } else {
+                Some(
+                    "not every node of the primary is running and writes to the target: start them"
+                        .to_owned(),
+                )
+            };
+            if let Some(why) = doubt {
+                return refuse(format!(
+                    "a switchover cannot rule out a loss, because {why}, or add --accept-loss"
+                ));
+            }
+        }
         let unguarded = self.after.unguarded(standby).filter(|_| !all_answer);
         let elsewhere = self.after.primary().iter().any(|(_, beat)| beat.is_some_and(|beat| beat.elsewhere));
         match (unguarded, elsewhere) {

@@ -27,7 +27,6 @@ use uuid::Uuid;
 
 const RECORD: &str = "standby.json";
 const PROMOTED: &str = "promoted.json";
-const FILE_BYTES_MAX: u64 = 64 * 1024;
 
 /// A member's place in its standby.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,13 +66,11 @@ pub struct Promoted {
 }
 
 pub(super) fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, BackupError> {
-    let Some(bytes) = Medium::Directory.read(path, FILE_BYTES_MAX)? else { return Ok(None) };
-    serde_json::from_slice(&bytes)
-        .map_err(|error| BackupError::damaged(path.display().to_string(), error.to_string()))
+    Medium::Directory.read_json(path)
 }
 
 pub(super) fn save(path: &Path, value: &impl Serialize) -> Result<(), BackupError> {
-    Medium::Directory.write(path, &serde_json::to_vec_pretty(value).expect("plain values have a JSON form"))
+    Medium::Directory.write_json(path, value)
 }
 
 impl Promoted {

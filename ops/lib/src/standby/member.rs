@@ -385,7 +385,8 @@ impl Follower {
         }
         self.turns = self.turns.wrapping_add(1);
         replayed?;
-        for beat in &sites.heartbeats {
+        // An unknown chain does not stop the following, but it does stop a switchover.
+        for beat in sites.heartbeats.iter().filter(|beat| !beat.chain.is_empty()) {
             if replica.differs(beat.applied, &beat.chain)? {
                 return refuse(format!(
                     "node {} of the primary has another entry {} than the standby",
@@ -516,9 +517,9 @@ impl Follower {
             return match (has_forked, self.standby.follow_trail(folder, Some(fence.number))) {
                 (false, Ok(())) => Ok(Some(Cut::Lossless(reach))),
                 _ if accepted => Ok(Some(Cut::At(reach))),
-                (true, _) => {
-                    refuse("the primary has another history than the standby, so a switchover loses its work")
-                }
+                (true, _) => refuse(
+                    "the primary has another history than the standby or cannot read its own, so a switchover may lose work",
+                ),
                 (_, Err(error)) => refuse(format!("the audit trail cannot be carried over: {error}")),
             };
         }

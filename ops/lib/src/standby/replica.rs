@@ -10,7 +10,9 @@ use crate::backup::{
     BackupError, NoObserver, Observer, archive,
     crypt::Identities,
     ledger::{Erased, Ledger, Origin, PENDING, Pending},
+    lineage,
     manifest::Manifest,
+    medium::Medium,
     member::{self, NewMember},
     restore,
     target::{Folder, Target, remove, rename_durably, sync_folder},
@@ -54,6 +56,9 @@ pub(super) fn seed(
     let mut genesis = [0; 32];
     hex::decode_to_slice(&manifest.genesis, &mut genesis)
         .map_err(|_| BackupError::damaged(&manifest.id, "has no beginning of the hash chain"))?;
+    if folder.is_rehearsal()? {
+        lineage::mark_rehearsal(&Medium::Directory, &local.path)?;
+    }
     local.record.lineage = Some(Lineage { generation: manifest.generation, genesis });
     local.save()?;
     sync_folder(&work)?;
@@ -99,13 +104,13 @@ impl Replica {
         self.lineage.generation
     }
 
-    /// Returns true if the replica has another entry at `index` than one whose hash chain is `chain`.
+    /// Returns true if the replica has reached `index`, and cannot show that its hash chain there is `chain`.
     pub fn differs(&self, index: u64, chain: &str) -> Result<bool, BackupError> {
-        if chain.is_empty() || !(1..=self.position().index).contains(&index) {
+        if !(1..=self.position().index).contains(&index) {
             return Ok(false);
         }
         let rows = self.reader().view().journal(index - 1, 1)?;
-        Ok(rows.first().is_some_and(|row| hex::encode(row.chain) != chain))
+        Ok(rows.first().is_none_or(|row| hex::encode(row.chain) != chain))
     }
 
     /// Returns the archive's last index, or 0. Fails if the archive ends here with another hash chain.
@@ -224,7 +229,16 @@ impl Replica {
                 .collect(),
         };
         let identity = member::convert(&self.engine, self.position(), &new)?;
-        if !rehearsal {
+        lineage::Lineage {
+            cluster: seat.cluster,
+            replaces: seat.of,
+            replaces_generation: self.generation(),
+            after: self.position().index,
+        }
+        .save(&local.path)?;
+        if rehearsal {
+            lineage::mark_rehearsal(&Medium::Directory, &local.path)?;
+        } else {
             Promoted { seat: seat.clone(), cut }.save(&local.path)?;
         }
         member::write_identity(&local.path, seat.node, &identity)

@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 /// The default lag or silence above which a standby counts as unhealthy.
 pub const LAG_MAX: Duration = Duration::from_secs(60);
+const TARGET_WAIT_MIN: Duration = Duration::from_secs(10);
 
 section! {
     /// A warm standby at a second site. Its hosts set `of` and `members`, and the same backup target as the primary. The
@@ -31,6 +32,19 @@ section! {
         lag_max: Duration = LAG_MAX, at_least(Duration::from_secs(3));
     }
     check = validate;
+}
+
+impl StandbySection {
+    /// Returns how long a starting node keeps its clients waiting for a target that does not answer.
+    pub fn target_wait(&self) -> Duration {
+        (self.lease / 3).max(TARGET_WAIT_MIN)
+    }
+
+    /// Returns how long a fenced node may take to close in order. The standby goes on without it after one lease.
+    pub fn closing_time(&self) -> Duration {
+        let lease = if self.lease.is_zero() { Self::default().lease } else { self.lease };
+        lease / 4 * 3
+    }
 }
 
 fn validate(standby: &StandbySection) -> Result<(), InvalidSetting> {

@@ -8,6 +8,7 @@
 //! site/loss-<standby>              the operator accepts that the standby continues before a gap
 //! site/force-<standby>             the operator vouches that the primary is switched off
 //! site/seat-<standby>_<node>       the data directory that became this node
+//! site/restored-<cluster>          the heartbeats as they were when that cluster was restored
 //! ```
 //!
 //! All but the first two are created once and never changed or removed, so the target decides every race.
@@ -21,7 +22,6 @@ use std::{
 use uuid::Uuid;
 
 const FOLDER: &str = "site";
-const FILE_BYTES_MAX: u64 = 64 * 1024;
 /// The maximum number of files that are read. A site with five members on each side has about twenty.
 const FILES_MAX: usize = 1_000;
 
@@ -40,7 +40,8 @@ pub struct Heartbeat {
     pub elsewhere: bool,
     /// The number of the fence for which the node has closed, and an index that covers all that it has acknowledged.
     pub closed: Option<(u64, u64)>,
-    /// The hash chain at `applied`, and (`closed_chain`) at the index of `closed`. Earlier releases leave them empty.
+    /// The hash chain at `applied`, and (`closed_chain`) at the index of `closed`. They are empty if the node cannot
+    /// read them, or runs an earlier release.
     #[serde(default)]
     pub chain: String,
     #[serde(default)]
@@ -149,6 +150,8 @@ pub struct Sites {
     pub cuts: BTreeMap<Uuid, Cut>,
     pub loss_accepted: BTreeSet<Uuid>,
     pub forced: BTreeSet<Uuid>,
+    /// The damaged files, whose content the lists above lack.
+    pub unreadable: Vec<PathBuf>,
     last_fence: Option<Fence>,
 }
 
@@ -156,6 +159,16 @@ impl Sites {
     /// Returns the fence that is in force. One whose standby was forgotten is void.
     pub fn fence(&self) -> Option<&Fence> {
         self.last_fence.as_ref().filter(|fence| !self.is_forgotten(fence.standby))
+    }
+
+    /// Fails if a file whose name begins with `kind` is damaged.
+    pub fn expect_readable(&self, kind: &str) -> Result<(), BackupError> {
+        let is_meant =
+            |path: &&PathBuf| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(kind));
+        self.unreadable
+            .iter()
+            .find(is_meant)
+            .map_or(Ok(()), |path| Err(BackupError::damaged(path.display().to_string(), "is unreadable")))
     }
 
     pub fn is_forgotten(&self, standby: Uuid) -> bool {
@@ -225,11 +238,19 @@ impl Site {
         self.0.path().join(FOLDER)
     }
 
-    /// Reads one file. Returns `None` if it is missing or damaged.
-    fn load<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, BackupError> {
-        match self.0.medium().read(&self.folder().join(name), FILE_BYTES_MAX) {
-            Err(BackupError::Damaged { .. }) => Ok(None),
-            read => Ok(read?.and_then(|bytes| serde_json::from_slice(&bytes).ok())),
+    /// Reads one file. A damaged one is added to `unreadable`, so that it cannot hide a fence.
+    fn load<T: DeserializeOwned>(
+        &self,
+        name: &str,
+        unreadable: &mut Vec<PathBuf>,
+    ) -> Result<Option<T>, BackupError> {
+        let path = self.folder().join(name);
+        match self.0.medium().read_json(&path) {
+            Err(BackupError::Damaged { .. }) => {
+                unreadable.push(path);
+                Ok(None)
+            }
+            read => read,
         }
     }
 
@@ -244,33 +265,47 @@ impl Site {
         if self.0.medium().create(&path, &encode(&value))? {
             return Ok(value);
         }
-        self.load(name)?.ok_or_else(|| BackupError::damaged(path.display().to_string(), "cannot be read"))
+        self.0.medium().read_json(&path)?.ok_or_else(|| BackupError::missing(&path))
     }
 
     pub fn read(&self) -> Result<Sites, BackupError> {
         let (mut sites, names) = (Sites::default(), self.0.medium().names(&self.folder())?);
         let fences = names.iter().filter_map(|name| name.strip_prefix("fence-")?.parse::<u64>().ok());
         if let Some(number) = fences.max() {
-            let fence: Fence = self.load(&format!("fence-{number}"))?.unwrap_or_default();
+            let fence: Fence =
+                self.load(&format!("fence-{number}"), &mut sites.unreadable)?.unwrap_or_default();
             sites.last_fence = Some(Fence { number, ..fence });
         }
         // The names are sorted, so the cuts come before the reports.
         for name in names.iter().filter(|name| !name.starts_with('.')).take(FILES_MAX) {
             let Some((kind, rest)) = name.split_once('-') else { continue };
             match (kind, rest.split('_').next().and_then(|id| Uuid::try_parse(id).ok())) {
-                ("cut", Some(standby)) => {
-                    sites.cuts.extend(self.load::<Cut>(name)?.map(|cut| (standby, cut)))
-                }
+                ("cut", Some(standby)) => sites
+                    .cuts
+                    .extend(self.load::<Cut>(name, &mut sites.unreadable)?.map(|cut| (standby, cut))),
                 ("loss", Some(standby)) => sites.loss_accepted.extend([standby]),
                 ("force", Some(standby)) => sites.forced.extend([standby]),
-                ("primary", _) => sites.heartbeats.extend(self.load::<Heartbeat>(name)?),
+                ("primary", _) => {
+                    sites.heartbeats.extend(self.load::<Heartbeat>(name, &mut sites.unreadable)?)
+                }
                 ("standby", Some(standby)) if !sites.is_forgotten(standby) => {
-                    sites.reports.extend(self.load::<Report>(name)?);
+                    sites.reports.extend(self.load::<Report>(name, &mut sites.unreadable)?);
                 }
                 _ => {}
             }
         }
         Ok(sites)
+    }
+
+    /// Notes the heartbeats at the moment at which `cluster` is made from this one's data.
+    pub fn note_restore(&self, cluster: Uuid) -> Result<(), BackupError> {
+        let beats = self.read()?.heartbeats;
+        if beats.is_empty() { Ok(()) } else { self.decide(&format!("restored-{cluster}"), beats).map(drop) }
+    }
+
+    /// Returns what [`Self::note_restore`] has noted.
+    pub fn beats_at_restore(&self, cluster: Uuid) -> Result<Option<Vec<Heartbeat>>, BackupError> {
+        self.0.medium().read_json(&self.folder().join(format!("restored-{cluster}")))
     }
 
     pub fn beat(&self, heartbeat: &Heartbeat) -> Result<(), BackupError> {

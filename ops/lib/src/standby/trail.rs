@@ -71,7 +71,11 @@ pub fn hand_over(
     files: &[(String, PathBuf)],
 ) -> Result<(), BackupError> {
     let mut lock = folder.lock_exclusive(Work::Trail, &format!("node {node}"))?;
-    let handed = folder.record::<HandedOver>().filter(|handed| handed.fence == fence);
+    let handed = match folder.record::<HandedOver>() {
+        // The new record lacks the nodes that came before, so the trail does not count as carried over.
+        Err(BackupError::Damaged { .. }) => None,
+        read => read?.filter(|handed| handed.fence == fence),
+    };
     let mut handed = handed.unwrap_or(HandedOver { fence, ..HandedOver::default() });
     let (known, forms) = stored(folder, &handed)?;
     for (name, path) in files {
@@ -92,7 +96,8 @@ pub(super) fn follow(
     identities: &Identities,
     fence: Option<u64>,
 ) -> Result<(), BackupError> {
-    let handed = folder.record::<HandedOver>().filter(|handed| Some(handed.fence) == fence);
+    let handed = if fence.is_some() { folder.record::<HandedOver>()? } else { None };
+    let handed = handed.filter(|handed| Some(handed.fence) == fence);
     let (files, forms) = stored(folder, &handed.unwrap_or_default())?;
     let (trail, temporary) = (data.join(TRAIL), data.join("trail.new"));
     make_folder(&trail)?;

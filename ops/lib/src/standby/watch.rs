@@ -100,6 +100,8 @@ struct State {
     errors: BTreeMap<String, String>,
     /// For each granting directory, the end of its last grant.
     granted: BTreeMap<Uuid, Duration>,
+    /// For each granting directory whose last request failed, the reason.
+    refused: BTreeMap<Uuid, String>,
     /// For each member, its last report and the time at which that changed. A member without one is timed from when it
     /// was first expected.
     heard: BTreeMap<(Uuid, u64), (Option<Report>, Duration)>,
@@ -218,7 +220,19 @@ impl Watch {
 
     /// Notes a grant for a request that began at `asked`.
     pub fn granted(&self, by: &Grantor, asked: Duration, lease: Duration) {
-        self.state().granted.insert(by.directory, asked + lease.min(self.settings.lease));
+        let mut state = self.state();
+        state.refused.remove(&by.directory);
+        let until = state.granted.entry(by.directory).or_default();
+        *until = (asked + lease.min(self.settings.lease)).max(*until);
+    }
+
+    /// Notes why a request got no grant.
+    pub fn refused(&self, by: &Grantor, why: &str) {
+        self.state().refused.insert(by.directory, format!("; witness {} at {}: {why}", by.node, by.address));
+    }
+
+    pub fn settings(&self) -> &StandbySection {
+        &self.settings
     }
 
     fn has_read(&self, state: &State, place: &str, now: Duration) -> bool {
@@ -249,6 +263,10 @@ impl Watch {
         Ok(())
     }
 
+    pub fn is_fenced_on(&self, target: &Path) -> bool {
+        self.state().known.fences.contains_key(&target.display().to_string())
+    }
+
     pub fn gate(&self, now: Duration) -> Gate {
         let state = self.state();
         if let Some(fenced) = state.known.fences.values().max_by_key(|fenced| fenced.cut) {
@@ -259,11 +277,12 @@ impl Watch {
         match state.known.standbys.iter().find(|(standby, (place, _))| has_ended(*standby, place)) {
             None => Gate::Open,
             Some((standby, (place, _))) => Gate::Unconfirmed(format!(
-                "standby {standby} may have been promoted, because this node cannot read {place}: {}",
+                "standby {standby} may have been promoted, because this node cannot read {place}: {}{}",
                 state
                     .errors
                     .get(place)
-                    .map_or("it has not responded, or is not in the settings", String::as_str)
+                    .map_or("it has not responded, or is not in the settings", String::as_str),
+                state.refusals(standby, now)
             )),
         }
     }
@@ -278,9 +297,10 @@ impl Watch {
                 (false, true) => {
                     health.witnessed.push(format!("{place} cannot be read, and nothing is archived"))
                 }
-                (true, false) => {
-                    health.behind.push(format!("not every member of standby {standby} answers as a witness"))
-                }
+                (true, false) => health.behind.push(format!(
+                    "not every member of standby {standby} answers as a witness{}",
+                    state.refusals(standby, now)
+                )),
                 _ => {}
             }
         }
@@ -316,6 +336,16 @@ fn grantors(sites: &Sites) -> BTreeMap<Uuid, Vec<Grantor>> {
 }
 
 impl State {
+    /// Says what is wrong with each witness whose grant has ended.
+    fn refusals(&self, standby: &Uuid, now: Duration) -> String {
+        let has_ended = |one: &&Grantor| self.granted.get(&one.directory).is_none_or(|until| now >= *until);
+        let why = |one: &Grantor| {
+            let late = || format!("; witness {} at {} has not answered in time", one.node, one.address);
+            self.refused.get(&one.directory).cloned().unwrap_or_else(late)
+        };
+        self.known.witnesses.get(standby).into_iter().flatten().filter(has_ended).map(why).collect()
+    }
+
     fn is_granted(&self, standby: &Uuid, now: Duration) -> bool {
         let holds = |one: &Grantor| self.granted.get(&one.directory).is_some_and(|until| now < *until);
         self.known.witnesses.get(standby).is_some_and(|all| !all.is_empty() && all.iter().all(holds))

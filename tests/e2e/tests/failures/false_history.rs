@@ -60,18 +60,41 @@ async fn an_accepted_false_time_erases_nothing_and_a_restore_undoes_it() {
     clock.set(0);
     let reason = cluster.wait_for_alarm(1, "TIME_AHEAD", PATIENCE).await;
     let before = reason.split("entry ").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
+    assert_eq!(oknoctl(&cluster, &["clock", "accept"]).await.code, 1, "it would not help");
 
     cluster.terminate(1).await;
-    cluster.wipe(1);
+    let (data, replaced, former) =
+        (cluster.entry(1).data.clone(), cluster.scratch().join("replaced"), cluster.file.cluster_id);
+    std::fs::rename(&data, &replaced).unwrap();
     let (target, entry) = (cluster.shared_target().display().to_string(), cluster.entry(1));
     let (members, to) = (format!("1={}", entry.peers), format!("1={}", entry.data.display()));
     let restore = ["restore", "--from", &target, "--until", before, "--members", &members, "--to", &to];
+
+    // A rehearsal with the real settings serves, and leaves the target alone.
+    let trial = oknoctl(&cluster, &[&restore[..], &["--rehearsal"]].concat()).await.done();
+    refound(&mut cluster, &trial);
+    cluster.set("ops", "accepted_alarms", Vec::<String>::new());
+    start(&mut cluster).await;
+    assert_eq!(oknoctl(&cluster, &["backup", "now"]).await.code, 1);
+    assert!(cluster.wait_for_alarm(1, "BACKUP_ABSENT", PATIENCE).await.contains("REHEARSAL"));
+    cluster.kill(1);
+    cluster.wipe(1);
+
     let restored = oknoctl(&cluster, &restore).await.done();
     assert_eq!(restored["erasures_pending"], false);
     refound(&mut cluster, &restored);
     start(&mut cluster).await;
     cluster.officer().add(&draft, "д-1").await.expect("the draft is there, and writes go on");
     assert_eq!(oknoctl(&cluster, &["clock", "accept"]).await.code, 0);
+
+    // The replaced node closes, although all that it wrote has a later date.
+    eventually("a backup", PATIENCE, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
+    cluster.kill(1);
+    cluster.wipe(1);
+    std::fs::rename(&replaced, &data).unwrap();
+    cluster.refound(1, former);
+    cluster.start_all();
+    assert!(cluster.wait_for_alarm(1, "HISTORY_FORKED", PATIENCE).await.contains("in this one's place"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,11 +5,12 @@ use okno_e2e::{
     PATIENCE,
     cluster::Cluster,
     erased, eventually, http,
+    members::oknoctl,
     office::{OfficeServer, Setup},
     people, queue,
     sites::Site,
 };
-use std::{fs, net::SocketAddr, os::unix::fs::symlink, path::Path};
+use std::{fs, net::SocketAddr, os::unix::fs::symlink, path::Path, time::Duration};
 
 /// Points the primary's way to the target at a directory, in one step.
 fn mount(way: &Path, directory: &Path) {
@@ -33,6 +34,26 @@ async fn wait_readiness(cluster: &Cluster, node: u64, ready: bool, reason: &str)
         if is_ready == ready && text.contains(reason) { Ok(()) } else { Err(text) }
     })
     .await;
+}
+
+async fn are_terms_paused(cluster: &Cluster) -> bool {
+    cluster.admin().call(proto::GetPrivacyPolicyRequest::default()).await.unwrap().paused
+}
+
+/// Returns an address whose connections reach `to` after a delay.
+async fn slow_way(to: String, delay: Duration) -> SocketAddr {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    tokio::spawn(async move {
+        while let Ok((mut near, _)) = listener.accept().await {
+            let to = to.clone();
+            tokio::spawn(async move {
+                tokio::time::sleep(delay).await;
+                tokio::io::copy_bidirectional(&mut near, &mut tokio::net::TcpStream::connect(to).await?).await
+            });
+        }
+    });
+    address
 }
 
 /// Promotes the standby by two commands at once, and returns the result.
@@ -60,6 +81,7 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     cluster.wait_ready().await;
     queue::wait_level(&cluster).await;
     cluster.fill().await;
+    oknoctl(&cluster, &["--yes", "privacy", "term", "draft", "30d"]).await.done();
     let second = cluster.prepare_standby(&[11, 12, 13], &first);
     second.nodes.iter().for_each(|node| cluster.set_of(*node, "web", "public_listen", "127.0.0.2:0"));
     cluster.start_site(&second);
@@ -139,6 +161,7 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     assert_eq!(officer.case(&kept).await.unwrap().documents.len(), 2);
     assert_eq!(officer.case(&person).await.unwrap_err().class(), okno_client::Class::Refused);
     cluster.check_download(1, &scan).await.unwrap();
+    assert!(are_terms_paused(&cluster).await, "the first promotion may have lost holds");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -149,13 +172,16 @@ async fn a_witness_keeps_the_site_open_and_a_switchover_carries_the_audit_trail(
     fs::create_dir(&nothing).unwrap();
     mount(&way, &cluster.shared_target());
     cluster.set("backup", "target", way.to_str().unwrap());
-    cluster.set("standby", "lease", "6s");
+    cluster.set("standby", "lease", "12s");
     cluster.set("standby", "witness", true);
     cluster.start_all();
     cluster.wait_ready().await;
     queue::wait_level(&cluster).await;
     cluster.fill().await;
+    oknoctl(&cluster, &["--yes", "privacy", "term", "draft", "30d"]).await.done();
     let second = cluster.prepare_standby(&[11], &first);
+    let witness = slow_way(cluster.entry(11).peers.to_string(), Duration::from_millis(3_200)).await;
+    cluster.set_of(11, "standby", "members", format!("11={witness}"));
     cluster.start_site(&second);
     cluster.wait_standby().await;
 
@@ -164,6 +190,7 @@ async fn a_witness_keeps_the_site_open_and_a_switchover_carries_the_audit_trail(
     let case = cluster.officer().open(1).await.expect("the site serves without its target");
     cluster.kill(11);
     wait_readiness(&cluster, 1, false, "may have been promoted").await;
+    wait_readiness(&cluster, 1, false, &format!("witness 11 at {witness}: ")).await;
     cluster.start_node(11);
     mount(&way, &cluster.shared_target());
     wait_readiness(&cluster, 1, true, "").await;
@@ -172,7 +199,13 @@ async fn a_witness_keeps_the_site_open_and_a_switchover_carries_the_audit_trail(
     let promoted = cluster.standby(&["promote", "--switchover"]).await.done();
     assert_eq!((&promoted["lossless"], &promoted["audit_trail_carried"]), (&true.into(), &true.into()));
     cluster.kill(1);
-    let records =
-        okno_e2e::members::oknoctl(&cluster, &["--as", "auditor", "audit", "records", "--case", &case]).await;
+    assert!(!are_terms_paused(&cluster).await);
+    let records = oknoctl(&cluster, &["--as", "auditor", "audit", "records", "--case", &case]).await;
     assert!(format!("{:?}", records.answers).contains("OpenCase"), "{records:?}");
+
+    // The command can be repeated, and succeeds only while the target shows that nothing was lost.
+    fs::write(cluster.shared_target().join(first.id.to_string()).join("trail.json"), "{").unwrap();
+    let doubted = cluster.standby(&["promote", "--switchover"]).await;
+    assert!(doubted.code == 1 && doubted.error.contains("trail.json"), "{doubted:?}");
+    cluster.standby(&["promote", "--switchover", "--accept-loss"]).await.done();
 }

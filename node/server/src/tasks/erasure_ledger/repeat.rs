@@ -47,14 +47,14 @@ use tokio_util::sync::CancellationToken;
 /// The number of erasures in flight.
 const CONCURRENT: usize = 32;
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a target may take to respond before the node goes on without it.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an attempt waits for other entities to act on the erasures, and how many quarantined ones it then releases.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
 const RELEASES_MAX: usize = 100;
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// The interval at which a serving node looks for erasures that it could not read before.
 const LATE_INTERVAL: Duration = Duration::from_secs(10);
+/// The number of those looks that may fail in a row without an alarm.
+const LATE_FAILURES_MAX: u32 = 2;
 /// The number of failed purges after which the node serves anyway. It then tries again every [`PURGE_RETRY_AFTER`].
 const PURGES_MAX: u32 = 2;
 const PURGE_RETRY_AFTER: Duration = Duration::from_secs(3_600);
@@ -67,6 +67,8 @@ struct Source {
     /// An attempt to open the target that has not ended. A hung target thus occupies only one thread.
     opening: Option<JoinHandle<Result<Target, BackupError>>>,
     is_read: bool,
+    /// How long the target may take to respond before the node goes on without it. A later answer still counts.
+    wait: Duration,
 }
 
 pub struct Repeat {
@@ -81,6 +83,8 @@ pub struct Repeat {
     /// True once access is withdrawn again, and (`asked`) once no channel has to ask again.
     withdrawn: bool,
     asked: bool,
+    /// After a switchover without loss, the generation whose retention terms go on.
+    terms_of: Option<u64>,
     /// Cancelled when the node may serve.
     done: CancellationToken,
 }
@@ -119,7 +123,7 @@ impl Source {
     async fn read(&mut self, pending: &Pending, genesis: [u8; 32]) -> Result<Result<(), String>, String> {
         let place = self.place.clone();
         let opening = self.opening.get_or_insert_with(|| spawn_blocking(move || Target::open(place)));
-        let Ok(opened) = tokio::time::timeout(OPEN_TIMEOUT, opening).await else {
+        let Ok(opened) = tokio::time::timeout(self.wait, opening).await else {
             return Ok(Err(format!("{} does not respond", self.place.root().display())));
         };
         self.opening = None;
@@ -137,10 +141,11 @@ impl Repeat {
         backend: Arc<NodeBackend>,
         pending: Pending,
         places: Vec<Place>,
+        wait: Duration,
         done: CancellationToken,
     ) -> Self {
         let sources: Vec<_> =
-            places.into_iter().map(|place| Source { place, opening: None, is_read: false }).collect();
+            places.into_iter().map(|place| Source { place, opening: None, is_read: false, wait }).collect();
         // A node without a target has no ledger to wait for.
         let has_ledger = pending.origin.has_ledger || sources.is_empty();
         Self {
@@ -152,13 +157,15 @@ impl Repeat {
             failed_purges: 0,
             withdrawn: false,
             asked: false,
+            terms_of: None,
             done,
         }
     }
 
     /// Spares the authorities repeated requests if the data lacks none of their answers, as after a switchover.
-    pub fn lossless(self, lossless: bool) -> Self {
-        Self { asked: lossless, ..self }
+    /// It lacks no hold either, so the retention terms of the former `generation` go on.
+    pub fn lossless(self, lossless: bool, generation: Option<u64>) -> Self {
+        Self { asked: lossless, terms_of: generation.filter(|_| lossless), ..self }
     }
 
     /// Works until the erasures are repeated or the node stops.
@@ -264,8 +271,9 @@ impl Repeat {
         }
         self.ask_again().await?;
         // The node serves with the ledger that it has, but another target may have a newer one. A promoted standby
-        // reads on by `follow_old_site`.
-        if !unavailable.is_empty() && !self.pending.is_warm() {
+        // reads its last target on by `follow_old_site`.
+        let mut awaited = self.sources.iter().rev().skip(usize::from(self.pending.is_warm()));
+        if awaited.any(|source| !source.is_read) {
             return Err(unread());
         }
         if self.asked { self.finish().await } else { Ok(()) }
@@ -277,6 +285,9 @@ impl Repeat {
         self.erase_all(false).await?;
         self.erase_all(true).await?;
         self.withdraw_again().await?;
+        if let Some(generation) = self.terms_of {
+            after_restore::continue_terms(&self.backend, generation).await?;
+        }
         self.ask_again().await?;
         self.settle().await?;
         if !self.pending.is_warm() {
@@ -458,24 +469,41 @@ impl Eraser<'_> {
 
 /// Repeats on a promoted standby the erasures that the old site records only later. It may have been cut off from the
 /// target, and it writes its ledger when it comes back.
-pub async fn follow_old_site(backend: Arc<NodeBackend>, place: Place, promoted: Promoted) {
+pub async fn follow_old_site(
+    backend: Arc<NodeBackend>,
+    place: Place,
+    promoted: Promoted,
+    alarms: Arc<Alarms>,
+) {
     let (eraser, genesis) = (Eraser { backend: &backend }, backend.cluster.origin().1);
     let (old, mut after) = (promoted.seat.of, promoted.cut.index().unwrap_or(0));
+    let mut failures = 0_u32;
     loop {
         let place = place.clone();
         let next = async {
-            let records =
-                blocking(move || Ledger::on(&Target::open(place)?, &genesis).next_records(old, after))
-                    .await?;
+            // An unavailable target has its own alarm.
+            let Ok(target) = blocking(move || Target::open(place)).await else { return Ok(None) };
+            let records = blocking(move || Ledger::on(&target, &genesis).next_records(old, after)).await?;
             let Some(through) = records.last().map(|last| last.index) else { return Ok(None) };
             eraser.ensure_level().await?;
             eraser.erase_each(records).await.map(|()| Some(through))
         };
-        match next.await {
+        let next = next.await;
+        if next.is_ok() && std::mem::take(&mut failures) > LATE_FAILURES_MAX {
+            alarms.clear(kinds::ERASURES_PENDING);
+        }
+        match next {
             Ok(Some(through)) if through > after => after = through,
             Ok(_) => tokio::time::sleep(LATE_INTERVAL).await,
             Err(reason) => {
                 tracing::warn!(reason, "the old site's latest erasures are not repeated yet");
+                failures += 1;
+                if failures > LATE_FAILURES_MAX {
+                    alarms.set(
+                        kinds::ERASURES_PENDING,
+                        Some(format!("the old site's erasures are pending: {reason}")),
+                    );
+                }
                 tokio::time::sleep(LATE_INTERVAL).await;
             }
         }

@@ -451,7 +451,7 @@ fn scrub_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
 fn prune_target(args: &PruneArgs, format: Format, yes: bool) -> Result<(), Failure> {
     let folder = args.place.folder()?;
     let held = folder.lock_exclusive(Work::Backup, &format!("oknoctl, process {}", std::process::id()))?;
-    let recorded: Option<Policy> = folder.try_record()?;
+    let recorded: Option<Policy> = folder.record()?;
     let policy @ Policy { last, daily, weekly, monthly } = args.keep.over(recorded.unwrap_or_default());
     let doomed =
         if args.dry_run { Vec::new() } else { prune(&folder, &held, &policy, true, &NoObserver)?.backups };

@@ -81,6 +81,12 @@ pub fn pull(args: &PullArgs, format: Format) -> Result<(), Failure> {
                 outcome.files,
                 size(outcome.bytes)
             ));
+            if outcome.healed > 0 {
+                output::line(&format!(
+                    "{} damaged or lost files of the copy were fetched again: check its disk",
+                    outcome.healed
+                ));
+            }
             for path in &outcome.set_aside {
                 output::line(&format!(
                     "SET ASIDE, so a restore does not repeat its erasures: {}",

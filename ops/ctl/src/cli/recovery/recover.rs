@@ -9,6 +9,7 @@ use okno_ops::backup::{
     fork::Fork,
     generation,
     ledger::{Ledger, Origin, Pending},
+    lineage::Lineage,
     target::Target,
     verify::DbSnapshot,
 };
@@ -133,6 +134,13 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
             .iter()
             .for_each(|warning| eprintln!("ATTENTION: {warning}"));
     }
+    Lineage {
+        cluster,
+        replaces: report.cluster,
+        replaces_generation: report.generation,
+        after: report.log_last,
+    }
+    .save(&args.data_dir)?;
     let made = survivor
         .recover_as((cluster, generation), Uuid::new_v4(), args.peer_address.clone().map(String::from))
         .map_err(|e| failure(&e))?;

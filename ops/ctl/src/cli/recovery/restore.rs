@@ -123,10 +123,11 @@ fn directory(text: &str) -> Result<(u64, PathBuf), String> {
     split(text).map(|(id, path)| (id, PathBuf::from(path)))
 }
 
-pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
+pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
     let members = members::parse(&args.members.join(","))
         .map_err(|detail| Failure::Usage(format!("--members: {detail}")))?;
     let folder = args.bucket.open(&args.from)?.choose(args.of)?;
+    args.rehearsal |= folder.is_rehearsal()?;
     let cluster = args.new_cluster.map_or_else(|| new_id(&args, &members, &folder), Ok)?;
     if cluster == folder.cluster {
         return Err(Failure::Usage(
@@ -151,7 +152,10 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
     }
     let mut warnings = if args.rehearsal { Vec::new() } else { restore_warnings(&site.read()?) };
     if let Some(newest) = folder.newest()? {
-        warnings.extend(okno_ops::backup::files::sample::loss(&folder, &newest)?);
+        warnings.extend(
+            okno_ops::backup::files::sample::loss(&folder, &newest)
+                .unwrap_or_else(|error| Some(error.to_string())),
+        );
     }
     let bar = Bar::new(format);
     let mut dropped = None;
@@ -188,6 +192,7 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "erasures": restored.erasures,
                 "dropped": dropped,
                 "warnings": warnings,
+                "rehearsal": args.rehearsal,
                 "nodes": plan.into.iter().map(|(id, _)| id).collect::<Vec<_>>(),
             })
             .to_string(),
@@ -233,7 +238,8 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
             }
             if args.rehearsal {
                 output::line(
-                    "this is a rehearsal: these nodes must never do real work, so delete their directories afterwards",
+                    "this is a rehearsal: these nodes must never do real work, so delete their directories afterwards. \
+                     Give them addresses of their own, and not the real backup target, bucket or connectors",
                 );
             } else if restored.unrecorded {
                 output::line(

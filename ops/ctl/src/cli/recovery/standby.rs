@@ -90,7 +90,7 @@ pub struct PromoteArgs {
     /// The primary is running: close it first, and lose nothing
     #[arg(long)]
     switchover: bool,
-    /// Continue before a gap or damage in the archive and lose the later work, or switch over without some scans
+    /// Continue before a gap or damage in the archive and lose the later work, or switch over although something may be lost
     #[arg(long)]
     accept_loss: bool,
     /// The primary may not close by itself, and you have made sure that it is switched off
@@ -187,6 +187,7 @@ fn status(site: &Site, lag_max: Duration, format: Format) -> Result<(), Failure>
         }
         problems.extend(sites.unguarded(standby).filter(|_| sites.fence().is_none()));
     }
+    problems.extend(sites.unreadable.iter().map(|path| format!("{} is unreadable", path.display())));
     if rows.is_empty() {
         problems.push(format!("cluster {} has no standby", site.0.cluster));
     }
@@ -218,12 +219,13 @@ fn status(site: &Site, lag_max: Duration, format: Format) -> Result<(), Failure>
 }
 
 /// Watches the site folder until it is clear who is running.
-fn observe(site: &Site, before: Sites, standby: Uuid) -> Result<Observed, Failure> {
+fn observe(site: &Site, before: Sites, standby: Uuid, switchover: bool) -> Result<Observed, Failure> {
     let (began, mut observed) = (Instant::now(), Observed { after: before.clone(), before });
     loop {
         std::thread::sleep(POLL_INTERVAL);
         observed.after = site.read()?;
-        let all_run = observed.running_members(standby).len() >= observed.after.members_of(standby).len();
+        let all_run = observed.running_members(standby).len() >= observed.after.members_of(standby).len()
+            && (!switchover || observed.whole_primary_runs());
         if began.elapsed() >= if all_run { OBSERVE_MIN } else { OBSERVE_MAX } {
             return Ok(observed);
         }
@@ -242,7 +244,7 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
     let standby = control::choose_standby(&sites, args.to)?;
     if sites.fence().is_none() {
         say("checking which nodes of both sites are running");
-        let observed = observe(&site, sites, standby)?;
+        let observed = observe(&site, sites, standby, args.switchover)?;
         if observed.after.fence().is_none() {
             observed.check(&site, standby, consent)?;
             if !observed.running_primary().is_empty() && !consent.accept_loss {
@@ -283,23 +285,24 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
         sites.reports_of(standby).any(|report| report.node == *node && report.stage == Stage::Serving)
     });
     let lossless = matches!(sites.cuts.get(&standby), Some(Cut::Lossless(_)));
-    let has_trail =
-        lossless && site.0.record::<HandedOver>().is_some_and(|handed| handed.fence == fence.number);
+    let is_whole = |handed: HandedOver| {
+        handed.fence == fence.number && sites.primary().iter().all(|(node, _)| handed.nodes.contains(node))
+    };
+    let handed = site.0.record().inspect_err(|error| eprintln!("oknoctl: {error}"));
+    let has_trail = lossless && handed.is_ok_and(|handed| handed.is_some_and(is_whole));
     let seconds = began.elapsed().as_secs_f64();
     let json = json!({
         "cluster": standby, "from_cluster": of, "index": sites.cut(), "serving": serving, "waiting": waiting,
         "lossless": lossless, "audit_trail_carried": has_trail, "begun_here": is_own, "seconds": seconds,
     });
+    let lost = match (lossless, has_trail) {
+        (true, true) => "nothing",
+        (true, false) => {
+            "no work, but the audit records since the last backup: keep the old site's data directories"
+        }
+        (false, _) => "whatever the old site had not archived, and the audit records since the last backup",
+    };
     print(format, &json, || {
-        let lost = match (lossless, has_trail) {
-            (true, true) => "nothing",
-            (true, false) => {
-                "no work, but the audit records since the last backup: keep the old site's data directories"
-            }
-            (false, _) => {
-                "whatever the old site had not archived, and the audit records since the last backup"
-            }
-        };
         let rest = if waiting.is_empty() {
             String::new()
         } else {
@@ -309,10 +312,17 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
             ("cluster", standby.to_string()),
             ("continues after", format!("entry {} of cluster {of}", sites.cut().unwrap_or_default())),
             ("lost", lost.to_owned()),
+            (
+                "retention terms",
+                if lossless { "as before" } else { "paused: see `oknoctl privacy show`" }.to_owned(),
+            ),
             ("serving", format!("nodes {serving:?} after {seconds:.0} s{rest}")),
         ]);
         format!("{facts}\ncheck the service with `oknoctl doctor`, and the scans with `oknoctl file status`")
     });
+    if args.switchover && !has_trail && !sites.loss_accepted.contains(&standby) {
+        return Err(Failure::Broken(format!("the standby serves, but the switchover may have lost {lost}")));
+    }
     Ok(())
 }
 

@@ -21,16 +21,22 @@ const PAGES_MAX: usize = 256;
 const WAITING_MAX: usize = 10_000;
 /// The maximum number of older missing files copied per turn, so that new files do not wait long.
 const BACKFILL_MAX: usize = 64;
-const WATERMARK_BYTES_MAX: u64 = 64;
 
 fn watermark_path(folder: &Folder) -> PathBuf {
     folder.files().join("archived")
 }
 
 /// Returns the log index up to which all new files are archived; 0 if the file archive has not started.
-pub fn reached(folder: &Folder) -> u64 {
-    let bytes = folder.medium().read(&watermark_path(folder), WATERMARK_BYTES_MAX).ok().flatten();
-    String::from_utf8_lossy(&bytes.unwrap_or_default()).trim().parse().unwrap_or(0)
+pub fn reached(folder: &Folder) -> Result<u64, BackupError> {
+    Ok(folder.medium().read_json(&watermark_path(folder))?.unwrap_or(0))
+}
+
+/// Like [`reached`], for the writer, who begins anew after damage.
+pub(super) fn resume_at(folder: &Folder) -> Result<u64, BackupError> {
+    match reached(folder) {
+        Err(BackupError::Damaged { .. }) => Ok(0),
+        read => read,
+    }
 }
 
 pub(super) fn set_reached(folder: &Folder, index: u64) -> Result<(), BackupError> {
@@ -62,7 +68,7 @@ impl FileArchiver {
         (backup, archived): (u64, u64),
         copier: &mut Copier<'_>,
     ) -> Result<u64, BackupError> {
-        let before = reached(copier.folder);
+        let before = resume_at(copier.folder)?;
         self.read = self.read.max(before).max(backup);
         let view = view();
         self.read_journal(&view)?;

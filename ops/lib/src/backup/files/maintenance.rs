@@ -118,10 +118,12 @@ pub fn scrub(folder: &Folder, progress: &mut Progress<'_>) -> Result<(u64, Vec<S
 }
 
 /// Brings a pulled copy's files up to the index `reached`. Its indexes keep their own stored forms, and no reference is ever lowered.
+/// With `recount`, it also looks for files that the copy has lost.
 pub(in crate::backup) fn pull(
     source: &Folder,
     copy: &Folder,
     (oldest, reached): (u64, u64),
+    recount: bool,
     puller: &mut Puller<'_>,
     lock: &mut WorkLock,
 ) -> Result<(), BackupError> {
@@ -134,21 +136,29 @@ pub(in crate::backup) fn pull(
             index => (from.twin_in(source, copy), index?),
         };
         theirs.retain(|_, entry| entry.referenced_at >= oldest);
+        let sizes = recount.then(|| to.sizes(theirs.keys().copied())).transpose()?;
+        puller.healed(to.index().is_err());
         // The copy has no other writer, so the lock may be held while files are copied.
         to.change(|own, _| {
             for (id, IndexEntry { referenced_at, state }) in theirs {
                 let entry = own.entry(id).or_insert(IndexEntry { referenced_at, state: FileState::Wanted });
                 entry.referenced_at = entry.referenced_at.max(referenced_at);
+                if let (FileState::Intact(form), Some(sizes)) = (&entry.state, &sizes)
+                    && sizes.get(&to.file_path(&id)) != Some(&form.0)
+                {
+                    entry.state = FileState::Damaged(form.clone());
+                }
                 if let (false, FileState::Intact(form)) = (entry.is_intact(), &state)
                     && puller.copy(&from.file_path(&id), lock, |found| found == form)?.is_some()
                 {
+                    puller.healed(entry.state != FileState::Wanted);
                     entry.state = state;
                 }
             }
             Ok(())
         })?;
     }
-    if reached > follow::reached(copy) { follow::set_reached(copy, reached) } else { Ok(()) }
+    if reached > follow::resume_at(copy)? { follow::set_reached(copy, reached) } else { Ok(()) }
 }
 
 /// Decrypts one file of each partition that a restored state references. Returns their number. Old files may be only in a
@@ -163,7 +173,7 @@ pub fn sample(
         Progress { observer, throttle: Throttle::new(0), phase: Phase::Blobs, done: 0, total: 0 };
     let (target, mut count) = (Target::of(folder), 0);
     let folders = Vec::from_iter(target.clusters()?.into_iter().map(|cluster| target.folder(cluster)));
-    let reached = follow::reached(folder).max(folder.newest()?.map_or(0, |newest| newest.index));
+    let reached = follow::reached(folder)?.max(folder.newest()?.map_or(0, |newest| newest.index));
     let recent = view
         .journal(reached, usize::MAX)?
         .into_iter()

@@ -32,7 +32,7 @@ impl Sample {
 
 /// Says how many of a backup's sampled files are gone. Returns `None` if none is, or if the sample is another backup's.
 pub fn loss(folder: &Folder, backup: &Manifest) -> Result<Option<String>, BackupError> {
-    let Some(sample) = folder.record::<Sample>().filter(|sample| sample.backup == backup.id) else {
+    let Some(sample) = folder.record::<Sample>()?.filter(|sample| sample.backup == backup.id) else {
         return Ok(None);
     };
     let mut missing = 0;

@@ -8,8 +8,8 @@ use super::{BackupTasks, Node};
 use crate::{
     backup::{
         BackupError, archive,
-        generation::successors,
         ledger::Ledger,
+        lineage::successors,
         planted::{self, Planted},
         sidecar::Sidecars,
         target::{Folder, Target},
@@ -39,8 +39,9 @@ struct Mark {
 pub(super) struct Compared {
     /// True once a comparison has ended, or has failed to read the target.
     is_tried: bool,
-    /// When the target last answered, even with an error.
+    /// When the target was last read, or found unavailable, and (`error`) why the last reading failed.
     answered: Option<Instant>,
+    error: Option<String>,
     /// The first index of the newest segment, and the end of the ledger, as last compared.
     segment: u64,
     ledger: u64,
@@ -53,11 +54,14 @@ impl<N: Node> BackupTasks<N> {
     pub fn run_history(&self) {
         loop {
             // An unavailable target has its own alarm.
-            let outcome = self.folder().and_then(|folder| self.compare_history(&folder));
-            let is_waiting = matches!(outcome, Ok(false)) && !self.node.is_forked();
+            let outcome = self.folder().map(|folder| self.compare_history(&folder));
+            let is_waiting = matches!(outcome, Ok(Ok(false))) && !self.node.is_forked();
             let mut state = self.state();
             state.compared.is_tried |= !is_waiting;
-            state.compared.answered = Some(Instant::now());
+            state.compared.error = outcome.ok().and_then(Result::err).map(|error| error.to_string());
+            if state.compared.error.is_none() {
+                state.compared.answered = Some(Instant::now());
+            }
             drop(state);
             if !self.pause(if is_waiting { RETRY_AFTER } else { INTERVAL }) {
                 return;
@@ -69,10 +73,13 @@ impl<N: Node> BackupTasks<N> {
         self.state().compared.is_tried
     }
 
-    /// Returns true if the target has not answered within `first` after the start, or else for a minute. A hung share stops
+    /// Says why the histories were not compared within `first` after the start, or else for a minute. A hung share stops
     /// every thread that could say so.
-    pub fn is_silent(&self, first: Duration) -> bool {
-        self.state().compared.answered.map_or(self.begun.elapsed() > first, |at| at.elapsed() > SILENCE_MAX)
+    pub fn silence(&self, first: Duration) -> Option<String> {
+        let Compared { answered, error, .. } = &self.state().compared;
+        let is_silent = answered.map_or(self.begun.elapsed() > first, |at| at.elapsed() > SILENCE_MAX);
+        is_silent
+            .then(|| error.clone().unwrap_or_else(|| format!("{} does not respond", self.target().display())))
     }
 
     /// Returns true if the target holds nothing but this cluster's history. Tells the node if it proves the opposite.
@@ -113,13 +120,11 @@ impl<N: Node> BackupTasks<N> {
         Ok(true)
     }
 
-    /// Returns a cluster that has continued this history since this cluster last wrote to the target. If this cluster has
-    /// written beside the other, that one was a trial. A promoted standby has a fence instead.
+    /// Returns a cluster that has replaced this one. A promoted standby has a fence instead.
     fn successor(&self, folder: &Folder) -> Result<Option<Uuid>, BackupError> {
         let generation = self.node.generation();
         let later = successors(folder, &hex::encode(self.node.genesis()), generation)?;
-        let Some(other) = later.into_iter().max_by_key(|one| one.created_ms) else { return Ok(None) };
-        if !self.settings.archive || Site(folder.clone()).read()?.fence().is_some() {
+        if later.is_empty() || Site(folder.clone()).read()?.fence().is_some() {
             return Ok(None);
         }
         let archived_ms = match (
@@ -134,7 +139,9 @@ impl<N: Node> BackupTasks<N> {
             (None, None) => None,
         };
         let written_ms = archived_ms.max(folder.newest()?.map(|own| own.created_ms));
-        Ok((written_ms < Some(other.created_ms)).then_some(other.cluster))
+        // Without an archive, the target does not show until when this cluster has worked.
+        let mut known = later.iter().filter(|other| other.is_recorded() || self.settings.archive);
+        Ok(known.find(|other| other.replaces(written_ms)).map(|other| other.cluster))
     }
 
     /// Returns the marks, and the new values of [`Compared`].

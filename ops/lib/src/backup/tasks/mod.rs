@@ -29,6 +29,7 @@ use super::{
     crypt::Recipients,
     files::copy::FileSource,
     inventory::Inventory,
+    lineage,
     manifest::Manifest,
     medium::Medium,
     now_ms,
@@ -423,6 +424,11 @@ impl<N: Node> BackupTasks<N> {
         if !self.compare_history(folder)? {
             return Err(self.unconfirmed());
         }
+        match lineage::publish(&self.node.data(), folder) {
+            // The survey names a damaged record, which must not stop the backups.
+            Ok(()) | Err(BackupError::Damaged { .. }) => {}
+            Err(error) => return Err(error),
+        }
         let mut lock = folder.lock_exclusive(Work::Backup, &holder)?;
         if let Some(known) = unless_newer {
             self.refresh(folder)?;
@@ -478,12 +484,6 @@ impl<N: Node> BackupTasks<N> {
         taken.map(Some)
     }
 
-    /// Returns true if a standby is being promoted from this target.
-    pub fn is_fenced(&self) -> bool {
-        let sites = self.folder().and_then(|folder| crate::standby::site::Site(folder).read());
-        sites.is_ok_and(|sites| sites.fence().is_some() && sites.cut().is_none())
-    }
-
     /// Stores the audit records that the newest backup lacks, for the standby that a fence promotes.
     pub fn hand_over_trail(&self, fence: u64) -> Result<(), BackupError> {
         let by = (fence, self.node.member_view().own);
@@ -529,8 +529,12 @@ impl<N: Node> BackupTasks<N> {
     pub fn scrub_turn(&self, observer: &dyn Observer) {
         // An unavailable target has its own alarm.
         let Ok(folder) = self.folder() else { return };
-        let known = scrub::last(&folder);
-        let due = scrub::due_in(known.as_ref(), self.settings.scrub_every, now_ms()).is_zero();
+        let (known, is_unreadable) = match folder.record() {
+            Ok(known) => (known, false),
+            Err(error) => (self.state().scrubbed.clone(), !error.is_of_bucket()),
+        };
+        let due =
+            is_unreadable || scrub::due_in(known.as_ref(), self.settings.scrub_every, now_ms()).is_zero();
         let found = if due && rank(&self.node.member_view()) == Some(0) && self.state().newest.is_some() {
             let observer = Cancellable { stop: &self.stop, inner: observer };
             match scrub::scrub(&folder, self.settings.rate.as_u64(), &observer) {

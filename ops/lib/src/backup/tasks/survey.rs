@@ -7,6 +7,7 @@ use crate::backup::{
     coverage::{Fault, FaultKind, Live, Moment},
     format_time,
     inventory::Inventory,
+    lineage,
     medium::Medium,
     planted::{self, Planted},
     rehearsal::Receipt,
@@ -52,10 +53,21 @@ impl<N: Node> BackupTasks<N> {
         if done.is_some_and(|(at_ms, pause)| self.since(at_ms) < pause) {
             return Ok(());
         }
+        let published = lineage::publish(&self.node.data(), folder);
         let (began, found, now_ms) = (Instant::now(), Inventory::of(folder)?, self.node.now_ms());
         let mut faults = found.faults(&Live { now_ms, archived, recipients: Some(self.recipients.name()) });
         let space = (!folder.medium().is_bucket()).then(|| self.node.space(self.target())).flatten();
         let mut others = self.remarks(folder, &found, space)?;
+        others.extend(published.err().map(|error| format!("the lineage is not recorded: {error}")));
+        let successors =
+            lineage::successors(folder, &hex::encode(self.node.genesis()), self.node.generation())?;
+        faults.extend(successors.iter().find(|other| other.is_recorded()).map(|other| Fault {
+            kind: FaultKind::Obstacle,
+            text: format!(
+                "cluster {} has replaced this one on the target, so a node that restarts stays closed",
+                other.cluster
+            ),
+        }));
         if found.backups.is_empty() && self.begun.elapsed() > FIRST_BACKUP_WITHIN {
             faults.push(Fault { kind: FaultKind::Obstacle, text: "there is no backup yet".to_owned() });
         }

@@ -41,7 +41,7 @@ fn every_operation_works_in_a_bucket() {
     let verified = fixture.verify(&first.id).expect("whole");
     assert_eq!((verified.archived_to, verified.blobs.files), (fixture.node.index(), 3));
     let scrubbed = scrub(&folder, 0, &NoObserver).expect("read");
-    assert_eq!((scrubbed.damaged, crate::backup::scrub::last(&folder)), (0, Some(scrubbed.clone())));
+    assert_eq!((scrubbed.damaged, folder.record().unwrap()), (0, Some(scrubbed.clone())));
     assert_eq!(fixture.keep_last(1, false), 1);
     assert_eq!(folder.backup_ids().expect("listed"), [second.id]);
     assert_eq!(

@@ -93,7 +93,10 @@ fn nothing_is_pruned_while_the_time_is_in_doubt() {
         tasks.create(&NoObserver).unwrap();
         assert_eq!(host.fixture().folder().backup_ids().unwrap().len(), expected);
     }
-    assert_eq!(host.fixture().folder().record(), Some(Policy { last: 1, daily: 0, weekly: 0, monthly: 0 }));
+    assert_eq!(
+        host.fixture().folder().record().unwrap(),
+        Some(Policy { last: 1, daily: 0, weekly: 0, monthly: 0 })
+    );
 }
 
 #[test]
@@ -236,7 +239,7 @@ fn a_renamed_backup_keeps_its_files_and_is_named() {
 }
 
 #[test]
-fn a_replaced_cluster_closes_at_its_start_and_one_that_outlived_a_trial_does_not() {
+fn without_a_lineage_a_replaced_cluster_closes_at_its_start_and_one_that_outlived_a_trial_does_not() {
     for (later_ms, closes) in [(-DAY_MS, false), (DAY_MS, true)] {
         let (host, _) = backed_up();
         let (folder, cluster) = (host.fixture().folder(), Uuid::new_v4());
@@ -263,4 +266,65 @@ fn a_false_date_on_an_idle_cluster_is_replaced_after_the_next_entry() {
     tasks.create(&NoObserver).unwrap();
     host.fixture().node.grow(1);
     assert_eq!(after_check(&tasks, BackupAlarm::Upkeep), "");
+}
+
+#[test]
+fn a_restore_replaces_its_cluster_and_a_rehearsal_does_not_whatever_the_clocks_say() {
+    use crate::backup::{lineage, pull, restore, take};
+    for (is_rehearsal, later_ms) in [(false, -DAY_MS), (true, DAY_MS)] {
+        let (host, running) = backed_up();
+        let fixture = host.fixture();
+        let (folder, target, root) = (fixture.folder(), fixture.target.clone(), fixture.root.clone());
+        let Restored { cluster, generation, .. } =
+            restore::run(&fixture.plan(&folder, Until::End, "out"), &NoObserver, is_rehearsal, None).unwrap();
+        drop(fixture);
+        let opens = || host.start(host.settings()).compare_history(&folder).unwrap();
+        assert!(opens() && lineage::admit_rehearsal(&target).is_err());
+        let (own, other) = (folder.newest().unwrap().unwrap(), target.folder(cluster));
+        lineage::publish(&root.join("out/2"), &other).unwrap();
+        let first = Manifest {
+            cluster,
+            generation,
+            created_ms: own.created_ms + later_ms,
+            database: vec![],
+            software: vec![],
+            ..own
+        };
+        take::publish(&other, &mut other.lock_exclusive(Work::Backup, "test").unwrap(), &first, &NoObserver)
+            .unwrap();
+        let copy = Target::init(&root.join("copy")).unwrap();
+        let options = pull::Options { policy: Policy::default(), now_ms: 0, before_ms: None };
+        pull::pull(&target, &copy, &options, &NoObserver).unwrap();
+        fs::write(other.path().join("lineage.json"), "{").unwrap();
+        for target in [&target, &copy] {
+            let latest = Vec::from_iter(target.latest().unwrap().iter().map(|one| one.cluster));
+            assert_eq!(latest, [if is_rehearsal { CLUSTER } else { cluster }]);
+        }
+        assert_eq!(after_check(&running, BackupAlarm::Gap).contains("has replaced"), !is_rehearsal);
+        assert_eq!(opens(), is_rehearsal);
+    }
+}
+
+#[test]
+fn an_unreadable_scrub_record_raises_an_alarm_and_stops_pruning_until_the_next_scrub() {
+    let (host, tasks) = backed_up();
+    let folder = host.fixture().folder();
+    fs::write(folder.path().join("scrubbed.json"), "{").unwrap();
+    host.fixture().node.grow(1);
+    tasks.create(&NoObserver).unwrap();
+    assert!(after_check(&tasks, BackupAlarm::Gap).contains("scrubbed.json"));
+    let found = Inventory::of(&folder).unwrap();
+    assert!(found.backups.len() == 2 && found.evidence().contains("UNREADABLE"));
+    tasks.scrub_turn(&NoObserver);
+    assert_eq!(after_check(&tasks, BackupAlarm::Gap), "");
+}
+
+#[test]
+fn a_file_that_cannot_be_examined_is_not_missing() {
+    let fixture = Fixture::new(false);
+    // File permissions would not stop root.
+    let path = fixture.target.root().join("loop");
+    std::os::unix::fs::symlink(&path, &path).unwrap();
+    let medium = fixture.target.medium();
+    assert!(medium.stat(&path).is_err() && medium.sizes(fixture.target.root()).is_err());
 }

@@ -166,7 +166,7 @@ impl LogSource for Node {
 
 /// Returns true if a backup is listed as complete, ignoring any scrub results.
 fn is_usable(fixture: &Fixture, manifest: &Manifest, stored: &StoredForms) -> bool {
-    retention::state(&fixture.folder(), manifest, stored, &Damage::default())
+    retention::state(&fixture.folder(), manifest, stored, &Damage::found_by(&fixture.folder(), None).unwrap())
         == retention::BackupState::Complete
 }
 
@@ -387,7 +387,7 @@ fn check_member(directory: &Path, id: u64, restored: &Restored) {
     let (cluster, members) = state.reader().view().founding().expect("reads").expect("founded");
     assert_eq!(cluster, restored.cluster);
     assert!(members.iter().map(|m| (m.node_id, m.incarnation)).eq(record.pins.iter().copied()));
-    assert_eq!(names_in(directory), ["db", super::ledger::PENDING, "identity"]);
+    assert_eq!(names_in(directory), ["db", super::ledger::PENDING, "identity", "lineage.json"]);
 }
 
 fn names_in(directory: &Path) -> Vec<String> {

@@ -27,7 +27,7 @@ fn with_copy() -> (Fixture, Target) {
 #[test]
 fn the_copy_outlives_whatever_happens_to_the_source() {
     let (mut fixture, copy) = with_copy();
-    assert!(fixture.folder().record::<Pulled>().is_some_and(|pulled| pulled.problem.is_none()));
+    assert!(fixture.folder().record::<Pulled>().unwrap().is_some_and(|pulled| pulled.problem.is_none()));
     fixture.files().iter().for_each(|path| fs::write(path, "ransom").unwrap());
     assert_eq!(pulled(&fixture.target, &copy, 0, None).files, 0);
     fs::remove_dir_all(fixture.folder().path()).unwrap();
@@ -98,4 +98,71 @@ fn a_pull_names_a_loss_of_the_source_and_refuses_the_wrong_direction() {
     fixture.folder().put_record(&POLICY).unwrap();
     let options = Options { policy: POLICY, now_ms: 0, before_ms: None };
     assert!(pull(&copy, &fixture.target, &options, &NoObserver).unwrap_err().to_string().contains("swapped"));
+}
+
+fn object_in(folder: &Folder) -> PathBuf {
+    let backup = folder.newest().unwrap().unwrap();
+    crate::backup::objects::path(folder, &backup.recipients_name, true, &backup.software[0].sha256)
+}
+
+#[test]
+fn every_kind_of_file_in_the_copy_heals() {
+    let (mut fixture, copy) = with_copy();
+    fixture.note_erasure(CLUSTER, 0, 3, "erased");
+    pulled(&fixture.target, &copy, 0, None);
+    let folder = copy.folder(CLUSTER);
+    let parts =
+        [folder.objects(), folder.backups(), folder.archive(1), folder.files(), copy.root().join("erasures")];
+    for (path, size) in parts.iter().flat_map(|part| copy.medium().sizes(part).unwrap()) {
+        for is_lost in [true, false].into_iter().filter(|_| size > 0) {
+            let sound = fs::read(&path).unwrap();
+            if is_lost {
+                fs::remove_file(&path).unwrap();
+            } else {
+                flip(&path, sound.len() / 2);
+                // The pull then scrubs by itself.
+                fs::write(folder.path().join("scrubbed.json"), "{").unwrap();
+            }
+            assert_eq!(pulled(&fixture.target, &copy, 0, None).problems, [""; 0], "{path:?}");
+            assert!(fs::read(&path).is_ok_and(|found| found == sound), "{path:?}");
+        }
+    }
+    // No scrub has seen this damage, and the next backup shares the object.
+    flip(&object_in(&folder), 9);
+    fixture.take();
+    assert_eq!(pulled(&fixture.target, &copy, 0, None).healed, 1);
+    fixture.target = copy;
+    assert_eq!(fixture.restore(Until::End, "out").unwrap().digest, fixture.node.digest());
+}
+
+#[test]
+fn a_sound_copy_hides_no_failure_of_another_or_of_the_source() {
+    use crate::backup::rehearsal::Receipt;
+    let (fixture, broken) = with_copy();
+    let (sound, source) = (Target::init(&fixture.root.join("sound")).unwrap(), fixture.folder());
+    pulled(&fixture.target, &sound, 0, None);
+    for (at_ms, target, error) in
+        [(1, &fixture.target, Some("no key")), (2, &broken, Some("no room")), (3, &sound, None)]
+    {
+        let receipt = Receipt { at_ms, error: error.map(str::to_owned), ..Receipt::default() };
+        target.folder(CLUSTER).put_record(&receipt).unwrap();
+    }
+    fs::write(broken.folder(CLUSTER).path().join("arrivals.json"), "{").unwrap();
+    pull(&fixture.target, &broken, &Options { policy: POLICY, now_ms: 0, before_ms: None }, &NoObserver)
+        .unwrap_err();
+    assert_eq!(pulled(&fixture.target, &sound, 0, None).problems, [""; 0]);
+    let faults = format!("{:?}", Inventory::of(&source).unwrap().faults(&Default::default()));
+    assert!(
+        ["arrivals.json", "no room", "no key", "/copy, pulled-"].iter().all(|text| faults.contains(text)),
+        "{faults}"
+    );
+}
+
+#[test]
+fn a_copy_takes_no_repair_with_another_checksum() {
+    let (fixture, copy) = with_copy();
+    let object = object_in(&copy.folder(CLUSTER));
+    fs::remove_file(&object).unwrap();
+    flip(&object_in(&fixture.folder()), 9);
+    assert!(!pulled(&fixture.target, &copy, 0, None).problems.is_empty() && !object.exists());
 }

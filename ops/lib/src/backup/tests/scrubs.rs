@@ -48,7 +48,7 @@ fn a_flipped_byte_a_missing_file_and_a_torn_manifest_are_found_without_a_key() {
         let whole = scrub::scrub(&fixture.folder(), 0, &NoObserver).expect("read");
         assert_eq!((whole.damaged, whole.alarm_text()), (0, None), "{whole:?}");
         assert!(whole.files > first.files().count() as u64, "the archive is read too: {whole:?}");
-        assert_eq!(scrub::last(&fixture.folder()), Some(whole.clone()));
+        assert_eq!(fixture.folder().record().unwrap(), Some(whole.clone()));
 
         let (object, segment) = (object_of(&fixture, &first), segment(&fixture));
         let manifest = fixture.folder().backups().join(&first.id).join(manifest::FILE);
@@ -61,7 +61,11 @@ fn a_flipped_byte_a_missing_file_and_a_torn_manifest_are_found_without_a_key() {
         let found = scrub_corrupted(&object);
         assert_eq!(found.damaged, 1, "{found:?}");
         let state_of = |damage: &Damage| state(&fixture.folder(), &first, &StoredForms::of([&first]), damage);
-        assert_eq!(state_of(&Damage::default()), BackupState::Complete, "its files lie there in their sizes");
+        assert_eq!(
+            state_of(&Damage::found_by(&fixture.folder(), None).unwrap()),
+            BackupState::Complete,
+            "its files lie there in their sizes"
+        );
         let damage = Damage::on(&fixture.folder()).expect("listed");
         let (now, minute) = (std::time::SystemTime::now(), Duration::from_secs(60));
         let written = |at| fs::File::open(&object).expect("there").set_modified(at).expect("set");
@@ -116,5 +120,5 @@ fn a_scrub_that_is_stopped_leaves_the_last_record() {
     let whole = scrub::scrub(&fixture.folder(), 0, &NoObserver).expect("read");
     let stopped = scrub::scrub(&fixture.folder(), 0, &StopAt::new(3));
     assert!(matches!(stopped, Err(BackupError::Stopped)), "{stopped:?}");
-    assert_eq!(scrub::last(&fixture.folder()), Some(whole));
+    assert_eq!(fixture.folder().record().unwrap(), Some(whole));
 }

@@ -116,6 +116,8 @@ fn each_planted_fault_is_found() {
         (ForeignNameIsBackup, Step::AddForeignFiles, "@eaDir"),
         (NewKeysWait, Step::ChangeKey, "the key in the settings"),
         (SegmentIsUnchecked, Step::TruncateSegment, "does not restore"),
+        (UnreadableIsAbsent, Step::CutRecord, "passes for absent"),
+        (CopyTrustsSize, Step::DamageCopy, "does not heal"),
     ] {
         ACTIVE.set(Some(fault));
         // Histories without the step are skipped only to save time.

@@ -88,7 +88,10 @@ impl World {
         }
         let default =
             self.restore(folder, None, Until::End, &self.identities()).map(|restored| restored.index);
-        let claimed = spans.last().map(|last| last.to.index).filter(|_| found.loss(0).is_none());
+        let claimed = spans
+            .last()
+            .map(|last| last.to.index)
+            .filter(|_| found.loss(0).is_none() && found.obstacle.is_none());
         ensure(default.as_ref().ok().copied() == claimed, || {
             format!("a default restore gives {default:?}, and {claimed:?} is claimed")
         })

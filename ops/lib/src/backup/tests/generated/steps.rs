@@ -5,6 +5,8 @@ use crate::backup::{files::follow::FileArchiver, inventory::Inventory, pull, scr
 
 pub(super) const MINUTE_MS: i64 = 60_000;
 pub(super) const HOUR_MS: i64 = 60 * MINUTE_MS;
+/// What is left of a record that was cut off.
+const CUT: &[u8] = b"{";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
@@ -26,6 +28,8 @@ pub(super) enum Step {
     DeleteObject,
     FlipObject,
     BreakManifest,
+    CutRecord,
+    DamageCopy,
     Wipe,
     Prune,
     Pull,
@@ -36,7 +40,7 @@ pub(super) enum Step {
 }
 
 /// The steps with their weights. Those above 2 are in every history.
-pub(super) const STEPS: [(Step, u32); 25] = {
+pub(super) const STEPS: [(Step, u32); 27] = {
     use Step::*;
     [
         (Work, 8),
@@ -57,6 +61,8 @@ pub(super) const STEPS: [(Step, u32); 25] = {
         (DeleteObject, 1),
         (FlipObject, 2),
         (BreakManifest, 1),
+        (CutRecord, 2),
+        (DamageCopy, 2),
         (Wipe, 1),
         (Prune, 2),
         (Pull, 2),
@@ -273,6 +279,59 @@ impl World {
         }
     }
 
+    fn pull(&mut self) -> Result<Folder, String> {
+        let (source, root) = (Target::of(&self.folder()), self.host.fixture().root.clone());
+        let copy = self.copy.get_or_insert_with(|| Target::init(&root.join("copy")).unwrap());
+        let options = pull::Options {
+            policy: self.settings.policy(),
+            now_ms: self.host.told().now_ms,
+            before_ms: None,
+        };
+        pull::pull(&source, copy, &options, &NoObserver)
+            .map_err(|error| format!("the pull fails: {error}"))?;
+        Ok(copy.folder(CLUSTER))
+    }
+
+    fn cut_record(&mut self, choice: usize) -> Verdict {
+        let names = ["scrubbed.json", "policy.json", "rehearsed.json", "pulled.json", "files/archived"];
+        let (folder, name) = (self.folder(), names[choice % names.len()]);
+        // Its folder may be missing.
+        if fs::write(folder.path().join(name), CUT).is_err() {
+            return Ok(());
+        }
+        self.needs_scrub = true;
+        let faults = Inventory::of(&folder).unwrap().faults(&Default::default());
+        ensure(faults.iter().any(|fault| fault.text.contains(name)), || format!("{name} passes for absent"))
+    }
+
+    /// Changes or deletes a file of the copy that the source has too. The next pull must bring it back.
+    fn damage_copy(&mut self, choice: usize) -> Verdict {
+        let (source, copy) = (self.folder(), self.pull()?);
+        let Some(newest) = copy.newest().unwrap() else { return Ok(()) };
+        let path = match choice % 3 {
+            0 => self.object(choice),
+            1 => self.segment(choice).filter(|_| archive::segments(&source, 1).unwrap()[0].to > newest.index),
+            _ => Some(source.backups().join(&newest.id).join(manifest::FILE)),
+        };
+        let Some(path) = path else { return Ok(()) };
+        let twin = copy.path().join(path.strip_prefix(source.path()).unwrap());
+        let sound = fs::read(&twin).unwrap_or_default();
+        if sound.is_empty() || fs::read(&path).ok().as_ref() != Some(&sound) {
+            return Ok(());
+        }
+        let newest_moment = || Inventory::of(&copy).unwrap().spans().pop();
+        let before = newest_moment();
+        if choice.is_multiple_of(2) {
+            fs::remove_file(&twin).unwrap();
+        } else {
+            flip(&twin, choice % sound.len());
+            scrub(&copy, 0, &NoObserver).unwrap();
+        }
+        self.pull()?;
+        let is_healed = newest_moment() == before && scrub(&copy, 0, &NoObserver).unwrap().damaged == 0;
+        ensure(is_healed, || format!("the copy does not heal {}", twin.display()))
+    }
+
     pub fn take(&mut self, step: Step, choice: usize) -> Verdict {
         let (folder, root) = (self.folder(), self.host.fixture().root.clone());
         match step {
@@ -342,25 +401,14 @@ impl World {
             Step::Wipe => crate::backup::target::remove(folder.path()).unwrap(),
             Step::Prune => {
                 let policy = Policy { last: 1, daily: choice % 3, weekly: 0, monthly: 0 };
-                prune(
-                    &folder,
-                    &folder.lock_exclusive(Work::Backup, "operator").unwrap(),
-                    &policy,
-                    false,
-                    &NoObserver,
-                )
-                .unwrap();
+                let lock = folder.lock_exclusive(Work::Backup, "operator").unwrap();
+                let is_blind = fs::read(folder.path().join("scrubbed.json")).is_ok_and(|bytes| bytes == CUT);
+                let pruned = prune(&folder, &lock, &policy, false, &NoObserver);
+                ensure(pruned.is_err() == is_blind, || format!("pruning gives {pruned:?}"))?;
             }
-            Step::Pull => {
-                let copy = self.copy.get_or_insert_with(|| Target::init(&root.join("copy")).unwrap());
-                let options = pull::Options {
-                    policy: self.settings.policy(),
-                    now_ms: self.host.told().now_ms,
-                    before_ms: None,
-                };
-                pull::pull(&Target::of(&folder), copy, &options, &NoObserver)
-                    .map_err(|error| format!("the pull fails: {error}"))?;
-            }
+            Step::Pull => drop(self.pull()?),
+            Step::CutRecord => self.cut_record(choice)?,
+            Step::DamageCopy => self.damage_copy(choice)?,
             Step::Snapshot if !self.is_reverted => self.take_snapshot(),
             Step::Revert if !self.is_reverted => self.revert(choice.is_multiple_of(2))?,
             Step::Follow if !self.is_reverted && folder.path().exists() => self.follow(),

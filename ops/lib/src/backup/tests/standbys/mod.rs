@@ -455,6 +455,9 @@ fn a_standby_is_not_promoted_beside_a_restored_cluster() {
     fixture.beat(&watch, Duration::ZERO, false);
     let restored = fixture.restore(Until::End, "restored").unwrap();
     assert!(control::restore_warnings(&fixture.site().read().unwrap())[0].contains("does not protect"));
+    // The target's clock takes no part.
+    let claim = fixture.target.root().join(format!("restored/{}", restored.cluster));
+    fs::File::open(claim).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
     let expected = format!("cluster {} was restored", restored.cluster);
     assert!(fixture.refusal(&mut hosts, None, SWITCHOVER).contains(&expected));
     assert_eq!(fixture.refusal(&mut hosts, None, Consent { force: true, ..plain }), "");

@@ -132,4 +132,24 @@ fn a_restore_points_to_a_standby_that_has_more_than_the_target() {
         fs::remove_dir_all(fixture.folder().path().join(name)).unwrap();
     }
     assert!(control::check_restore(&fixture.site()).unwrap_err().to_string().contains("standby promote"));
+    let report = format!("site/standby-{STANDBY}_11");
+    fs::write(fixture.folder().path().join(&report), "{").unwrap();
+    assert!(control::check_restore(&fixture.site()).unwrap_err().to_string().contains(&report));
+}
+
+#[test]
+fn a_switchover_needs_the_word_and_the_chain_of_every_node() {
+    let fixture = backed_up(Fixture::new(false));
+    let (mut hosts, watch) = ([fixture.host(STANDBY, 11), fixture.host(STANDBY, 12)], fixture.watch(LONG));
+    fixture.beat(&watch, Duration::ZERO, false);
+    assert!(fixture.refusal(&mut hosts, None, SWITCHOVER).contains("cannot rule out a loss"));
+    assert_eq!(fixture.refusal(&mut hosts, None, Consent { accept_loss: true, ..SWITCHOVER }), "");
+    fixture.promote(STANDBY, SWITCHOVER).unwrap();
+    let applied = fixture.node.index();
+    let own = Own { node: 1, members: vec![1], applied, closed: Some((1, applied)), ..Own::default() };
+    watch.turn(&fixture.shared_place(), Duration::ZERO, || own).unwrap();
+    assert!(hosts[0].settle() == Turn::Continue && hosts[0].problem().contains("may lose work"));
+    fixture.beat(&watch, Duration::ZERO, true);
+    fs::write(fixture.folder().path().join("trail.json"), "{").unwrap();
+    assert!(hosts[0].settle() == Turn::Continue && hosts[0].problem().contains("trail.json"));
 }
