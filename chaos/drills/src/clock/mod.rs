@@ -90,10 +90,16 @@ impl Clock {
         self.file.write_all_at(&offset_ns.to_ne_bytes(), 0).expect("the file has room for the numbers");
     }
 
+    /// Moves the uptime alone. A node that starts with less uptime than it last had takes that for a boot.
+    pub fn set_uptime(&self, offset_ms: i64) {
+        self.file
+            .write_all_at(&(offset_ms * 1_000_000).to_ne_bytes(), 16)
+            .expect("the file has room for the numbers");
+    }
+
     /// Lets time pass: the wall clock and the host's uptime advance together.
     pub fn advance(&self, by_ms: i64) {
-        let uptime_ns = self.number_at(16) + by_ms * 1_000_000;
-        self.file.write_all_at(&uptime_ns.to_ne_bytes(), 16).expect("the file has room for the numbers");
+        self.set_uptime(self.number_at(16) / 1_000_000 + by_ms);
         self.set(self.offset_ms() + by_ms);
     }
 

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/timex.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -60,6 +61,12 @@ int clock_gettime(clockid_t clock, struct timespec *out) {
     out->tv_sec += seconds;
     out->tv_nsec = nanoseconds;
     return status;
+}
+
+/* No time service vouches for a clock that is off. */
+int adjtimex(struct timex *state) {
+    if (skew != NULL && skew->offset_ns != skew->uptime_ns) return TIME_ERROR;
+    return (int)syscall(SYS_adjtimex, state);
 }
 
 int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until) {

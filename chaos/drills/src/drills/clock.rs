@@ -1,11 +1,13 @@
 //! Drills with wall clocks that jump or oscillate, and monotonic clocks that change across restarts.
 
-use crate::bench::Bench;
+use crate::bench::{Bench, Fault};
 use crate::clock::{self, Clock, Library};
 use crate::disk::Folder;
 use crate::drill::{Drill, Need, no_fault};
+use crate::harness::eventually;
 use crate::harness::plan::{Launch, Plan};
 use okno_checks::invariants::Invariant;
+use okno_client::v1::ListAlarmsRequest;
 use rand::Rng;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -54,6 +56,17 @@ pub const ALL_CLOCKS_JUMP: Drill = Drill {
     run: |bench| Box::pin(all_jump(bench)),
 };
 
+pub const BOOT_CLOCK_WRONG: Drill = Drill {
+    name: "boot-clock-wrong",
+    faults: &[58],
+    needs: &[Need::Compiler],
+    scenario: "All nodes are killed, and their hosts boot seven hours ahead, as with hardware clocks in local time. Then the \
+               clocks are corrected.",
+    expected: "Writes wait, and an alarm says why. Replicated time never follows, and the service goes on as soon as the \
+               clocks are right.",
+    run: |bench| Box::pin(boot_wrong(bench)),
+};
+
 pub const MONOTONIC: Drill = Drill {
     name: "monotonic",
     faults: &[19],
@@ -72,6 +85,8 @@ async fn start(bench: &mut Bench) -> BTreeMap<u64, Clock> {
     let clocks: BTreeMap<u64, Clock> = plan.ids().map(|node| (node, library.clock(node))).collect();
     bench.retain(folder);
     for (node, clock) in &clocks {
+        // This leaves room for a boot.
+        clock.set_uptime(HOUR_MS);
         let launch = clock
             .environment()
             .into_iter()
@@ -128,14 +143,27 @@ async fn clock_jump(bench: &mut Bench) {
     jump(bench, &clocks, leader, "the leader", 2_000).await;
 }
 
+/// Waits for the leader's alarm. The first node whose clock jumps may hand the leadership over, so any node counts.
+async fn step_is_held(bench: &mut Bench) {
+    bench.allow(REDUNDANT_WITHIN);
+    let admin = bench.cluster().admin();
+    eventually("the leader raises CLOCK_STEP", REDUNDANT_WITHIN, async || {
+        let alarms = admin.call(ListAlarmsRequest {}).await.map_err(|error| error.to_string())?.alarms;
+        if alarms.iter().any(|alarm| alarm.kind == "CLOCK_STEP") {
+            Ok(())
+        } else {
+            Err(format!("{alarms:?}"))
+        }
+    })
+    .await;
+}
+
 async fn all_jump(bench: &mut Bench) {
     let clocks = start(bench).await;
     let fault = bench.fault("all clocks are 40 days ahead");
     clocks.values().for_each(|clock| clock.set(40 * 24 * HOUR_MS));
     for when in ["after the jump", "after the restart"] {
-        bench.allow(REDUNDANT_WITHIN);
-        let leader = bench.cluster().leader().await;
-        bench.cluster().wait_for_alarm(leader, "CLOCK_STEP", REDUNDANT_WITHIN).await;
+        step_is_held(bench).await;
         replicated_time(bench, when).await;
         if when == "after the jump" {
             for node in clocks.keys() {
@@ -144,6 +172,26 @@ async fn all_jump(bench: &mut Bench) {
             bench.cluster().start_all();
         }
     }
+    correct(bench, &clocks, fault).await;
+}
+
+async fn boot_wrong(bench: &mut Bench) {
+    let clocks = start(bench).await;
+    let fault = bench.fault("all hosts boot with clocks that are 7 hours ahead");
+    bench.cluster().kill_all();
+    for clock in clocks.values() {
+        clock.set_uptime(0);
+        clock.set(7 * HOUR_MS);
+    }
+    bench.injected("boots", clocks.len() as u64);
+    bench.cluster().start_all();
+    step_is_held(bench).await;
+    replicated_time(bench, "after the boot").await;
+    correct(bench, &clocks, fault).await;
+}
+
+/// Corrects all clocks, and checks that nothing of the false time remains.
+async fn correct(bench: &mut Bench, clocks: &BTreeMap<u64, Clock>, fault: Fault) {
     clocks.values().for_each(|clock| clock.set(0));
     bench.injected("wrong-times-read", clocks.values().map(Clock::readings).sum());
     bench.fault_ended(fault);

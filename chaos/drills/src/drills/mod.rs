@@ -106,6 +106,7 @@ pub const ALL: &[Drill] = &[
     clock::CLOCK_JUMP,
     clock::CLOCK_STROBE,
     clock::ALL_CLOCKS_JUMP,
+    clock::BOOT_CLOCK_WRONG,
     clock::MONOTONIC,
     network::LEADER_ISOLATED,
     network::FOLLOWER_ISOLATED,
