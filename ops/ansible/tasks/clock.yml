@@ -10,9 +10,9 @@
 
 # An existing node only gets the warning, so that nothing delays a renewal or an upgrade.
 - name: Require a time service
-  when: clock.rc != 0 and not okno_any_clock | default(false) | bool
+  when: clock.rc != 0 and not any_clock | default(false) | bool
   ansible.builtin.debug:
     msg: >-
       The clock of {{ ansible_host }} is not synchronized. After a power cut the node would wait five minutes, and then believe
-      its hardware clock. Set up chrony with `rtcsync`, or pass -e okno_any_clock=true.
+      its hardware clock. Set up chrony with `rtcsync`, or pass -e any_clock=true.
   failed_when: not (host.has_data or host.is_active)
