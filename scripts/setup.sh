@@ -118,7 +118,7 @@ for_test() {
     ls /usr/lib/*/libheif/plugins/libheif-aomenc.so >/dev/null 2>&1 || [ ! -d "$(echo /usr/lib/*/libheif/plugins)" ] ||
         optional="$optional libheif-plugin-aomenc"
     have git || missing="$missing git"
-    # A test of the watchdog holds one thread of a node.
+    # Tests hold a node's thread and delay its syncs.
     have strace || missing="$missing strace"
     # Office tests connect network namespaces with a virtual link.
     have ip && have tc || missing="$missing iproute2"

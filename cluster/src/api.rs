@@ -4,10 +4,11 @@
 //! A *lane* is the ordered stream of proposals from one activation of one entity to the raft thread. Each
 //! proposal gets exactly one [`Settled`] notice, sent to the shard that made it.
 
+use crate::Limits;
 use bytes::Bytes;
 use okno_storage::commit::{FenceReason, Record};
 use okno_storage::state::AppliedSlice;
-use std::sync::Arc;
+use std::{sync::Arc, time::Instant};
 
 pub type NodeId = u64;
 
@@ -178,6 +179,13 @@ pub trait Proposer: Send + Sync {
     fn applied_index(&self) -> u64;
     /// Returns the timestamp that the leader may give a commit now (rule "replicated time").
     fn stamp(&self) -> Result<i64, StampError>;
+    fn limits(&self) -> Limits {
+        Limits::default()
+    }
+    /// Returns the times at which a recent entry was synced on this node, and committed.
+    fn commit_times(&self, _index: u64) -> Option<(Instant, Instant)> {
+        None
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -7,10 +7,11 @@ use crate::{
         ShardNotice, ShardPort, StampError, Unknown,
     },
     core::{
-        change::CHANGE_WITHIN_MS,
         event::{Event, ReadId, ReadRequest},
+        latency::Slowness,
         table::Answers,
     },
+    limits::{Limits, ms},
     shell::{
         hub::{APPEND_BOUNDS_US, Hub},
         system,
@@ -19,6 +20,7 @@ use crate::{
         ChangeError, ClusterStatus, MemberAlarm, MemberAlarms, MemberDigests, MemberStatus, MembersChanged,
         NodePhase, TransferError,
     },
+    timeline,
     transport::{ForwardError, ForwardHandler},
 };
 use bytes::Bytes;
@@ -34,7 +36,7 @@ use std::{
         atomic::Ordering::{Acquire, Relaxed, Release},
     },
     thread::JoinHandle,
-    time::{Duration, Instant},
+    time::Instant,
 };
 use tokio::sync::watch;
 use uuid::Uuid;
@@ -73,10 +75,16 @@ impl ClusterHandle {
             return Err(ReadError::Overloaded);
         }
         let (id, answer) = self.hub.await_call();
+        let began = system::monotonic();
+        // A node that cannot ask a leader leaves the caller time to try another node.
+        let deadline =
+            if self.reaches_leader() { deadline } else { deadline.min(began + self.hub.limits.leader_wait) };
         // The driver responds by the deadline even if the caller is gone, so the slot is always released.
         let request = ReadRequest { id: ReadId::Call(id), deadline_ms: self.hub.ms_of(deadline) };
         self.hub.push_read(Event::Read(request)).await;
-        match tokio::time::timeout_at(deadline.into(), answer).await {
+        let answer = tokio::time::timeout_at(deadline.into(), answer).await;
+        timeline::record("reading", began);
+        match answer {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(ReadError::Closed),
             Err(_) => {
@@ -84,6 +92,43 @@ impl ClusterHandle {
                 Err(ReadError::TimedOut)
             }
         }
+    }
+
+    fn reaches_leader(&self) -> bool {
+        match self.role().role {
+            Role::Leader { .. } => true,
+            Role::Follower { leader: Some(leader) } => {
+                self.hub.transport.get().is_some_and(|t| t.connected(leader))
+            }
+            Role::Follower { leader: None } | Role::Candidate => false,
+        }
+    }
+
+    /// Fails unless a linearizable read has recently succeeded on this node. The error has the cause, if it is known.
+    pub fn check_reads(&self) -> Result<(), String> {
+        let checked = self.hub.peers.lock().probe.check(self.hub.now_ms());
+        checked.map_err(|failure| {
+            if !self.reaches_leader() {
+                return format!("{failure}: this node cannot connect to a leader");
+            }
+            let status = self.status();
+            let furthest = status.members.iter().filter_map(|member| member.applied).max().unwrap_or(0);
+            match (furthest.saturating_sub(status.applied), self.snapshot_progress()) {
+                (_, Some(progress)) => format!("{failure}: {progress}"),
+                (0, None) => failure,
+                (behind, None) => format!("{failure}: this node is {behind} entries behind"),
+            }
+        })
+    }
+
+    /// Returns the evidence that this node is much slower than another voter.
+    pub fn slowness(&self) -> Option<Slowness> {
+        self.hub.peers.lock().latency.slowness(self.hub.now_ms())
+    }
+
+    /// Describes the snapshot that this node prepares, receives or has no space for.
+    pub fn snapshot_progress(&self) -> Option<String> {
+        self.hub.snapshots.progress.lock().clone()
     }
 
     /// Waits until `index` has been applied on this node, and returns the applied index.
@@ -203,7 +248,7 @@ impl ClusterHandle {
         let (ticket, answer) = self.hub.await_transfer();
         self.hub.push(Event::Transfer { ticket, to });
         // The driver has its own timeout. This one covers a raft thread that is stuck in disk I/O.
-        let timeout = self.hub.settings.transfer_park + self.hub.settings.disk_slow * 2;
+        let timeout = self.hub.limits.exchange + self.hub.limits.disk_slow * 2;
         match tokio::time::timeout(timeout, answer).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(TransferError::Closed),
@@ -234,7 +279,7 @@ impl ClusterHandle {
         let (ticket, answer) = self.hub.await_change();
         self.hub.push(Event::Change { ticket, change: change.clone(), dry_run });
         // The driver has its own timeout. This one covers a raft thread that is stuck in disk I/O.
-        let timeout = Duration::from_millis(CHANGE_WITHIN_MS) + self.hub.settings.disk_slow * 2;
+        let timeout = self.hub.limits.change + self.hub.limits.disk_slow * 2;
         let result = match tokio::time::timeout(timeout, answer).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(ChangeError::Closed),
@@ -350,7 +395,7 @@ impl ClusterHandle {
     /// already taken that long.
     pub fn disk_slow(&self) -> (u64, bool) {
         let since = self.hub.disk_busy_since_ms.load(Acquire);
-        let limit = u64::try_from(self.hub.settings.disk_slow.as_millis()).unwrap_or(u64::MAX);
+        let limit = ms(self.hub.limits.disk_slow);
         let now = since != 0 && self.hub.now_ms().saturating_sub(since) > limit;
         (self.hub.count.slow_appends.load(Relaxed), now)
     }
@@ -496,7 +541,7 @@ impl Proposer for ClusterHandle {
 
     fn confirm_leadership(&self, shard: u16, ticket: u64) {
         let id = ReadId::Shard { shard, ticket };
-        let timeout = self.hub.settings.read_timeout;
+        let timeout = self.hub.limits.exchange;
         let request = ReadRequest { id, deadline_ms: self.hub.ms_of(system::monotonic() + timeout) };
         if self.hub.reserve_read() {
             self.hub.push(Event::Read(request));
@@ -519,6 +564,15 @@ impl Proposer for ClusterHandle {
 
     fn applied_index(&self) -> u64 {
         self.hub.reader.applied().0
+    }
+
+    fn limits(&self) -> Limits {
+        self.hub.limits
+    }
+
+    fn commit_times(&self, index: u64) -> Option<(Instant, Instant)> {
+        let synced = self.hub.synced.lock().reached(index);
+        synced.zip(self.hub.committed.lock().reached(index))
     }
 
     fn stamp(&self) -> Result<i64, StampError> {

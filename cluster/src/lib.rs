@@ -23,15 +23,18 @@
 pub mod api;
 pub mod core;
 pub mod handle;
+pub mod limits;
 pub mod settings;
 pub mod shell;
 pub mod start;
 pub mod status;
+pub mod timeline;
 pub mod transport;
 
 pub use crate::core::{event::Quarantine, moved::AddressOverrides};
 pub use api::NodeId;
 pub use handle::ClusterHandle;
+pub use limits::Limits;
 pub use settings::{ClusterSettings, FEATURE_LEVEL, RaftSection, TimeLimit, level};
 pub use shell::fatal::{Fatal, ProcessExit};
 pub use start::{Cluster, ClusterError, ClusterParts};

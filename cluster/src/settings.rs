@@ -10,6 +10,8 @@ use std::time::Duration;
 pub use okno_storage::level::{self, FEATURE_LEVEL};
 /// The number of entries that a member may lag and still count as caught up.
 pub const CAUGHT_UP_LAG_MAX: u64 = 1_000;
+/// The interval at which members gossip their clocks and hashes.
+pub const GOSSIP_EVERY: Duration = Duration::from_millis(250);
 /// The version of the peer protocol. The handshake rejects peers with another version.
 pub const PROTOCOL: u32 = 1;
 
@@ -89,7 +91,8 @@ section! {
         /// tick.
         heartbeat: Duration = Duration::from_millis(100);
         /// The lower bound of the randomised election timeout, rounded to ticks. It must be at least three
-        /// heartbeats.
+        /// heartbeats. Keep a round trip plus a sync below 0.8 of it. A longer one also extends the limits of waits
+        /// for other members.
         election_min: Duration = Duration::from_millis(500);
         /// The upper bound of the randomised election timeout. It must be at least two ticks more than
         /// `election_min`.
@@ -148,17 +151,8 @@ pub struct ClusterSettings {
     pub seed: u64,
     /// The cluster name that a peer's certificate must carry. If `None`, only the node id is checked.
     pub certificate_cluster: Option<String>,
-    /// The longest time that proposals are parked during a leadership transfer.
-    pub transfer_park: Duration,
-    /// The time after which an unconfirmed ReadIndex round is retried with a new context, since raft may have
-    /// dropped it. A late answer still counts.
-    pub read_round: Duration,
-    /// The timeout of a shard's request to confirm leadership.
-    pub read_timeout: Duration,
     /// The time after which the watchdog treats a pending disk operation as hung.
     pub disk_hung: Duration,
-    /// A leader transfers leadership if one append takes longer than this.
-    pub disk_slow: Duration,
     /// New member addresses that were given to this node while it was stopped.
     pub moved: AddressOverrides,
     pub time_limit: Option<std::sync::Arc<dyn TimeLimit>>,
@@ -176,11 +170,7 @@ impl Default for ClusterSettings {
             raft: RaftSection::default(),
             seed: 0,
             certificate_cluster: None,
-            transfer_park: Duration::from_secs(2),
-            read_round: Duration::from_millis(250),
-            read_timeout: Duration::from_secs(2),
             disk_hung: Duration::from_secs(10),
-            disk_slow: Duration::from_secs(1),
             moved: AddressOverrides::default(),
             time_limit: None,
         }

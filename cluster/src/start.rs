@@ -7,14 +7,14 @@ use crate::{
     api::{Role, RoleState},
     core::{
         driver::{Driver, Timing},
-        event::Quarantine,
+        event::{Event, Quarantine},
         log_view::LogReadError,
         open::{self, OpenError, Opened as Stores},
         pins::Members,
         turn::TurnRunner,
     },
     handle::ClusterHandle,
-    settings::ClusterSettings,
+    settings::{ClusterSettings, GOSSIP_EVERY},
     shell::{
         apply_thread::{ApplyThread, digest_thread},
         digests::digests,
@@ -40,12 +40,8 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
     thread::JoinHandle,
-    time::Duration,
 };
 use uuid::Uuid;
-
-/// The interval at which members gossip their clocks and hashes.
-const GOSSIP_EVERY: Duration = Duration::from_millis(250);
 
 /// An error that prevented the cluster layer from starting. If the data is at fault, use
 /// [`Cluster::start_quarantined`].
@@ -268,5 +264,9 @@ async fn gossip(hub: Arc<Hub>, transport: Arc<dyn Transport>) {
             return;
         }
         transport.gossip(&hub.gossip());
+        let probe = hub.peers.lock().probe.due(hub.now_ms());
+        if let Some(read) = probe {
+            hub.push(Event::Read(read));
+        }
     }
 }

@@ -171,6 +171,7 @@ impl Play {
                 Seen::Read { node, id, result } => {
                     let number = match id {
                         ReadId::Call(n) | ReadId::Shard { ticket: n, .. } => n,
+                        ReadId::Probe => unreachable!("these nodes make no probes"),
                     };
                     // A second response to the same read fails here.
                     let (reader, before) =

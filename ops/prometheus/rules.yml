@@ -539,6 +539,26 @@ groups:
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
           runbook_url: file:///usr/share/doc/okno/runbooks/scan-host.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/scan-host.md
+      - alert: OknoDutyFails
+        expr: 'okno_alarm{kind="DUTY_FAILS"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A background duty keeps failing or is paused
+          summary_ru: Фоновая работа не выполняется
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/duty-fails.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/duty-fails.md
+      - alert: OknoMemberSlow
+        expr: 'okno_alarm{kind="MEMBER_SLOW"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A member is much slower than the others
+          summary_ru: Узел работает намного медленнее других
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/slow-calls.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/slow-calls.md
       - alert: OknoPurgeFails
         expr: 'okno_alarm{kind="PURGE_FAILS"} == 1'
         for: 5m

@@ -2092,6 +2092,28 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="OknoScanHost"}', value: 1}
+  - name: the alarm DUTY_FAILS is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="DUTY_FAILS"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoDutyFails"}', value: 1}
+  - name: the alarm MEMBER_SLOW is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="MEMBER_SLOW"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoMemberSlow"}', value: 1}
   - name: the alarm PURGE_FAILS is raised
     interval: 1m
     input_series:

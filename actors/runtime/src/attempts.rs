@@ -9,7 +9,7 @@ use crate::{
     work::{CallWork, SystemWork, Work, entity_key},
 };
 use bytes::Bytes;
-use okno_cluster::{ForwardError, NodeId, api::Role};
+use okno_cluster::{ForwardError, Limits, NodeId, api::Role, limits::ms};
 use okno_domain::{
     entity::{Entity, EntityRef, Origin, Principal, Refusal, RefusalClass},
     registry::{AnyCommand, AnyReply, Kind, Registered},
@@ -19,9 +19,6 @@ use okno_storage::commit::{EntityKey, PRINCIPAL_BYTES_MAX, Record, RequestKey, R
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// How long a call waits for a leader before it fails with `NO_LEADER`. This covers an election with one lost
-/// round at default timings, and is still tolerable for a user.
-pub const LEADER_WAIT_MS: u64 = 4_000;
 /// The initial pause before retrying on the same leader.
 const PAUSE_MS: u64 = 20;
 /// Longest pause between attempts.
@@ -41,6 +38,7 @@ pub struct RetryState {
     pub attempt: u32,
     unknown: Option<String>,
     leaderless_since: Option<u64>,
+    leader_wait_ms: u64,
     /// The reason why the last attempt was not applied.
     last_cause: Option<Cause>,
     /// The number of pauses so far. Each is twice as long as the one before.
@@ -57,11 +55,12 @@ pub enum Step {
 }
 
 impl RetryState {
-    pub fn new(first_attempt: u32) -> Self {
+    pub fn new(first_attempt: u32, limits: &Limits) -> Self {
         Self {
             attempt: first_attempt.max(1),
             unknown: None,
             leaderless_since: None,
+            leader_wait_ms: ms(limits.leader_wait),
             last_cause: None,
             pauses: 0,
         }
@@ -76,7 +75,7 @@ impl RetryState {
         match answer {
             Answer::NotApplied(Cause::NoLeader) => {
                 let since = *self.leaderless_since.get_or_insert(now);
-                if now.saturating_sub(since) >= LEADER_WAIT_MS {
+                if now.saturating_sub(since) >= self.leader_wait_ms {
                     return Step::End(self.end(Answer::NotApplied(Cause::NoLeader)));
                 }
             }
@@ -235,9 +234,14 @@ impl WireIn {
         let origin = Origin { principal: self.principal, workstation: self.workstation };
         let request = request(&origin, self.request_id, self.hash)?;
         Ok(match self.target {
-            WireInTarget::Entity { key, command } => {
-                Work::Call(CallWork { entity: key, origin, request, command, expires_ms })
-            }
+            WireInTarget::Entity { key, command } => Work::Call(CallWork {
+                decided: Default::default(),
+                entity: key,
+                origin,
+                request,
+                command,
+                expires_ms,
+            }),
             WireInTarget::System { op } => {
                 let entity = sys::key_of(&op);
                 Work::System(SystemWork { entity, op, origin, request: Some(request), expires_ms })
@@ -267,7 +271,7 @@ pub fn call_work(
         ))
     })?;
     let request = request(&origin, request_id, hash)?;
-    Ok(Work::Call(CallWork { entity, origin, request, command, expires_ms }))
+    Ok(Work::Call(CallWork { decided: Default::default(), entity, origin, request, command, expires_ms }))
 }
 
 /// Builds the request's identity, after the checks that need no state: the id format and the name lengths.
@@ -328,7 +332,7 @@ mod tests {
 
     #[test]
     fn an_unknown_outcome_increments_the_attempt_and_affects_later_results() {
-        let mut retry = RetryState::new(1);
+        let mut retry = RetryState::new(1, &Limits::default());
         assert_eq!(retry.on_attempt(Answer::NotApplied(Cause::NoLeader), 10), Step::Again { pause_ms: 20 });
         assert_eq!(retry.attempt, 1, "what did not happen is asked again under the same number");
         assert_eq!(
@@ -343,7 +347,7 @@ mod tests {
 
     #[test]
     fn a_timeout_reports_what_it_waited_for() {
-        let mut retry = RetryState::new(1);
+        let mut retry = RetryState::new(1, &Limits::default());
         assert_eq!(retry.expired(), Answer::NotApplied(Cause::DeadlinePassed));
         assert!(matches!(retry.on_attempt(Answer::NotApplied(Cause::NoLeader), 10), Step::Again { .. }));
         assert_eq!(retry.expired(), Answer::NotApplied(Cause::NoLeader));
@@ -359,8 +363,8 @@ mod tests {
             "",
         );
         let too_old = || Answer::Refused(refusal.clone());
-        assert_eq!(RetryState::new(1).on_attempt(too_old(), 10), Step::End(too_old()));
-        let mut retry = RetryState::new(1);
+        assert_eq!(RetryState::new(1, &Limits::default()).on_attempt(too_old(), 10), Step::End(too_old()));
+        let mut retry = RetryState::new(1, &Limits::default());
         assert!(matches!(
             retry.on_attempt(Answer::Unknown("LEADERSHIP_LOST".into()), 10),
             Step::Again { .. }
@@ -370,7 +374,7 @@ mod tests {
 
     #[test]
     fn nobody_waits_for_a_leader_for_ever() {
-        let mut retry = RetryState::new(0);
+        let mut retry = RetryState::new(0, &Limits::default());
         let no_leader = || Answer::NotApplied(Cause::NoLeader);
         assert!(matches!(retry.on_attempt(no_leader(), 1_000), Step::Again { .. }));
         assert!(matches!(retry.on_attempt(no_leader(), 4_999), Step::Again { .. }));

@@ -16,7 +16,7 @@ use crate::{
 };
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use okno_cluster::{ForwardError, ForwardHandler, NodeId, api::Proposer};
+use okno_cluster::{ForwardError, ForwardHandler, NodeId, api::Proposer, timeline};
 use okno_domain::entity::{EntityRef, Origin, Refusal};
 use okno_storage::{commit::EntityKey, state::StateReader};
 use std::{
@@ -192,7 +192,7 @@ impl Gateway {
     /// Runs one call, retrying while that is safe and the deadline has not passed.
     async fn run(&self, work: &Arc<Work>, first_attempt: u32, deadline: Instant, trace: &str) -> Answer {
         let inner = &*self.0;
-        let mut retry_state = RetryState::new(first_attempt);
+        let mut retry_state = RetryState::new(first_attempt, &inner.proposer.limits());
         loop {
             if Instant::now() >= deadline {
                 return retry_state.expired();
@@ -220,14 +220,16 @@ impl Gateway {
         let mut roles = self.0.proposer.roles();
         // Only later changes count. Missing a recent one costs one pause.
         roles.mark_unchanged();
-        let until = (Instant::now() + pause).min(deadline);
+        let began = Instant::now();
+        let until = (began + pause).min(deadline);
         // The result does not matter, because the retry loop reads the role itself.
         let _changed_or_not = timeout_at(until.into(), roles.changed()).await;
+        timeline::record("retrying", began);
     }
 
     /// Admits work by its priority, and passes it to its shard.
     async fn local(&self, work: &Arc<Work>, attempt: u32, deadline: Instant) -> Answer {
-        let priority = Priority::of(work);
+        let (priority, arrived) = (Priority::of(work), Instant::now());
         if let Priority::Background(units) = priority {
             let Some(wait) = self.admit_background(work, units, deadline) else {
                 self.0.budget.count_shed();
@@ -239,12 +241,28 @@ impl Gateway {
         }
         let began = Instant::now();
         let answer = self.submit(work, attempt, deadline).await;
+        self.record_steps(work, &answer, arrived);
         match answer {
             Answer::NotApplied(Cause::Overloaded) => self.0.budget.overloaded(),
             Answer::Done { .. } if priority == Priority::Interactive => self.0.budget.observe(began),
             _ => {}
         }
         answer
+    }
+
+    fn record_steps(&self, work: &Work, answer: &Answer, arrived: Instant) {
+        let decided = if let Work::Call(call) = work { call.decided.get() } else { None };
+        let (index, last) = match answer {
+            Answer::Done { index, .. } => (Some(*index), "apply"),
+            _ => (None, if decided.is_some() { "confirming" } else { "waiting" }),
+        };
+        let ends = || {
+            let decided = decided.map(|(began, ended)| [("waiting", *began), ("deciding", *ended)]);
+            let times = index.and_then(|index| self.0.proposer.commit_times(index));
+            let committed = times.map(|(synced, committed)| [("syncing", synced), ("quorum", committed)]);
+            decided.into_iter().chain(committed).flatten().collect()
+        };
+        timeline::record_parts(arrived, ends, last);
     }
 
     /// Returns how long background work must wait, or `None` if it is refused.
@@ -277,7 +295,8 @@ impl Gateway {
         (attempt, trace): (u32, &str),
         deadline: Instant,
     ) -> Answer {
-        let left = deadline.saturating_duration_since(Instant::now());
+        let began = Instant::now();
+        let left = deadline.saturating_duration_since(began);
         let left_ms = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
         let mut payload = match attempts::encode(work, self.0.reader.level(), attempt, left_ms) {
             Ok(payload) => payload,
@@ -293,6 +312,7 @@ impl Gateway {
             // same request id.
             () = self.another_leads(to) => Err(ForwardError::Unknown),
         };
+        timeline::record("forwarding", began);
         attempts::forwarded(answer)
     }
 

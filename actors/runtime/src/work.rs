@@ -7,6 +7,7 @@ use okno_domain::{
     registry::{AnyCommand, Kind},
 };
 use okno_storage::commit::{EntityKey, EntityKeyError, Message, RequestRef, SystemOp, TimerKey};
+use std::{sync::OnceLock, time::Instant};
 
 /// One unit of work for an entity. It is immutable and shared between the shard that tracks it and the actor
 /// that decides it.
@@ -28,6 +29,8 @@ pub struct CallWork {
     pub command: AnyCommand,
     /// The deadline for starting the work, in milliseconds on the runtime's monotonic clock.
     pub expires_ms: u64,
+    /// The times at which an actor first began and finished deciding the command.
+    pub decided: OnceLock<(Instant, Instant)>,
 }
 
 #[derive(Debug, Clone)]

@@ -42,6 +42,8 @@ catalogue! {
     MessagesOnce "messages-once" "messages between entities are neither lost nor doubled";
     TimersOnce "timers-once" "every timer fires once, and not before its time";
     Progress "progress" "the service goes on within the stated time once faults end";
+    QuorumServes "quorum-serves" "while faults last, a sound quorum serves reads and writes, and elections stop";
+    HealthTrue "health-true" "a node is ready exactly if it serves, and the restart gate never costs the quorum";
     StopsWhenWrong "stops-when-wrong" "a node stops rather than serve wrong data";
     JournalWhole "journal-whole" "the journal's hash chain is complete";
     Refused "unauthorised-refused" "the unauthorised are refused";

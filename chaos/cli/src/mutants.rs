@@ -71,6 +71,10 @@ mod planted {
             Mutant::CutLogTooFar => config.kinds = [Kind::CutLog, Kind::Away, Kind::Crash].into(),
             Mutant::PromoteTooEarly => config.kinds = [Kind::Join, Kind::Replace, Kind::Recover].into(),
             Mutant::InstallHalfSnapshot => config.kinds = [Kind::Away, Kind::TwoCopies, Kind::Join].into(),
+            Mutant::IgnoreLateRead
+            | Mutant::ReadyWithoutRead
+            | Mutant::ReadyWhileBehind
+            | Mutant::GateIgnoresLinks => config.kinds = [Kind::Lasting].into(),
             Mutant::AcceptWipedId => config.kinds = [Kind::Wipe].into(),
             Mutant::SkipFileFsync | Mutant::CommitBeforeQuorum => {
                 config.kinds = [Kind::Upload, Kind::FilePowerLoss].into();

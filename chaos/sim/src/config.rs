@@ -135,6 +135,8 @@ kinds! {
     Upload "upload";
     /// Power fails after a file's first byte is written but before the file is committed.
     FilePowerLoss "file-power-loss";
+    /// Slow links, slow disks, one-way cuts and stalled snapshots that never heal ([`crate::liveness`]).
+    Lasting "lasting";
     // The remaining kinds occur only in runs with an office.
     /// An office's link is cut after a random message, possibly while the office is syncing after an outage.
     LineCut "line-cut";

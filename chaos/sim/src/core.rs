@@ -105,9 +105,8 @@ pub struct Core {
     pub table: Arc<MemberTable>,
     /// The learners promoted to voter during the current event, each with the index of the promoting entry.
     pub promoted: Vec<(usize, u64)>,
-    /// The results that nodes produced during the current event for requests of [`crate::office`], by request
-    /// tag.
-    pub office_results: Vec<(u64, TaggedResult)>,
+    /// The results that nodes produced for requests of [`crate::office`] and [`crate::liveness`], by request tag.
+    pub tagged_results: Vec<(u64, TaggedResult)>,
     next_id: u64,
 }
 
@@ -143,7 +142,7 @@ impl Core {
             wiped: vec![false; nodes],
             table: Arc::default(),
             promoted: Vec::new(),
-            office_results: Vec::new(),
+            tagged_results: Vec::new(),
             next_id: 1,
         }
     }

@@ -101,7 +101,7 @@ impl Image {
 /// Builds an image by founding a cluster and loading the fixtures. A failure here is a bug in the simulator
 /// or in founding.
 fn make(nodes: usize) -> Image {
-    let mut world = World::quiet(Params::plain(nodes));
+    let mut world = World::quiet(Params::plain(nodes), empty(nodes), 0, false);
     world.w.global_jump_ms = -BEFORE_MS;
     load_fixtures(&mut world);
     let disks = world

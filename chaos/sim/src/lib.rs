@@ -22,6 +22,7 @@ pub mod finish;
 pub mod histories;
 pub mod history_check;
 pub mod image;
+pub mod liveness;
 pub mod members;
 pub mod minimise;
 pub mod monitor;

@@ -526,7 +526,7 @@ impl World {
     ) -> Option<(u64, [u8; 32])> {
         let shadow: Arc<dyn Engine> = Arc::new(engine.crash(engine.unsynced()));
         let logger = slog::Logger::root(slog::Discard, slog::o!());
-        let mut opened = open(&shadow, old, timing(0), 0, &logger).ok()?;
+        let mut opened = open(&shadow, old, timing(0, &Default::default()), 0, &logger).ok()?;
         let last = opened.log.last_index();
         while opened.state.position().index < last {
             let entries = steps::next_slice(&opened.state, &opened.log, last).ok()?;

@@ -31,6 +31,8 @@ struct Row {
 
 #[derive(Debug, Default)]
 pub struct Monitor {
+    /// True if the run checked liveness under lasting faults.
+    pub lasting: bool,
     /// The leader of each term.
     leaders: BTreeMap<u64, usize>,
     /// The candidate that each (node, term) voted for.
@@ -429,6 +431,9 @@ impl Monitor {
             Invariant::Acknowledged => Some(format!("{} answers of success", f.acknowledged)),
             Invariant::JournalWhole => Some("every node's chain recomputed".into()),
             Invariant::Progress => Some("everybody was answered and all nodes are equally far".into()),
+            Invariant::QuorumServes | Invariant::HealthTrue if self.lasting => {
+                Some("every node was called under lasting faults".into())
+            }
             Invariant::StopsWhenWrong => Some("no sound node stopped, no damaged one served".into()),
             Invariant::LevelFirst => Some(format!("{} entries in forms their level allows", self.rows.len())),
             Invariant::NeighboursUnharmed => Some("no panic ended a process".into()),

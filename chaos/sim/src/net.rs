@@ -171,6 +171,8 @@ pub struct Arrival {
 pub struct Link {
     /// The time at which the link was cut, if it is cut.
     pub cut: Option<u64>,
+    /// If true, no chunk of a snapshot gets through.
+    pub stalls_snapshots: bool,
     pub loss_pm: u32,
     pub duplicate_pm: u32,
     pub reorder_pm: u32,
@@ -183,6 +185,7 @@ impl Default for Link {
     fn default() -> Self {
         Self {
             cut: None,
+            stalls_snapshots: false,
             loss_pm: 0,
             duplicate_pm: 0,
             reorder_pm: 0,
@@ -484,7 +487,10 @@ impl Core {
     pub fn gets_through(&mut self, arrival: &Arrival) -> bool {
         match (arrival.from, arrival.to) {
             (Endpoint::Node(from), Endpoint::Node(to)) => {
-                if self.net.link(from, to).cut.is_some() {
+                let link = self.net.link(from, to);
+                if link.cut.is_some()
+                    || link.stalls_snapshots && matches!(arrival.packet, Packet::SnapshotChunk { .. })
+                {
                     return false;
                 }
                 let epoch = match arrival.packet {

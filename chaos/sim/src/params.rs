@@ -2,6 +2,7 @@
 //! from the seed.
 
 use crate::{config::Config, core::stream};
+use okno_cluster::{Limits, RaftSection};
 use okno_runtime::ShardSettings;
 use rand::Rng;
 
@@ -34,9 +35,16 @@ pub struct Params {
     pub marker_every_ms: i64,
     /// If true, the run starts from empty disks, with no pins, founding or fixtures.
     pub from_scratch: bool,
+    pub raft: RaftSection,
+    /// If true, nodes test their readiness.
+    pub probes: bool,
 }
 
 impl Params {
+    pub fn limits(&self) -> Limits {
+        Limits::of(&self.raft)
+    }
+
     pub fn draw(config: &Config) -> Self {
         let mut rng = stream(config.seed, 5);
         let nodes = match rng.gen_range(0..20) {
@@ -81,6 +89,8 @@ impl Params {
             short_slices,
             marker_every_ms,
             from_scratch,
+            raft: RaftSection::default(),
+            probes: false,
         }
     }
 
@@ -100,6 +110,8 @@ impl Params {
             short_slices: false,
             marker_every_ms: 24 * 3_600_000,
             from_scratch: true,
+            raft: RaftSection::default(),
+            probes: false,
         }
     }
 }

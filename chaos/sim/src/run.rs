@@ -3,6 +3,7 @@
 use crate::{
     clients::fixtures,
     config::{Config, Kind},
+    liveness,
     monitor::Stats,
     office,
     services::Facts,
@@ -109,6 +110,9 @@ impl Run {
 }
 
 fn simulate(config: &Config) -> RunReport {
+    if config.kinds.iter().eq([&Kind::Lasting]) {
+        return report(config, liveness::run(config));
+    }
     let mut world = World::new(config);
     // Keep going until an absent member has returned, because the rest of its fault needs active clients.
     let longest = STEPS_FACTOR_MAX * config.steps;
@@ -123,6 +127,14 @@ fn simulate(config: &Config) -> RunReport {
         if world.settle() {
             world.compare();
         }
+    }
+    if !world.w.watch.broken() && liveness::is_selected(config) {
+        let second = liveness::run(config);
+        if second.w.watch.broken() {
+            return report(config, second);
+        }
+        world.w.count(Kind::Lasting);
+        world.w.trace.mix(second.w.trace.hash());
     }
     report(config, world)
 }
@@ -149,6 +161,7 @@ fn report(config: &Config, mut world: World) -> RunReport {
         };
         *outcomes.entry(name.to_owned()).or_default() += 1;
     }
+    w.watch.lasting = w.injected.contains_key(&Kind::Lasting);
     let mut results = w.watch.results();
     for result in histories.iter().flat_map(crate::history_check::check_history) {
         match results.iter_mut().find(|known| known.id == result.id) {

@@ -102,14 +102,14 @@ impl World {
         world
     }
 
-    /// Creates a world with empty disks, no clients and no faults.
-    pub fn quiet(tune: Params) -> Self {
+    /// Creates a world with no clients and no faults.
+    pub fn quiet(tune: Params, hosts: Vec<Machine>, seed: u64, trace: bool) -> Self {
         let nodes = tune.nodes;
         let workload = Workload { clients: 0, ..Workload::draw(0) };
         let ids: Vec<u64> = (1..=nodes as u64).collect();
         let clients = AllClients::only(Population::new(0, &ids, workload));
-        let w = Core::new(0, nodes, 0, tune, false);
-        Self::with(w, image::empty(nodes), clients, Faults::default(), 0)
+        let w = Core::new(seed, nodes, 0, tune, trace);
+        Self::with(w, hosts, clients, Faults::default(), seed)
     }
 
     fn with(mut w: Core, hosts: Vec<Machine>, clients: AllClients, faults: Faults, seed: u64) -> Self {

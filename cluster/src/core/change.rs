@@ -16,6 +16,7 @@
 use super::{driver::Driver, event::Effects, pins::Members};
 use crate::{
     api::NodeId,
+    limits::ms,
     status::{ChangeError, MemberPlan, MembersChanged, QuorumPlan},
 };
 use bytes::Bytes;
@@ -34,13 +35,6 @@ use std::{
     sync::Arc,
 };
 use uuid::Uuid;
-
-/// A change that has no outcome after this time is reported as `OutcomeUnknown`.
-pub const CHANGE_WITHIN_MS: u64 = 10_000;
-
-/// For this long after an election, the leader treats the position of a reachable member that has not
-/// responded as unknown rather than lagging.
-const FIRST_RESPONSE_MS: u64 = 2_000;
 
 /// The shell's knowledge of other nodes, passed to the driver whenever it changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -204,7 +198,8 @@ impl Driver {
             MemberChange::Promote { node_id } => {
                 let node = *node_id;
                 let (level, needs) = (self.peer_info.levels.get(&node).copied(), self.peer_info.level);
-                if level.is_none_or(|level| level < needs) {
+                // A node that has never answered is behind, whatever its program is.
+                if level.map_or(self.is_healthy(node), |level| level < needs) {
                     return Err(ChangeError::LevelUnsupported { node, level, needs });
                 }
                 let behind = self.behind(node);
@@ -259,10 +254,10 @@ impl Driver {
         last - self.node.raft.prs().get(node).map_or(0, |p| p.matched.min(last))
     }
 
-    /// Returns true if the member is reachable but its log position is not known yet.
+    /// Returns true if the member is reachable but has had no time to tell a new leader its log position.
     fn is_unknown(&self, node: NodeId) -> bool {
         let answered = || self.node.raft.prs().get(node).is_some_and(|p| p.matched > 0);
-        self.now_ms < self.led_since_ms + FIRST_RESPONSE_MS
+        self.now_ms < self.led_since_ms + ms(self.limits().exchange)
             && self.peer_info.reachable.contains(&node)
             && !answered()
     }
@@ -298,7 +293,7 @@ impl Driver {
         match proposed {
             Ok(index) => {
                 debug_assert!(self.node.raft.has_pending_conf(), "raft took it for a change of members");
-                let (term, deadline_ms) = (self.term(), self.now_ms + CHANGE_WITHIN_MS);
+                let (term, deadline_ms) = (self.term(), self.now_ms + ms(self.limits().change));
                 self.changing = Some(PendingChange { ticket, plan, index, term, deadline_ms });
             }
             Err(why) => fx.changes.extend(ticket.map(|ticket| (ticket, Err(why)))),

@@ -105,6 +105,8 @@ pub enum ReadId {
     Shard { shard: u16, ticket: u64 },
     /// A linearizable read on any node.
     Call(u64),
+    /// The read that tests the node's readiness. It holds no slot, because there is at most one.
+    Probe,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

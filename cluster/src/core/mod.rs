@@ -12,6 +12,7 @@
 //! - [`open`]: builds a driver from the stores. [`steps`]: storage operations shared by production and the
 //!   simulator.
 //! - [`clock`]: the leader's timestamps. [`agreement`]: hash comparison. [`pins`]: peer admission.
+//! - [`health`]: readiness and the restart gate. [`latency`]: the comparison of the members' speeds.
 
 pub mod agreement;
 pub mod change;
@@ -19,6 +20,8 @@ pub mod check;
 pub mod clock;
 pub mod driver;
 pub mod event;
+pub mod health;
+pub mod latency;
 pub mod log_view;
 pub mod mailbox;
 pub mod moved;

@@ -15,8 +15,10 @@ use super::{
 };
 use crate::{
     api::{NodeId, ReadError},
+    limits::ms,
     settings::READ_ROUNDS_MAX,
 };
+use okno_storage::mutants::{self, Mutant};
 use raft::eraftpb::{Message, MessageType};
 use std::collections::VecDeque;
 
@@ -85,7 +87,7 @@ impl Driver {
 
     /// Starts a ReadIndex round for the waiting and overdue requests, if raft can serve one now.
     pub(super) fn start_read_round(&mut self, fx: &mut Effects) {
-        let (now, timeout) = (self.now_ms, self.read_round_ms());
+        let (now, timeout) = (self.now_ms, ms(self.limits().read_round));
         let recent = self.reads.rounds.iter().rev().take_while(|r| now < r.sent_at_ms + timeout).count();
         let must_retry = recent == 0 && self.reads.rounds.iter().any(|r| !r.requests.is_empty());
         if (self.reads.waiting.is_empty() && !must_retry) || recent >= READ_ROUNDS_MAX {
@@ -128,6 +130,15 @@ impl Driver {
 
     pub(super) fn read_confirmed(&mut self, context: &[u8], index: u64, fx: &mut Effects) {
         if let Some(at) = self.reads.rounds.iter().position(|r| r.context == context) {
+            if mutants::is(Mutant::IgnoreLateRead)
+                && self.now_ms >= self.reads.rounds[at].sent_at_ms + ms(self.limits().read_round)
+            {
+                return;
+            }
+            let is_probe = |round: &Round| round.requests.iter().all(|read| read.id == ReadId::Probe);
+            let unapplied =
+                mutants::is(Mutant::ReadyWhileBehind) && self.reads.rounds.range(..=at).all(is_probe);
+            let index = if unapplied { 0 } else { index };
             let served = self.reads.rounds.drain(..=at).filter(|r| !r.requests.is_empty());
             fx.reads.extend(served.map(|r| (index, r.requests)));
         }
@@ -137,7 +148,7 @@ impl Driver {
         let now = self.now_ms;
         let late = self.reads.take_if(|r| r.deadline_ms <= now);
         fx.reads_failed.extend(late.into_iter().map(|r| (r, ReadError::TimedOut)));
-        let timeout = self.read_round_ms();
+        let timeout = ms(self.limits().read_round);
         let is_useless = |r: &mut Round| r.requests.is_empty() && now >= r.sent_at_ms + timeout;
         while self.reads.rounds.pop_front_if(is_useless).is_some() {}
     }

@@ -4,7 +4,7 @@
 //! `Transferring`.
 
 use super::{driver::Driver, event::Effects};
-use crate::{api::NodeId, status::TransferError};
+use crate::{api::NodeId, limits::ms, status::TransferError};
 
 /// A leadership transfer in progress.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ impl Driver {
     pub(super) fn begin_transfer(&mut self, ticket: u64, to: Option<NodeId>, fx: &mut Effects) {
         match self.transfer_target(to) {
             Ok(to) => {
-                let deadline_ms = self.now_ms + self.transfer_park_ms();
+                let deadline_ms = self.now_ms + ms(self.limits().exchange);
                 self.transfer = Some(Transfer { ticket, to, deadline_ms });
                 // Append queued proposals first, so that they are not parked needlessly.
                 self.flush(fx);

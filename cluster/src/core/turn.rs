@@ -15,7 +15,8 @@ use super::{
     change::{Configured, PeerInfo},
     clock::ClockCheck,
     driver::Driver,
-    event::{Answer, Effects, Event, Install, Persist, Quarantine},
+    event::{Answer, Effects, Event, Install, Persist, Quarantine, ReadId},
+    latency::Slowness,
     mailbox::Taken,
     retention::{self, EntryBytes, Retention},
     steps,
@@ -35,6 +36,9 @@ use std::sync::Arc;
 /// The minimum interval between leadership transfers caused by a slow disk or a wrong clock, since the next
 /// leader may be no better.
 const HAND_OVER_EVERY_MS: u64 = 30_000;
+/// The interval doubles up to this limit while a node keeps turning out slower than its followers, because leading may be what
+/// slows it.
+const HAND_OVER_PAUSE_MAX_MS: u64 = 3_600_000;
 /// The number of ticks between attempts to raise the feature level. An attempt is applied within a few ticks
 /// unless it is dropped.
 const LEVEL_EVERY_TICKS: u64 = 10;
@@ -51,6 +55,8 @@ pub trait Shell {
     fn check_clocks(&mut self) -> ClockCheck;
     /// Returns the current information about other nodes.
     fn peer_info(&self) -> PeerInfo;
+    /// Returns the evidence that this node is much slower than another voter.
+    fn slowness(&self) -> Option<Slowness>;
     /// Returns the feature level to which the leader should raise the cluster, if any; see
     /// [`steps::auto_level`].
     fn auto_level(&self) -> Option<u32>;
@@ -141,6 +147,8 @@ pub struct TurnRunner {
     entry_bytes: EntryBytes,
     ticks: u64,
     handed_over_ms: Option<u64>,
+    /// The time of the last transfer to a faster member, and the pause that follows it.
+    yielded: (u64, u64),
     /// True if an append in the current turn was slow.
     slow: bool,
 }
@@ -153,6 +161,7 @@ impl TurnRunner {
             entry_bytes: EntryBytes::default(),
             ticks: 0,
             handed_over_ms: None,
+            yielded: (0, 0),
             slow: false,
         }
     }
@@ -238,6 +247,7 @@ impl TurnRunner {
         if shell.check_clocks().outlier() {
             events.extend(self.hand_over(now_ms, "this leader's clock is an outlier"));
         }
+        events.extend(shell.slowness().and_then(|slowness| self.yield_to_faster(slowness, now_ms)));
         self.ticks += 1;
         if self.ticks.is_multiple_of(LEVEL_EVERY_TICKS) {
             events.extend(self.raise_level(shell));
@@ -264,6 +274,17 @@ impl TurnRunner {
         self.handed_over_ms = Some(now_ms);
         tracing::warn!(why, "handing leadership over");
         Some(Event::Transfer { ticket: 0, to: None })
+    }
+
+    fn yield_to_faster(&mut self, slowness: Slowness, now_ms: u64) -> Option<Event> {
+        let (at_ms, pause_ms) = self.yielded;
+        if !self.driver.role().leads() || now_ms < at_ms + pause_ms {
+            return None;
+        }
+        let doubled_ms = if now_ms < at_ms + 4 * pause_ms { 2 * pause_ms } else { 0 };
+        self.yielded = (now_ms, doubled_ms.clamp(HAND_OVER_EVERY_MS, HAND_OVER_PAUSE_MAX_MS));
+        tracing::warn!(why = %slowness, "handing leadership over");
+        Some(Event::Transfer { ticket: 0, to: Some(slowness.faster) })
     }
 
     /// Returns the commit that raises the feature level, if [`steps::auto_level`] calls for one.
@@ -326,7 +347,12 @@ impl TurnRunner {
     fn emit<S: Shell>(&self, shell: &mut S, mut fx: Effects) -> Result<(), StorageError> {
         let count = Count {
             proposals: fx.proposed.len() as u64,
-            reads: fx.reads.iter().map(|(_, requests)| requests.len() as u64).sum(),
+            reads: fx
+                .reads
+                .iter()
+                .flat_map(|(_, reads)| reads)
+                .filter(|read| read.id != ReadId::Probe)
+                .count() as u64,
             refused: fx.refused,
         };
         if count != Count::default() {
@@ -499,6 +525,9 @@ mod tests {
         fn peer_info(&self) -> PeerInfo {
             PeerInfo::default()
         }
+        fn slowness(&self) -> Option<Slowness> {
+            None
+        }
         fn auto_level(&self) -> Option<u32> {
             None
         }
@@ -612,6 +641,15 @@ mod tests {
         assert_eq!(one.shell.identity.record().pins.len(), 1);
         assert!(one.shell.state.reader().view().founding().expect("memory").is_some(), "it founds itself");
         assert_eq!(one.propose(1), ["append 1", "apply", "answer"]);
+    }
+
+    #[test]
+    fn a_node_that_is_slow_whenever_it_leads_hands_over_less_and_less_often() {
+        let mut one = SingleNode::new();
+        let slowness = Slowness { sync_ms: 400, round_trip_ms: 1, faster: 2, faster_ms: 2 };
+        let seconds = (0..600).chain(9_000..9_040);
+        let at = seconds.filter(|second| one.turns.yield_to_faster(slowness, second * 1_000).is_some());
+        assert_eq!(at.collect::<Vec<_>>(), [0, 30, 90, 210, 450, 9_000, 9_030]);
     }
 
     #[test]

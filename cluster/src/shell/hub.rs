@@ -22,8 +22,10 @@ use crate::{
         table::{Answers, Table, by_shard},
         turn::{self, Reply},
     },
+    limits::Limits,
     settings::{ClusterSettings, IN_FLIGHT_BYTES_MAX, IN_FLIGHT_MAX, READS_MAX},
     status::{ChangeError, MemberAlarm, MembersChanged, NodePhase, TransferError},
+    timeline::Marks,
     transport::{ForwardHandler, Gossip, Transport},
 };
 use okno_storage::{log::LogStore, members::Members as MemberTable, state::StateReader};
@@ -97,6 +99,10 @@ pub struct Slots {
 pub struct Hub {
     pub own: NodeId,
     pub settings: ClusterSettings,
+    pub limits: Limits,
+    /// The times at which recent entries were synced here, and committed.
+    pub synced: Mutex<Marks>,
+    pub committed: Mutex<Marks>,
     pub inbox: Inbox,
     reads: super::gather::Gather<Event>,
     pub apply: ApplySignal,
@@ -104,7 +110,6 @@ pub struct Hub {
     pub slots: Slots,
     pub members: Mutex<Members>,
     pub peers: Mutex<Peers>,
-    pub clock_check: Mutex<ClockCheck>,
     pub role: watch::Sender<RoleState>,
     pub phase: watch::Sender<NodePhase>,
     pub reader: StateReader,
@@ -168,12 +173,16 @@ impl Hub {
     pub fn new(parts: HubParts) -> Arc<Self> {
         let table = parts.members.table().clone();
         let voters = table.voters().count();
-        let mut peers = Peers::new(parts.own, voters);
+        let limits = Limits::of(&parts.settings.raft);
+        let mut peers = Peers::new(parts.own, voters, &limits);
         peers.set_members(&table.voters().collect(), &ids(&table));
         let (applied, _) = parts.reader.applied();
         Arc::new(Self {
             own: parts.own,
             settings: parts.settings,
+            limits,
+            synced: Mutex::default(),
+            committed: Mutex::default(),
             inbox: Inbox::default(),
             reads: Default::default(),
             apply: ApplySignal::default(),
@@ -181,7 +190,6 @@ impl Hub {
             slots: Slots::default(),
             members: Mutex::new(parts.members),
             peers: Mutex::new(peers),
-            clock_check: Mutex::new(ClockCheck::initial(voters)),
             role: watch::Sender::new(parts.role),
             phase: watch::Sender::new(parts.phase),
             reader: parts.reader,
@@ -291,8 +299,11 @@ impl Hub {
     }
 
     pub fn complete_read(&self, request: ReadRequest, result: Result<u64, ReadError>) {
-        self.release_read();
+        if request.id != ReadId::Probe {
+            self.release_read();
+        }
         match request.id {
+            ReadId::Probe => self.peers.lock().probe.answered(result.is_ok(), self.now_ms()),
             ReadId::Shard { shard, ticket } => self.notify(shard, ShardNotice::ReadDone { ticket, result }),
             ReadId::Call(id) => {
                 if let Some(waiting) = self.calls.lock().remove(&id) {
@@ -431,6 +442,8 @@ impl Hub {
 
     pub fn gossip(&self) -> Gossip {
         let (chains, digest) = self.peers.lock().own_points();
+        let alarms = self.own_alarms.lock().clone();
+        let latency = self.peers.lock().latency_report(&alarms, self.now_ms());
         Gossip {
             clock_ms: 0,
             applied: self.reader.applied().0,
@@ -438,7 +451,8 @@ impl Hub {
             digest,
             quarantined: matches!(*self.phase.borrow(), NodePhase::Quarantined { .. }),
             pinned: self.members.lock().pinned(),
-            alarms: self.own_alarms.lock().clone(),
+            alarms,
+            latency,
         }
     }
 
@@ -456,13 +470,11 @@ impl Hub {
     /// Compares the clocks and updates the clock alarms. Called on every tick.
     pub fn check_clocks(&self) -> ClockCheck {
         let clock_check = self.peers.lock().check_clocks(self.wall_ms(), self.now_ms());
-        let before = std::mem::replace(&mut *self.clock_check.lock(), clock_check);
-        if clock_check.alarm() != before.alarm() {
-            self.alarm(
-                "CLOCK_DEVIATES: this node's clock is off the other members' by more than 500 ms",
-                clock_check.alarm(),
-            );
-        }
+        let deviates = self.peers.lock().clock_deviates(clock_check);
+        self.alarm(
+            "CLOCK_DEVIATES: this node's clock is off the other members' by more than 500 ms",
+            deviates,
+        );
         // After an outage, allow time for the others' clock reports to arrive before raising the alarm.
         let (now_ms, since) = (self.now_ms(), &self.unstamped_since_ms);
         let refuses = self.leads() && self.stamp(self.reader.applied().1).is_err();

@@ -148,6 +148,10 @@ impl Inlet for Hub {
         Snapshots::receive(&self, from, manifest, message)
     }
 
+    fn limits(&self) -> crate::Limits {
+        self.limits
+    }
+
     fn clock_ms(&self) -> i64 {
         self.wall_ms()
     }

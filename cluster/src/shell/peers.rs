@@ -6,7 +6,10 @@ use crate::{
     core::{
         agreement::{Agreement, Finding},
         clock::{ClockCheck, ClockGuard},
+        health::Probe,
+        latency::{Latency, LatencyReport},
     },
+    limits::Limits,
     status::{HashPoint, MemberAlarm, MemberAlarms, MemberDigests},
     transport::Gossip,
 };
@@ -18,8 +21,13 @@ use std::{
 /// The number of hash chain points in one gossip message. At full load they cover about 1.3 s.
 const GOSSIP_POINTS: usize = 16;
 
+/// A node with one of these alarms would hand leadership on at once, so it does not offer to lead.
+const UNFIT_TO_LEAD: [&str; 5] = ["ON_BATTERY", "BATTERY_LOW", "DISK_FULL", "DISK_STOPPED", "DISK_SLOW"];
+
 pub struct Peers {
     own: NodeId,
+    pub probe: Probe,
+    pub latency: Latency,
     clocks: ClockGuard,
     chains: Agreement,
     digests: Agreement,
@@ -41,9 +49,11 @@ pub struct Disagreement {
 }
 
 impl Peers {
-    pub fn new(own: NodeId, voters: usize) -> Self {
+    pub fn new(own: NodeId, voters: usize, limits: &Limits) -> Self {
         Self {
             own,
+            probe: Probe::new(limits),
+            latency: Latency::new(own, *limits),
             clocks: ClockGuard::new(voters),
             chains: Agreement::new(own, voters),
             digests: Agreement::new(own, voters),
@@ -58,6 +68,7 @@ impl Peers {
     /// Updates the voters and drops the reports of former members.
     pub fn set_members(&mut self, voters: &BTreeSet<NodeId>, all: &BTreeSet<NodeId>) {
         self.clocks.set_voters(voters.clone());
+        self.latency.voters.clone_from(voters);
         self.chains.set_voters(voters.clone());
         self.digests.set_voters(voters.clone());
         self.applied.retain(|node, _| all.contains(node));
@@ -91,6 +102,7 @@ impl Peers {
     /// Records a member's gossip, received at the monotonic time `now_ms`, and returns any hash mismatches.
     pub fn on_gossip(&mut self, from: NodeId, gossip: &Gossip, now_ms: u64) -> Vec<Disagreement> {
         self.clocks.record(from, gossip.clock_ms, now_ms);
+        self.latency.on_report(from, &gossip.latency, now_ms);
         self.applied.insert(from, (gossip.applied, now_ms));
         if gossip.quarantined {
             self.quarantined.insert(from);
@@ -103,6 +115,18 @@ impl Peers {
             found.extend(self.digest(from, point));
         }
         found
+    }
+
+    /// Returns the report for this node's next gossip.
+    pub fn latency_report(&mut self, alarms: &[MemberAlarm], now_ms: u64) -> LatencyReport {
+        let is_fit = alarms.iter().all(|alarm| !UNFIT_TO_LEAD.contains(&alarm.kind.as_str()));
+        self.latency.report(is_fit && self.probe.check(now_ms).is_ok(), now_ms)
+    }
+
+    /// Returns true if this node's clock deviates by more than a slow link explains.
+    pub fn clock_deviates(&self, check: ClockCheck) -> bool {
+        let delay_ms = i64::try_from(self.latency.delay_max_ms()).unwrap_or(i64::MAX);
+        ClockCheck { ahead_ms: check.ahead_ms - check.ahead_ms.clamp(0, delay_ms), ..check }.alarm()
     }
 
     pub fn chain(&mut self, node: NodeId, point: HashPoint) -> Option<Disagreement> {
@@ -155,5 +179,25 @@ impl Peers {
 
     pub fn is_quarantined(&self, node: NodeId) -> bool {
         self.quarantined.contains(&node)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_link_is_not_a_wrong_clock() {
+        let deviates = |behind_ms: i64, trip_ms: u64| {
+            let mut peers = Peers::new(1, 3, &Limits::default());
+            let latency = LatencyReport { echoes: [(1, 9_000 - trip_ms)].into(), ..Default::default() };
+            peers.on_gossip(
+                2,
+                &Gossip { clock_ms: 50_000 - behind_ms, latency, ..Default::default() },
+                9_000,
+            );
+            peers.clock_deviates(peers.check_clocks(50_000, 9_000))
+        };
+        assert_eq!([deviates(900, 1_800), deviates(900, 2), deviates(5_000, 1_800)], [false, true, true]);
     }
 }

@@ -14,6 +14,7 @@ use crate::{
         clock::ClockCheck,
         driver::Driver,
         event::{Install, Persist},
+        latency::Slowness,
         log_view::LogReadError,
         retention::Retention,
         steps,
@@ -139,6 +140,10 @@ impl Shell for ThreadShell {
         self.hub.peer_info()
     }
 
+    fn slowness(&self) -> Option<Slowness> {
+        self.hub.peers.lock().latency.slowness(self.hub.now_ms())
+    }
+
     fn auto_level(&self) -> Option<u32> {
         self.hub.auto_level()
     }
@@ -165,6 +170,10 @@ impl Shell for ThreadShell {
         let entries = persist.entries.len() as u64;
         self.stores(|identity, log| steps::persist(identity, log, persist))?;
         let took = began.elapsed();
+        if entries > 0 {
+            self.hub.synced.lock().reach(self.log.last_index());
+        }
+        self.hub.peers.lock().latency.record_sync(crate::limits::ms(took));
         let count = &self.hub.count;
         count.fsyncs.fetch_add(1, Relaxed);
         count.entries.fetch_add(entries, Relaxed);
@@ -173,7 +182,7 @@ impl Shell for ThreadShell {
         let class =
             APPEND_BOUNDS_US.iter().position(|bound| took_us <= *bound).unwrap_or(APPEND_BOUNDS_US.len());
         count.appends[class].fetch_add(1, Relaxed);
-        let slow = took >= self.hub.settings.disk_slow;
+        let slow = took >= self.hub.limits.disk_slow;
         count.slow_appends.fetch_add(u64::from(slow), Relaxed);
         Ok(slow)
     }
@@ -215,7 +224,10 @@ impl Shell for ThreadShell {
                 hub.set_serving();
             }
             Action::Send(messages) => self.transport.send(messages),
-            Action::Apply(watermark) => hub.apply.raise(watermark),
+            Action::Apply(watermark) => {
+                hub.committed.lock().reach(watermark);
+                hub.apply.raise(watermark);
+            }
             Action::Role(role) => hub.set_role(role),
             Action::Reply(reply) => hub.reply(reply),
             Action::Members(table) => hub.set_table(table),

@@ -36,6 +36,14 @@ use std::{
 };
 use tokio::sync::oneshot;
 
+/// A snapshot that does not fit is refused after this many checks of the free space, a second apart. A quick refusal would make
+/// the leader take snapshots without a pause.
+const SPACE_CHECKS: u32 = 10;
+
+fn size(bytes: u64) -> String {
+    format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
+}
+
 /// The result of a received snapshot: `Ok` if it was installed, or the reason why not.
 pub type InstallResult = Result<(), String>;
 
@@ -49,6 +57,8 @@ pub struct Snapshots {
     /// Verified snapshots that raft has not accepted or rejected yet, by number.
     candidates: Mutex<BTreeMap<u64, (Candidate, oneshot::Sender<InstallResult>)>>,
     receiving: AtomicBool,
+    /// Describes the snapshot that is being taken or received.
+    pub progress: Mutex<Option<String>>,
     next: AtomicU64,
     pub taken: AtomicU64,
     pub sent: AtomicU64,
@@ -65,6 +75,7 @@ impl Snapshots {
             source: Mutex::default(),
             candidates: Mutex::default(),
             receiving: AtomicBool::new(false),
+            progress: Mutex::default(),
             next: AtomicU64::new(1),
             taken: AtomicU64::new(0),
             sent: AtomicU64::new(0),
@@ -91,7 +102,10 @@ impl Snapshots {
             let of = SnapshotOrigin::new(&hub.snapshots.record());
             // Limit reading to the sending rate, because the live database shares the disk.
             let mut limit = RateLimit::new(hub.settings.raft.snapshot_bytes_per_second.0);
+            let mut read = 0;
             let mut keep_going = |bytes| {
+                read += bytes;
+                hub.snapshots.show(format!("preparing a snapshot: {} read", size(read)));
                 std::thread::sleep(limit.delay_for(bytes));
                 !hub.is_stopping()
             };
@@ -99,6 +113,7 @@ impl Snapshots {
                 Some(home) => home.take(&of, &mut keep_going),
                 None => Err(SnapshotError::Aborted),
             };
+            *hub.snapshots.progress.lock() = None;
             let result = taken.and_then(|source| Ok((steps::snapshot_info(source.manifest())?, source)));
             match result {
                 Ok((info, source)) => {
@@ -131,6 +146,10 @@ impl Snapshots {
             tracing::error!(%error, "no thread to take a copy");
             hub.push(Event::SnapshotTaken(None));
         }
+    }
+
+    fn show(&self, progress: String) {
+        *self.progress.lock() = Some(progress);
     }
 
     pub fn drop_snapshot(&self) {
@@ -204,6 +223,7 @@ impl Snapshots {
         let stopping = hub.clone();
         let receiver =
             Receiver::begin(manifest, place, &mut |_| !stopping.is_stopping()).map_err(|e| busy.fail(e))?;
+        busy.wait_for_space(&*home, &receiver)?;
         Ok(Box::new(Sink { busy, home, from, message, receiver: Some(receiver) }))
     }
 }
@@ -212,17 +232,46 @@ impl Snapshots {
 struct Receiving(Arc<Hub>);
 
 impl Receiving {
-    /// Converts an error to text for the sender. An I/O error ends the process.
-    fn fail(&self, error: SnapshotError) -> String {
-        if let SnapshotError::Storage(StorageError::Io { .. }) = &error {
-            self.0.fatal.exit(EXIT_IO, &format!("receiving a copy: {error}"));
+    fn wait_for_space(&self, home: &dyn DatabaseHome, receiver: &Receiver) -> Result<(), String> {
+        let total = receiver.manifest().total_bytes();
+        // Both databases need some space to work in.
+        let needed = total.saturating_add(total / 10) - receiver.received_bytes();
+        let mut reason = String::new();
+        for _ in (0..SPACE_CHECKS).take_while(|_| !self.0.is_stopping()) {
+            let free = home.free_bytes().map_err(|error| self.fail(error.into()))?;
+            if free >= needed {
+                return Ok(());
+            }
+            reason =
+                format!("a snapshot does not fit: it needs {}, and {} are free", size(needed), size(free));
+            self.0.snapshots.show(reason.clone());
+            std::thread::sleep(std::time::Duration::from_secs(1));
         }
-        error.to_string()
+        Err(reason)
+    }
+
+    /// Converts an error to text for the sender. An I/O error ends the process, unless the disk has filled up meanwhile and
+    /// the received files can be removed.
+    fn fail(&self, error: SnapshotError) -> String {
+        let SnapshotError::Storage(StorageError::Io { source, .. }) = &error else {
+            return error.to_string();
+        };
+        let text = format!("{error}: {source}");
+        let remove = |home: &Arc<dyn DatabaseHome>| {
+            let mut staging = home.incoming()?;
+            staging.list()?.iter().try_for_each(|name| staging.remove(name))
+        };
+        let is_full = source.kind() == std::io::ErrorKind::StorageFull;
+        if !is_full || self.0.snapshots.home.iter().try_for_each(remove).is_err() {
+            self.0.fatal.exit(EXIT_IO, &format!("receiving a copy: {text}"));
+        }
+        text
     }
 }
 
 impl Drop for Receiving {
     fn drop(&mut self) {
+        *self.0.snapshots.progress.lock() = None;
         self.0.snapshots.receiving.store(false, Release);
     }
 }
@@ -242,7 +291,10 @@ impl SnapshotSink for Sink {
 
     fn put(&mut self, at: ChunkPosition, data: &Bytes, crc: u32) -> Result<Option<String>, String> {
         let Some(receiver) = &mut self.receiver else { return Err("the copy is complete".into()) };
-        match receiver.put(at, data, crc) {
+        let result = receiver.put(at, data, crc);
+        let (received, total) = (size(receiver.received_bytes()), size(receiver.manifest().total_bytes()));
+        self.busy.0.snapshots.show(format!("receiving a snapshot: {received} of {total}"));
+        match result {
             Ok(ChunkResult::Taken) => Ok(None),
             Ok(ChunkResult::Refused(why) | ChunkResult::Damaged(why)) => Ok(Some(why)),
             Err(error) => Err(self.busy.fail(error)),

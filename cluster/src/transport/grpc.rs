@@ -43,10 +43,6 @@ use uuid::Uuid;
 /// of every request.
 pub type PeerService = PeerServiceServer<PeerEndpoint>;
 
-/// The timeout for the first frame of an inbound link.
-const HANDSHAKE: Duration = Duration::from_secs(5);
-/// An inbound link is closed after this much silence. A live one carries at least gossip.
-const SILENCE: Duration = Duration::from_secs(10);
 /// The interval of keep-alives on an inbound link, which let the peer detect a dead connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
@@ -202,9 +198,9 @@ impl Transport for GrpcTransport {
     }
 
     fn probe(&self, node: NodeId, address: String) -> BoxFuture<'static, Result<(), ConnectError>> {
-        let connector = self.connector.clone();
+        let (connector, limit) = (self.connector.clone(), self.inlet.limits().link);
         async move {
-            match timeout(HANDSHAKE, connector.connect(node, &address)).await {
+            match timeout(limit, connector.connect(node, &address)).await {
                 Ok(reached) => reached.map(|_| ()),
                 Err(_) => Err(ConnectError("nobody answers in time".into())),
             }
@@ -272,7 +268,7 @@ impl Rpc for PeerEndpoint {
             return Err(refuse(Refusal::Certificate("none".into())));
         };
         let mut frames = request.into_inner();
-        let first = timeout(HANDSHAKE, frames.message())
+        let first = timeout(self.inlet.limits().link, frames.message())
             .await
             .map_err(|_| Status::deadline_exceeded("no hello"))??
             .and_then(|frame| frame.hello)
@@ -339,9 +335,11 @@ impl Drop for Slot {
 
 impl Reader {
     async fn run(&self, mut frames: Streaming<LinkRequest>) -> Result<(), Status> {
+        // A live link carries at least gossip, and its sender gives up first.
+        let silence = self.inlet.limits().link * 2;
         let mut first = true;
         loop {
-            let frame = timeout(SILENCE, frames.message())
+            let frame = timeout(silence, frames.message())
                 .await
                 .map_err(|_| Status::deadline_exceeded("the peer is silent"))??;
             let Some(frame) = frame else { return Ok(()) };
@@ -349,7 +347,7 @@ impl Reader {
             let newest = self.newest.lock().get(&self.from).copied();
             if newest.is_some_and(|opened| {
                 opened > self.opened
-                    && crate::shell::system::monotonic().duration_since(opened) > SILENCE + KEEP_ALIVE
+                    && crate::shell::system::monotonic().duration_since(opened) > silence + KEEP_ALIVE
             }) {
                 self.inlet.on_clone(self.from, true);
             }

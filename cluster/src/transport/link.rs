@@ -28,10 +28,6 @@ use tonic::{Code, Status, metadata::MetadataValue};
 /// lockstep.
 const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_LAST: Duration = Duration::from_secs(1);
-/// The timeout for each step of connecting.
-const HANDSHAKE: Duration = Duration::from_secs(5);
-/// The link is closed after this much silence. The peer sends something at least every second.
-const SILENCE: Duration = Duration::from_secs(5);
 
 pub struct Link {
     pub node: NodeId,
@@ -77,7 +73,7 @@ impl Link {
                 }
                 self.addresses.mark_failed(&address);
             }
-            if began.elapsed() > SILENCE {
+            if began.elapsed() > self.inlet.limits().link {
                 backoff.reset();
             }
             let retry = backoff.next_delay();
@@ -88,8 +84,10 @@ impl Link {
 
     /// Runs one connection, from the handshake until it ends.
     async fn run_connection(&self, number: u64, address: &str) -> Result<(), Status> {
+        // The peer sends something at least every second.
+        let limit = self.inlet.limits().link;
         let connecting = self.connector.connect(self.node, address);
-        let channel = match timeout(HANDSHAKE, connecting).await {
+        let channel = match timeout(limit, connecting).await {
             Ok(Ok(channel)) => channel,
             Ok(Err(e)) => return Err(Status::unavailable(e.to_string())),
             Err(_) => return Err(Status::deadline_exceeded("cannot connect in time")),
@@ -102,7 +100,7 @@ impl Link {
             ..LinkRequest::default()
         };
         let frames = frames(self.queue.clone(), self.inlet.clone(), number, hello);
-        let response = within(HANDSHAKE, client.link(Frames(frames))).await?;
+        let response = within(limit, client.link(Frames(frames))).await?;
         if let Err(status) = &response
             && let Some(refusal) = status.metadata().get(REFUSAL)
         {
@@ -113,7 +111,7 @@ impl Link {
             }
         }
         let mut responses = response?.into_inner();
-        let first = within(HANDSHAKE, responses.message()).await??;
+        let first = within(limit, responses.message()).await??;
         let theirs = first.and_then(|f| f.hello).ok_or_else(|| refused(&Refusal::Malformed("no hello")))?;
         let theirs = wire::hello_in(&theirs).map_err(|r| refused(&r))?;
         if theirs.node != self.node {
@@ -122,7 +120,7 @@ impl Link {
         self.inlet.on_hello_reply(&theirs).map_err(|r| refused(&r))?;
         self.queue.up(number);
         tracing::info!(node = self.node, "link to peer is up");
-        while let Some(frame) = within(SILENCE, responses.message()).await?? {
+        while let Some(frame) = within(limit, responses.message()).await?? {
             for reply in frame.replies {
                 self.queue.answer(reply);
             }

@@ -11,7 +11,7 @@ pub mod queue;
 pub mod snapshot;
 pub mod wire;
 
-use crate::{api::NodeId, status::MemberAlarm};
+use crate::{Limits, api::NodeId, core::latency::LatencyReport, status::MemberAlarm};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use okno_storage::snapshot::{ChunkPosition, Source};
@@ -120,6 +120,7 @@ pub struct Gossip {
     pub pinned: bool,
     /// The sender's alarms.
     pub alarms: Arc<[MemberAlarm]>,
+    pub latency: LatencyReport,
 }
 
 /// The reason why a receiver rejected a forwarded call.
@@ -215,4 +216,7 @@ pub trait Inlet: Send + Sync {
     ) -> Result<Box<dyn SnapshotSink>, String>;
     /// Returns the wall clock time to put into gossip.
     fn clock_ms(&self) -> i64;
+    fn limits(&self) -> Limits {
+        Limits::default()
+    }
 }

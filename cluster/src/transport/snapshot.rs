@@ -19,12 +19,8 @@ use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// The timeout for connecting and for the first message.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval of the receiver's keep-alives, which continue while it verifies the snapshot.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
-/// Either side aborts a transfer after this much silence.
-const SILENCE: Duration = Duration::from_secs(15);
 /// The number of chunks buffered between disk and network on each side, one megabyte in total.
 const CHUNKS_WAITING: usize = 4;
 /// The number of consecutive rejections without progress after which the sender gives up.
@@ -51,8 +47,9 @@ impl SnapshotSender {
     async fn transfer(self) -> Result<Result<(), String>, Status> {
         let manifest = self.source.manifest().encode().map_err(|e| Status::internal(e.to_string()))?;
         let connecting = self.connector.connect(self.to, &self.address);
-        let channel =
-            within(CONNECT_TIMEOUT, connecting).await?.map_err(|e| Status::unavailable(e.to_string()))?;
+        let channel = within(self.inlet.limits().snapshot, connecting)
+            .await?
+            .map_err(|e| Status::unavailable(e.to_string()))?;
         let begin = SnapshotBegin {
             hello: Some(wire::hello_out(&self.inlet.hello(self.to))),
             manifest: manifest.into(),
@@ -63,14 +60,16 @@ impl SnapshotSender {
         requests.send(first).await.map_err(|_| Status::internal("closed"))?;
         let mut client = PeerServiceClient::new(channel);
         let mut responses =
-            within(CONNECT_TIMEOUT, client.send_snapshot(ReceiverStream::new(outgoing))).await??.into_inner();
+            within(self.inlet.limits().snapshot, client.send_snapshot(ReceiverStream::new(outgoing)))
+                .await??
+                .into_inner();
         let mut at: Option<ChunkPosition> = None;
         // The receiver's furthest position, and the number of its requests since that last advanced.
         let (mut furthest, mut refused) = (None, 0);
         loop {
             // The receiver may request a different position between two chunks.
             let response = match at {
-                None => Some(within(SILENCE, responses.message()).await??),
+                None => Some(within(self.inlet.limits().snapshot, responses.message()).await??),
                 Some(_) => futures::FutureExt::now_or_never(responses.message()).transpose()?,
             };
             match response {
@@ -124,7 +123,9 @@ impl SnapshotSender {
             data,
         };
         let sending = requests.send(SendSnapshotRequest { begin: None, chunk: Some(chunk) });
-        within(SILENCE, sending).await?.map_err(|_| Status::unavailable("the receiver ended the stream"))?;
+        within(self.inlet.limits().snapshot, sending)
+            .await?
+            .map_err(|_| Status::unavailable("the receiver ended the stream"))?;
         if let Some(micros) = (size * 1_000_000).checked_div(self.limits.bytes_per_second) {
             tokio::time::sleep(Duration::from_micros(micros)).await;
         }
@@ -146,7 +147,8 @@ pub async fn receive(
     certificate: PeerIdentity,
     mut requests: Streaming<SendSnapshotRequest>,
 ) -> Result<Responses, Status> {
-    let begin = within(CONNECT_TIMEOUT, requests.message())
+    let limit = inlet.limits().snapshot;
+    let begin = within(limit, requests.message())
         .await??
         .and_then(|request| request.begin)
         .ok_or_else(|| refused(&Refusal::Malformed("no begin")))?;
@@ -172,7 +174,7 @@ pub async fn receive(
         let _ = sender.blocking_send(SendSnapshotResponse { wanted: None, done: Some(done) });
     });
     tokio::spawn(async move {
-        while let Ok(Ok(Some(request))) = timeout(SILENCE, requests.message()).await {
+        while let Ok(Ok(Some(request))) = timeout(limit, requests.message()).await {
             let Some(chunk) = request.chunk else { break };
             if chunks.send(chunk).await.is_err() {
                 break;

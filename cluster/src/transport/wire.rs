@@ -3,8 +3,8 @@
 
 use super::{Gossip, Hello, Refusal};
 use crate::{
-    core::agreement::POINTS_MAX,
-    settings::{ALARM_TEXT_BYTES_MAX, ALARMS_MAX},
+    core::{agreement::POINTS_MAX, latency::LatencyReport},
+    settings::{ADMITTED_MAX, ALARM_TEXT_BYTES_MAX, ALARMS_MAX},
     status::{HashPoint, MemberAlarm},
 };
 use bytes::Bytes;
@@ -62,6 +62,9 @@ pub fn gossip_out(gossip: &Gossip, clock_ms: i64) -> pb::Gossip {
         quarantined: gossip.quarantined,
         pinned: gossip.pinned,
         alarms: gossip.alarms.iter().take(ALARMS_MAX).map(alarm_out).collect(),
+        sent_ms: gossip.latency.sent_ms,
+        echoes: gossip.latency.echoes.clone(),
+        commit_ms: gossip.latency.commit_ms,
     }
 }
 
@@ -100,6 +103,11 @@ pub fn gossip_in(gossip: &pb::Gossip) -> Gossip {
         quarantined: gossip.quarantined,
         pinned: gossip.pinned,
         alarms: gossip.alarms.iter().take(ALARMS_MAX).map(alarm_in).collect(),
+        latency: LatencyReport {
+            sent_ms: gossip.sent_ms,
+            echoes: gossip.echoes.iter().take(ADMITTED_MAX).map(|(node, ms)| (*node, *ms)).collect(),
+            commit_ms: gossip.commit_ms,
+        },
     }
 }
 

@@ -143,8 +143,7 @@ fn timing() -> Timing {
     Timing {
         heartbeat_ticks: 2,
         election_ticks: (10, 20),
-        transfer_park_ms: 2_000,
-        read_round_ms: 250,
+        limits: Default::default(),
         caught_up: CAUGHT_UP,
         seed: 7,
     }

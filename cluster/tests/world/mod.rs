@@ -67,8 +67,7 @@ pub fn timing() -> Timing {
     Timing {
         heartbeat_ticks: 2,
         election_ticks: (10, 20),
-        transfer_park_ms: 2_000,
-        read_round_ms: 250,
+        limits: Default::default(),
         caught_up: 1_000,
         seed: 7,
     }
@@ -290,6 +289,7 @@ impl World {
             let name = match request.id {
                 ReadId::Shard { ticket, .. } => format!("ticket {ticket}"),
                 ReadId::Call(call) => format!("read {call}"),
+                ReadId::Probe => "probe".to_owned(),
             };
             self.log_line(format_args!("n{id} {name}: {result:?}"));
         }

@@ -46,6 +46,13 @@ pub enum Failure {
     Internal { detail: String },
 }
 
+/// Gives the English message, for logs and alarms.
+impl std::fmt::Display for Failure {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.status(Language::English).message())
+    }
+}
+
 impl Failure {
     pub fn not_applied(reason: &str, retry_after: Duration, detail: impl Into<String>) -> Self {
         Self::NotApplied { reason: reason.into(), exhausted: false, retry_after, detail: detail.into() }

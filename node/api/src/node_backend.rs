@@ -10,7 +10,7 @@ use crate::{
 };
 use okno_cluster::ClusterHandle;
 use okno_domain::entity::Principal;
-use okno_infra::time_guard::TimeGuard;
+use okno_infra::{alarms::Alarms, time_guard::TimeGuard};
 use okno_proto::v1;
 use okno_runtime::{
     call::{SystemCall, SystemResult},
@@ -32,6 +32,8 @@ pub struct Member {
     /// The audit trail of all nodes.
     pub trail: Arc<ClusterTrail>,
     pub time: Arc<TimeGuard>,
+    pub alarms: Arc<Alarms>,
+    pub is_rehearsal: bool,
 }
 
 /// A [`Backend`] that is known to belong to a node, with the parts of its [`Member`]. It dereferences to the `Backend`.
@@ -43,6 +45,8 @@ pub struct NodeBackend {
     pub reports: Arc<ReportFacts>,
     pub trail: Arc<ClusterTrail>,
     pub time: Arc<TimeGuard>,
+    pub alarms: Arc<Alarms>,
+    pub is_rehearsal: bool,
 }
 
 impl Deref for NodeBackend {
@@ -69,9 +73,9 @@ impl NodeBackend {
 
     fn join(
         shared: Arc<Backend>,
-        Member { cluster, gateway, traffic, reports, trail, time }: Member,
+        Member { cluster, gateway, traffic, reports, trail, time, alarms, is_rehearsal }: Member,
     ) -> Arc<Self> {
-        Arc::new(Self { shared, cluster, gateway, traffic, reports, trail, time })
+        Arc::new(Self { shared, cluster, gateway, traffic, reports, trail, time, alarms, is_rehearsal })
     }
 
     /// Returns the part that nodes and office servers have in common.

@@ -3,7 +3,7 @@
 
 use crate::{failure::Failure, node_backend::Member, offline::handle::OfficeHandle};
 use okno_cluster::{
-    REMEDY_REBUILD,
+    Limits, REMEDY_REBUILD,
     api::{Proposer, ReadError, Role},
 };
 use okno_domain::refusal::{LINE_NEEDED, refuse};
@@ -12,9 +12,6 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-
-/// The time without a leader after which streams end. It outlasts an ordinary election.
-const LEADERLESS_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub enum Platform {
@@ -35,6 +32,13 @@ impl Platform {
         match self {
             Self::Node(member) => member.cluster.level(),
             Self::Office(office) => office.reader().level(),
+        }
+    }
+
+    pub fn limits(&self) -> Limits {
+        match self {
+            Self::Node(member) => member.cluster.limits(),
+            Self::Office(_) => Limits::default(),
         }
     }
 
@@ -81,14 +85,14 @@ impl Platform {
         }
     }
 
-    /// Waits until this node has known no leader for [`LEADERLESS_MAX`], and returns the failure that ends a stream. Such a
+    /// Waits until this node has known no leader for longer than an ordinary election, and returns the failure that ends a stream. Such a
     /// node may be cut off, and must not go on reporting that nothing changes. An office server waits for ever.
     pub async fn leader_lost(&self) -> Failure {
         let Self::Node(member) = self else { return std::future::pending().await };
         let is_led = |role: &Role| matches!(role, Role::Leader { .. } | Role::Follower { leader: Some(_) });
         let mut roles = member.cluster.roles();
         while roles.wait_for(|now| !is_led(&now.role)).await.is_ok()
-            && tokio::time::timeout(LEADERLESS_MAX, roles.wait_for(|now| is_led(&now.role)))
+            && tokio::time::timeout(self.limits().exchange, roles.wait_for(|now| is_led(&now.role)))
                 .await
                 .is_ok_and(|led| led.is_ok())
         {}

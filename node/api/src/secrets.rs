@@ -11,13 +11,12 @@ use okno_domain::{
 };
 use okno_runtime::CaseFilter;
 use rand::{RngCore, rngs::OsRng};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// The maximum number of hashes of one search.
 const HASHES_MAX: usize = 8;
 /// The maximum number of characters of a search text that are read.
 const TEXT_MAX: usize = 300;
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Backend {
     /// Returns true if this is a node of a cluster that should have a key and, as far as the node knows, has
@@ -40,9 +39,9 @@ impl Backend {
         OsRng.fill_bytes(&mut bytes);
         let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
         let command = AnyCommand::Directory(directory::Command::CreateKey(bytes.into()));
-        self.internal_command(target, command, "", COMMAND_TIMEOUT).await;
+        self.internal_command(target, command, "", self.platform.limits().exchange).await;
         // A follower learns of the commit after its reply.
-        let _ = self.platform.read_index(Instant::now() + COMMAND_TIMEOUT).await;
+        let _ = self.platform.read_index(Instant::now() + self.platform.limits().exchange).await;
     }
 
     /// Returns the hashes under which the audit trail records a search for `text`. The text may be an

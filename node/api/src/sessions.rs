@@ -224,7 +224,7 @@ impl Sessions {
     pub(crate) async fn confirm(&self) -> Result<(), Failure> {
         // The confirmation is valid as of the time of the request, not of the response.
         let requested_at = Instant::now();
-        self.platform.read_index(requested_at + CONFIRMED_FOR).await.map_err(|error| {
+        self.platform.read_index(requested_at + self.platform.limits().exchange).await.map_err(|error| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), error.to_string())
         })?;
         let mut confirmed = self.confirmed.lock();

@@ -4,6 +4,7 @@
 pub mod alarms;
 pub mod cgroup;
 pub mod disk;
+mod log_output;
 pub mod logs;
 pub mod metrics;
 pub mod panics;
@@ -11,6 +12,7 @@ pub mod rate_limit;
 pub mod security_log;
 pub mod settings;
 pub mod shares;
+pub mod slow_calls;
 pub mod systemd;
 pub mod time_guard;
 pub mod tls;

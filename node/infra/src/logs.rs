@@ -2,6 +2,7 @@
 //! newest lines are also held in memory for troubleshooting, and the log filter can be changed while the node
 //! runs.
 
+use crate::log_output::LogOutput;
 use okno_cluster::shell::raft_log;
 use okno_settings::{InvalidSetting, plain, section};
 use parking_lot::Mutex;
@@ -10,7 +11,7 @@ use std::{
     collections::VecDeque,
     fmt,
     io::IsTerminal,
-    sync::Arc,
+    sync::{Arc, LazyLock},
     time::{Duration, SystemTime},
 };
 use tracing::{
@@ -154,13 +155,24 @@ fn parse(directives: &str) -> Result<EnvFilter, String> {
     EnvFilter::try_new(all.join(",")).map_err(|error| error.to_string())
 }
 
+static OUTPUT: LazyLock<LogOutput<std::io::Stderr>> = LazyLock::new(|| LogOutput::new(std::io::stderr()));
+
+/// Returns the number of lines that standard error did not take.
+pub fn dropped_lines() -> u64 {
+    OUTPUT.dropped()
+}
+
+pub fn check_output() -> Result<(), &'static str> {
+    if OUTPUT.is_full() { Err("nobody reads standard error, so lines are dropped") } else { Ok(()) }
+}
+
 /// Installs the global `tracing` subscriber. Fails if the filter is invalid or a subscriber is already
 /// installed.
 pub fn install(section: &LogSection) -> Result<Arc<Logs>, String> {
     let filter = parse(&section.filter).map_err(|error| format!("log.filter: {error}"))?;
     let colours = std::io::stderr().is_terminal();
     let (filter, handle) = reload::Layer::<EnvFilter, Registry>::new(filter);
-    let output = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(colours);
+    let output = tracing_subscriber::fmt::layer().with_writer(|| &*OUTPUT).with_ansi(colours);
     let output = match section.format {
         LogFormat::Json => {
             output.json().flatten_event(true).with_current_span(true).with_span_list(false).boxed()

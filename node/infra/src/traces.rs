@@ -1,6 +1,6 @@
 //! Distributed tracing with OpenTelemetry (OTLP over gRPC). A call gets one span on the node that receives
 //! it, and another on the leader if it is forwarded. Both belong to the caller's `traceparent` if it sent
-//! one.
+//! one. Their children are the steps of the call.
 //!
 //! A slow or unavailable collector causes only the loss of spans, and no call ever waits for it. A finished
 //! span enters a bounded queue, or is dropped and counted. One task exports the queue in batches, each with
@@ -9,8 +9,10 @@
 //! A span records the method, the status code, the kind of caller and the node. It contains no id of a
 //! person, case or request, because traces leave the cluster.
 
+use crate::slow_calls::SlowCalls;
 use anyhow::{Context as _, Result};
 use http::HeaderValue;
+use okno_cluster::timeline;
 use okno_settings::{InvalidSetting, between, section};
 use opentelemetry::{
     Context, KeyValue,
@@ -30,7 +32,7 @@ use std::{
         Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
-    time::Duration,
+    time::{Duration, Instant, SystemTime},
 };
 use tokio::{sync::mpsc, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
@@ -127,6 +129,7 @@ struct Enabled {
 #[derive(Default)]
 pub struct Traces {
     enabled: Option<Enabled>,
+    pub slow_calls: SlowCalls,
     metrics: Arc<TraceMetrics>,
 }
 
@@ -164,7 +167,7 @@ impl Traces {
         let tracer = provider.tracer("okno");
         let enabled =
             Enabled { tracer, _provider: provider, stop, task: parking_lot::Mutex::new(Some(task)) };
-        Ok(Self { enabled: Some(enabled), metrics })
+        Ok(Self { enabled: Some(enabled), metrics, ..Self::default() })
     }
 
     pub fn metrics(&self) -> Arc<TraceMetrics> {
@@ -204,6 +207,29 @@ impl Traces {
             .with_kind(SpanKind::Server)
             .with_attributes([KeyValue::new("okno.from.node", from)]);
         Some(CallSpan(builder.start_with_context(&enabled.tracer, &context_of(parent))))
+    }
+
+    /// Runs a call. Its steps become children of its span, and it is remembered if it was slow.
+    pub async fn observe<T>(
+        &self,
+        method: &'static str,
+        span: Option<&CallSpan>,
+        call: impl Future<Output = T>,
+    ) -> T {
+        let (began, sampled) = (Instant::now(), span.filter(|span| span.0.is_recording()));
+        let (result, steps) = timeline::collect(sampled.is_some(), call).await;
+        self.slow_calls.observe(method, began.elapsed(), &steps);
+        if let Some((span, enabled)) = sampled.zip(self.enabled.as_ref()) {
+            let parent = Context::new().with_remote_span_context(span.0.span_context().clone());
+            let wall = SystemTime::now() - began.elapsed();
+            for step in steps {
+                SpanBuilder::from_name(format!("okno.{}", step.name))
+                    .with_start_time(wall + (step.began - began))
+                    .start_with_context(&enabled.tracer, &parent)
+                    .end_with_timestamp(wall + (step.ended - began));
+            }
+        }
+        result
     }
 
     /// Stops the exporter and waits up to [`FINISH_TIMEOUT`] for it to send the queued spans.
@@ -333,7 +359,6 @@ async fn export(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Instant;
 
     const PARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 

@@ -22,7 +22,7 @@ use crate::{
     tasks::{
         access_alarm, backups, case_migration, clock, cluster_key, connectors, disk, encryption, feeds,
         memory, office_alarms, office_leases, power, power_notes, purge, report_mail, retention, scrub,
-        site::while_open, watchdog,
+        site::while_open, supervisor::Supervisor, watchdog,
     },
     wiring,
 };
@@ -80,14 +80,12 @@ use tokio::{
     signal::unix::{SignalKind, signal},
     sync::Notify,
 };
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tokio_util::sync::CancellationToken;
 
 /// The number of committed but unapplied entries above which a node reports that it is not ready.
 const APPLY_LAG_MAX: u64 = 20_000;
 /// A node more than this many entries behind another member is not ready, because its reads are stale.
 const CATCHING_UP_MIN: u64 = 1_000;
-/// The timeout for transferring leadership at shutdown.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns all current and upcoming problems with the settings and the files that they name.
 pub fn check_files(settings: &Settings) -> Vec<Finding> {
@@ -196,10 +194,11 @@ struct Node {
     /// Cancelled to stop accepting clients. Open connections remain until their calls finish.
     stop_clients: CancellationToken,
     stop_peers: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Supervisor,
     /// The runtime of the peer listener and the links to other nodes.
     peer_threads: Handle,
     started_at: SystemTime,
+    is_rehearsal: bool,
 }
 
 async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) -> Result<()> {
@@ -294,12 +293,14 @@ async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) ->
     let backups = backups::new(&settings, home.as_ref(), record.as_ref(), parts)?;
     let connectors = Arc::new(connectors::Connectors::new(alarms.clone()));
     let node = Node {
+        is_rehearsal: okno_ops::backup::lineage::is_rehearsal(&settings.node.data_dir)?,
         stats: Arc::new(reports::facts::ReportFacts::new(&settings.node.data_dir, &settings.reports)),
         notary: Notary::new(settings.proof.clone(), sides.clients.clone()),
         settings,
         cluster,
         runtime: Arc::new(Mutex::new(Some(runtime))),
         home,
+        tasks: Supervisor(alarms.clone()),
         alarms,
         intake,
         logs,
@@ -321,7 +322,6 @@ async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) ->
         stop: CancellationToken::new(),
         stop_clients: CancellationToken::new(),
         stop_peers: CancellationToken::new(),
-        tasks: TaskTracker::new(),
         peer_threads,
         started_at: SystemTime::now(),
     };
@@ -434,12 +434,11 @@ impl Node {
         self.tasks.spawn(cluster_key::run(backend.clone()));
         self.tasks.spawn(purge::run(
             backend.clone(),
-            self.alarms.clone(),
             self.settings.purge.clone(),
             self.settings.node.data_dir.clone(),
         ));
         self.tasks.spawn(encryption::run(self.settings.clone(), self.alarms.clone(), self.stop.clone()));
-        self.tasks.spawn(feeds::run(backend.clone(), self.alarms.clone()));
+        self.tasks.spawn(feeds::run(backend.clone()));
         self.tasks.spawn(quarantine::run(
             self.cluster.clone(),
             self.settings.node.data_dir.clone(),
@@ -520,9 +519,9 @@ impl Node {
             self.stop.clone(),
         ));
         self.tasks.spawn(trail::run(backend.clone(), self.settings.security.commit_interval));
-        self.stats.start(self.cluster.state(), self.stop.clone());
+        self.stats.start(self.cluster.state(), &self.alarms, self.stop.clone());
         self.tasks.spawn(report_mail::run(backend.clone()));
-        self.tasks.spawn(self.notary.clone().run(backend.clone(), self.alarms.clone()));
+        self.tasks.spawn(self.notary.clone().run(backend.clone()));
         self.tasks.spawn(disk::run(disk::DiskTask {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
@@ -567,6 +566,8 @@ impl Node {
             reports: self.stats.clone(),
             trail: self.trail.clone(),
             time: self.time.clone(),
+            is_rehearsal: self.is_rehearsal,
+            alarms: self.alarms.clone(),
         };
         NodeBackend::new(member, |platform| Backend {
             node_id: self.settings.node.id,
@@ -602,10 +603,9 @@ impl Node {
             backups.stop();
         }
         if matches!(self.cluster.role().role, Role::Leader { .. }) {
-            match tokio::time::timeout(TRANSFER_TIMEOUT, self.cluster.transfer_leader(None)).await {
-                Ok(Ok(leader)) => tracing::info!(leader, "leadership handed over"),
-                Ok(Err(error)) => tracing::warn!(%error, "leadership was not handed over"),
-                Err(_) => tracing::warn!("leadership was not handed over in time"),
+            match self.cluster.transfer_leader(None).await {
+                Ok(leader) => tracing::info!(leader, "leadership handed over"),
+                Err(error) => tracing::warn!(%error, "leadership was not handed over"),
             }
         }
         // Pages and clients share one drain deadline. Pages drain first, because they call the services.

@@ -128,7 +128,7 @@ fn taken_address(settings: &Settings) -> Option<String> {
     })
 }
 
-fn start_helpers(standby: &Arc<Standby>, settings: &Settings) -> Result<()> {
+fn start_helpers(standby: &Arc<Standby>, settings: &Settings, alarms: Arc<Alarms>) -> Result<()> {
     let (own, mut follower) = (standby.clone(), None);
     repeat("standby-files", move || if own.files_turn(&mut follower) { Duration::ZERO } else { TURN })?;
     let (own, mut failed) = (standby.clone(), false);
@@ -155,7 +155,7 @@ fn start_helpers(standby: &Arc<Standby>, settings: &Settings) -> Result<()> {
     })?;
     let (own, settings) = (standby.clone(), settings.clone());
     repeat("purge", move || {
-        purge::standby_turn(own.reader().as_ref(), &settings.purge, &settings.node.data_dir)
+        purge::standby_turn(own.reader().as_ref(), &settings.purge, &settings.node.data_dir, &alarms)
     })
 }
 
@@ -203,7 +203,8 @@ pub async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         metrics: sources,
         live: Checks::default(),
         ready,
-        alarms,
+        alarms: alarms.clone(),
+        traces: Arc::default(),
         logs,
         callers: sides.clients.callers.clone(),
         settings: settings.to_toml(),
@@ -227,7 +228,7 @@ pub async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
             CancellationToken::new(),
         ));
     }
-    start_helpers(&standby, &settings)?;
+    start_helpers(&standby, &settings, alarms)?;
     let (ended, mut end) = oneshot::channel();
     let follow = move || {
         let mut turn = follower.turn();

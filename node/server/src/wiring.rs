@@ -75,15 +75,14 @@ impl ForwardHandler for ForwardDispatcher {
             return Box::pin(async move { members::execute_forwarded(&cluster, from, &payload[1..]).await });
         }
         let span = trace_of(&payload).and_then(|trace| self.traces.forwarded(from, trace));
-        let response = self.handler.handle(from, payload);
-        match span {
-            None => response,
-            Some(span) => Box::pin(async move {
-                let response = response.await;
+        let (response, traces) = (self.handler.handle(from, payload), self.traces.clone());
+        Box::pin(async move {
+            let response = traces.observe("(forwarded)", span.as_ref(), response).await;
+            if let Some(span) = span {
                 span.done();
-                response
-            }),
-        }
+            }
+            response
+        })
     }
 }
 

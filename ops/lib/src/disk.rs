@@ -27,6 +27,12 @@ pub enum Level {
 }
 
 impl Level {
+    /// Returns the level for a file system's inodes. The last ones are left to the database.
+    pub fn of_inodes(free: u64, total: u64) -> Self {
+        let thresholds = [(Self::StopNew, (total / 50).min(1_000)), (Self::Low, (total / 10).min(100_000))];
+        thresholds.into_iter().find(|(_, least)| free < *least).map_or(Self::Fine, |(level, _)| level)
+    }
+
     pub const fn name(self) -> &'static str {
         match self {
             Self::Fine => "fine",

@@ -106,6 +106,28 @@ const ALL: &[Advice] = &[
         "Check the cable and the daemon of the UPS. If the UPS was removed, delete it from [power].",
     ),
     advice(
+        "slow-calls",
+        "A server is much slower than the others",
+        "Приём продолжается. Сегодня сообщите инженеру: при отказе другого сервера работа замедлится.",
+        "Work goes on. Tell the engineer today: it would slow down if another server failed.",
+    )
+    .remedy(
+        Area::Members,
+        "Если долго идёт запись (sync), проверьте диск узла, а если обмен (round trip) — его сеть.",
+        "Check the node's disk if its sync is slow, and its network if its round trip is.",
+    ),
+    advice(
+        "duty-fails",
+        "A background duty keeps failing or is paused",
+        "Сегодня позвоните инженеру, который обслуживает серверы, и прочитайте ему то, что стоит ниже.",
+        "Call the engineer who looks after the servers today, and read out what stands below.",
+    )
+    .remedy(
+        Area::Members,
+        "Устраните названную причину. Тревога снимется после первой успешной попытки.",
+        "Remove the cause that is named. The alarm ends with the duty's next success.",
+    ),
+    advice(
         "disk-space",
         "A disk is full or nearly so",
         "Позвоните инженеру сейчас. Начатые приёмы можно закончить, новые могут не записаться.",

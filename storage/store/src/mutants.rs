@@ -62,6 +62,14 @@ pub enum Mutant {
     SkipFileFsync,
     /// A file is committed as soon as one voter has it (the runtime's files).
     CommitBeforeQuorum,
+    /// The answer to an overdue ReadIndex is ignored (the cluster's reads).
+    IgnoreLateRead,
+    /// A node is ready although no leader confirms its reads (the cluster's health).
+    ReadyWithoutRead,
+    /// A node is ready although it lacks committed entries (the cluster's reads).
+    ReadyWhileBehind,
+    /// The restart gate counts ready voters that cannot reach each other (the cluster's health).
+    GateIgnoresLinks,
     /// An office passes on the cluster's response before its replica has the change (the runtime's office).
     AnswerBeforeCopy,
     /// Changes are sent to an office without their request records (the runtime's office).
@@ -116,6 +124,10 @@ impl Mutant {
         Self::HeedFormerClock,
         Self::SkipFileFsync,
         Self::CommitBeforeQuorum,
+        Self::IgnoreLateRead,
+        Self::ReadyWithoutRead,
+        Self::ReadyWhileBehind,
+        Self::GateIgnoresLinks,
         Self::AnswerBeforeCopy,
         Self::FrameWithoutRequests,
         Self::SkipOfficeFsync,
@@ -156,6 +168,10 @@ impl Mutant {
             Self::HeedFormerClock => "heed-former-clock",
             Self::SkipFileFsync => "skip-file-fsync",
             Self::CommitBeforeQuorum => "commit-before-quorum",
+            Self::IgnoreLateRead => "ignore-late-read",
+            Self::ReadyWithoutRead => "ready-without-read",
+            Self::ReadyWhileBehind => "ready-while-behind",
+            Self::GateIgnoresLinks => "gate-ignores-links",
             Self::AnswerBeforeCopy => "answer-before-copy",
             Self::FrameWithoutRequests => "frame-without-requests",
             Self::SkipOfficeFsync => "skip-office-fsync",

@@ -12,6 +12,8 @@
 //!   waits for the disk.
 //! - *Errors are fatal.* They are returned to the caller and never retried.
 
+pub(crate) use purge::free_bytes;
+
 use crate::{
     engine::{Batch, BatchOp, Cf, Engine, Read, Sync, Visit},
     error::{ENGINE, StorageError},

@@ -46,8 +46,6 @@ use tokio::sync::broadcast::{self, error::RecvError};
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The pause before retrying a request to the leader.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
-/// The timeout of a `Lapse` command, after which it is proposed again.
-const LAPSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Commits of one channel read at a time.
 const HISTORY_PAGE: usize = 256;
 /// Channels listed at a time.
@@ -276,7 +274,7 @@ impl ChannelTracker {
             hash: [0; 32],
             target: EntityRef { kind: Kind::Channel, id: code.clone() },
             command: AnyCommand::Channel(Command::Lapse { lapsed, term }),
-            deadline: Instant::now() + LAPSE_TIMEOUT,
+            deadline: Instant::now() + self.0.proposer.limits().command,
             trace: String::new(),
         };
         match self.0.gateway.call(call).await {

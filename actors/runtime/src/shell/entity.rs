@@ -4,9 +4,10 @@ use super::inbox::Inbox;
 use crate::{
     cell::{AnyCell, CellEnv, CellInput},
     shard::Input,
+    work::Work,
 };
 use actix::{Actor, ActorContext, Addr, Context, Handler, Message};
-use std::sync::Arc;
+use std::{sync::Arc, time::Instant};
 
 /// The mailbox capacity. It exceeds the per-entity limits on work in flight, so the mailbox never fills. An
 /// empty mailbox costs nothing.
@@ -49,7 +50,11 @@ impl Handler<Decide> for EntityActor {
     type Result = ();
 
     fn handle(&mut self, Decide(input): Decide, _: &mut Self::Context) {
+        let began = Instant::now();
         let output = self.cell.handle(&input, &self.env);
+        if let Work::Call(call) = &*input.work {
+            call.decided.get_or_init(|| (began, Instant::now()));
+        }
         self.inbox.push(Input::Output { activation: self.activation, output });
     }
 }

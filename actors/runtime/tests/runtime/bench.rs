@@ -62,6 +62,7 @@ pub fn origin(kind: &str, id: &str) -> Origin {
 pub fn call(entity: &EntityRef, origin: Origin, request: uuid::Uuid, command: AnyCommand) -> Arc<Work> {
     let principal = format!("{}/{}", origin.principal.kind, origin.principal.id);
     Arc::new(Work::Call(CallWork {
+        decided: Default::default(),
         entity: entity_key(entity).expect("a good id"),
         origin,
         request: RequestRef { key: RequestKey { id: request, principal }, hash: [3; 32] },

@@ -203,6 +203,7 @@ impl Runner for Script {
                     workstation: String::new(),
                 };
                 let work = Work::Call(CallWork {
+                    decided: Default::default(),
                     entity,
                     origin,
                     request,

@@ -86,6 +86,14 @@ pub fn load() -> Load {
     load
 }
 
+/// Returns a command that any cluster accepts, and that always changes its state.
+pub fn rename_office(number: u64) -> (EntityRef, AnyCommand) {
+    let office = Office { code: "spare".into(), name: format!("МФЦ {number}"), ..Office::default() };
+    let office = Office { utc_offset_minutes: OFFSET_MINUTES, ..office };
+    let directory = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() };
+    (directory, AnyCommand::Directory(directory::Command::PutOffice(office)))
+}
+
 fn entries() -> Vec<directory::Command> {
     let mut all = Vec::new();
     for office in OFFICES.into_iter().chain([DESKS]) {

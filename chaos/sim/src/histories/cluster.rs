@@ -178,8 +178,14 @@ impl Cluster {
             hash: [0; 32],
         };
         let entity = entity_key(&EntityRef { kind, id: id.to_owned() }).map_err(|error| error.to_string())?;
-        let reply =
-            self.run(Work::Call(CallWork { entity, origin, request, command, expires_ms: u64::MAX }))?;
+        let reply = self.run(Work::Call(CallWork {
+            decided: Default::default(),
+            entity,
+            origin,
+            request,
+            command,
+            expires_ms: u64::MAX,
+        }))?;
         self.commands += 1;
         let reply = reply.expect("a command has a reply");
         Ok(

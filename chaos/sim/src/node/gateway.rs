@@ -167,7 +167,7 @@ impl Process {
             Err(refusal) => return self.respond(w, from, CallResult::Refused(*refusal)),
         };
         let id = w.next_id();
-        let retry_state = RetryState::new(attempt);
+        let retry_state = RetryState::new(attempt, &w.tune.limits());
         self.gateway.calls.insert(
             id,
             Call { work, kind, retry_state, deadline_ms, from, round: 0, at: CallStage::Pausing },
@@ -319,7 +319,7 @@ impl Process {
             }
             CallSource::World => self.gateway.world_done.push(result),
             CallSource::LeaseTask(pending) => self.lease_command_done(pending, &result),
-            CallSource::Office(tag) => w.office_results.push((tag, TaggedResult::Command(result))),
+            CallSource::Office(tag) => w.tagged_results.push((tag, TaggedResult::Command(result))),
         }
     }
 
@@ -410,13 +410,13 @@ impl Process {
         self.reads_open += 1;
         let id = w.next_id();
         self.gateway.reads.insert(id, Read { client, attempt, query });
-        let deadline_ms = self.now_ms(w) + super::READ_TIMEOUT_MS;
+        let deadline_ms = self.read_deadline_ms(w);
         self.push(w, Event::Read(ReadRequest { id: ReadId::Call(id), deadline_ms }));
     }
 
     pub(super) fn read_answered(&mut self, w: &mut Core, id: u64, result: Result<u64, ReadError>) {
         let Some(read) = self.gateway.reads.remove(&id) else {
-            return w.office_results.push((id, TaggedResult::Read(result.is_ok())));
+            return w.tagged_results.push((id, TaggedResult::Read(result.is_ok())));
         };
         let respond_read = match result {
             Err(error) => Err(failed(error)),

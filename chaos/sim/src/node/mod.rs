@@ -27,11 +27,11 @@ use crate::{
 use gateway::Gateway;
 use leases::LeaseTasks;
 use okno_cluster::{
-    ClusterSettings,
+    ClusterSettings, RaftSection,
     api::{Role, RoleState},
     core::{
         clock::ClockCheck,
-        driver::{SYNCED_EVERY_MS, Timing},
+        driver::Timing,
         event::Event,
         log_view::LogReadError,
         mailbox::Mailbox,
@@ -41,6 +41,7 @@ use okno_cluster::{
         table::Table,
         turn::{Append, TurnRunner},
     },
+    limits::ms,
     shell::peers::Peers,
 };
 use okno_runtime::{
@@ -72,15 +73,8 @@ use std::{
 };
 use uuid::Uuid;
 
-/// The raft tick interval. This and the timings below match production.
-pub const TICK_MS: u64 = 50;
 /// The number of entries that a learner may lag when it is promoted. It is small because runs are short.
 pub const CAUGHT_UP: u64 = 20;
-pub const GOSSIP_MS: u64 = 250;
-pub const READ_TIMEOUT_MS: u64 = 2_000;
-pub const DISK_SLOW_US: u64 = 1_000_000;
-pub const DISK_HUNG_US: u64 = 10_000_000;
-const _: () = assert!(SYNCED_EVERY_MS > TICK_MS, "the synced mark is noted at ticks");
 
 /// The mailbox and state of the virtual raft thread.
 #[derive(Default)]
@@ -200,8 +194,13 @@ fn set_members(peers: &mut Peers, table: &MemberTable) {
     peers.set_members(&table.voters().collect(), &all);
 }
 
-pub fn timing(seed: u64) -> Timing {
-    let timing = Timing::from(&ClusterSettings { seed, ..ClusterSettings::default() });
+/// Converts a duration to the microseconds of virtual time.
+pub fn us(span: std::time::Duration) -> u64 {
+    ms(span) * 1_000
+}
+
+pub fn timing(seed: u64, raft: &RaftSection) -> Timing {
+    let timing = Timing::from(&ClusterSettings { seed, raft: raft.clone(), ..ClusterSettings::default() });
     Timing { caught_up: CAUGHT_UP, ..timing }
 }
 
@@ -215,11 +214,12 @@ impl Process {
         })?;
         let engine: Arc<dyn Engine> = home.engine();
         let logger = slog::Logger::root(slog::Discard, slog::o!());
-        let opened =
-            open(&engine, &record, timing(seed), u64::from(boot), &logger).map_err(|error| match error {
+        let opened = open(&engine, &record, timing(seed, &w.tune.raft), u64::from(boot), &logger).map_err(
+            |error| match error {
                 OpenError::Storage(error) => StartError::from(error),
                 other => StartError::InvalidData(other.to_string()),
-            })?;
+            },
+        )?;
         let driver = opened.driver.map_err(|wrong| StartError::InvalidData(wrong.reason))?;
         let ix = usize::try_from(record.node_id - 1).unwrap_or(usize::MAX);
         if !host.damaged {
@@ -233,7 +233,7 @@ impl Process {
         let generation = Arc::new(AtomicU64::new(record.later.generation));
         let decided_in = Arc::clone(&generation);
         let members = Members::new(&record, opened.table.clone());
-        let mut peers = Peers::new(record.node_id, opened.table.voters().count());
+        let mut peers = Peers::new(record.node_id, opened.table.voters().count(), &w.tune.limits());
         set_members(&mut peers, &opened.table);
         let phase = if members.pinned() { Phase::Serving } else { Phase::Pinning };
         let mut live = Self {
@@ -294,7 +294,7 @@ impl Process {
         w.members(ix, live.members.table());
         live.notify_role(w);
         live.check_pins(w);
-        let first = live.clock.span_us(TICK_MS * 1_000);
+        let first = live.clock.span_us(us(w.tune.raft.tick));
         live.at(w, first, SimEvent::Tick);
         let gossip = 1 + w.wake_us(ix) * 50;
         live.at(w, gossip, SimEvent::Gossip);
@@ -335,6 +335,19 @@ impl Process {
 
     pub fn is_open(&self) -> bool {
         self.phase != Phase::Quarantined
+    }
+
+    /// Returns the result of production's readiness check.
+    pub fn is_healthy(&self, w: &Core) -> bool {
+        self.peers.probe.check(self.now_ms(w)).is_ok()
+    }
+
+    pub fn is_slow(&self, w: &Core) -> bool {
+        self.peers.latency.slowness(self.now_ms(w)).is_some()
+    }
+
+    fn read_deadline_ms(&self, w: &Core) -> u64 {
+        self.now_ms(w) + ms(w.tune.limits().exchange)
     }
 
     pub fn leads(&self) -> bool {

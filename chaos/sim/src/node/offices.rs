@@ -44,10 +44,13 @@ impl Process {
         if self.reads_open >= w.tune.reads_max {
             return false;
         }
-        self.reads_open += 1;
-        let deadline_ms = self.now_ms(w) + super::READ_TIMEOUT_MS;
-        self.push(w, Event::Read(ReadRequest { id: ReadId::Call(tag), deadline_ms }));
+        self.read_until(w, tag, self.read_deadline_ms(w));
         true
+    }
+
+    pub fn read_until(&mut self, w: &mut Core, tag: u64, deadline_ms: u64) {
+        self.reads_open += 1;
+        self.push(w, Event::Read(ReadRequest { id: ReadId::Call(tag), deadline_ms }));
     }
 
     /// Calls `read` with a [`Source`] for the office over the node's current state.

@@ -2,7 +2,7 @@
 //! [`Mailbox`](okno_cluster::core::mailbox::Mailbox)). Wake-ups, disk latency and the handling of gossip and
 //! hellos are simulated, because links and alarms are.
 
-use super::{DISK_HUNG_US, DISK_SLOW_US, Machine, Phase, Process, TICK_MS, Writing, host::Disk};
+use super::{Machine, Phase, Process, Writing, host::Disk, us};
 use crate::{
     config::Kind,
     core::{Core, ExitKind},
@@ -16,12 +16,13 @@ use okno_cluster::{
         change::PeerInfo,
         clock::{self, ClockCheck, REPORT_TTL_MS},
         event::{Event, Install, Persist, ReadId},
+        latency::Slowness,
         retention::Retention,
         steps,
         table::{Answers, Table, by_shard},
         turn::{self, Action, Append, Reply, Shell, TurnRunner},
     },
-    settings::level,
+    settings::{ClusterSettings, GOSSIP_EVERY, level},
     shell::peers::Disagreement,
     transport::{Gossip, Hello, Refusal},
 };
@@ -66,6 +67,10 @@ impl Shell for RaftShell<'_> {
         PeerInfo::new(self.live.reader.level(), heard, &self.live.members)
     }
 
+    fn slowness(&self) -> Option<Slowness> {
+        self.live.peers.latency.slowness(self.now_ms())
+    }
+
     fn auto_level(&self) -> Option<u32> {
         steps::auto_level(&self.live.reader, &self.live.members, self.live.founded_here)
     }
@@ -87,7 +92,9 @@ impl Shell for RaftShell<'_> {
             // The vote is durable and about to be sent.
             self.w.watch.votes(self.live.ix, vote.term, vote.vote);
         }
-        Ok(self.w.now - self.live.raft.began_us >= DISK_SLOW_US)
+        let took_us = self.w.now - self.live.raft.began_us;
+        self.live.peers.latency.record_sync(took_us / 1_000);
+        Ok(took_us >= us(self.w.tune.limits().disk_slow))
     }
 
     fn install(
@@ -181,7 +188,7 @@ impl Process {
         let mut taken = self.raft.mail.take(Vec::new());
         let tick = std::mem::take(&mut self.raft.tick_due);
         if tick {
-            let next = self.clock.span_us(TICK_MS * 1_000);
+            let next = self.clock.span_us(us(w.tune.raft.tick));
             self.at(w, next, SimEvent::Tick);
         }
         let (first, now) = (self.log.first_index(), self.now_ms(w));
@@ -242,8 +249,9 @@ impl Process {
             let after = w.rng.disk.gen_range(0..takes.max(1));
             self.at(w, after, SimEvent::Cut(how));
         }
-        if takes > DISK_HUNG_US {
-            self.at(w, DISK_HUNG_US, SimEvent::Watchdog { append: number });
+        let hung_us = us(ClusterSettings::default().disk_hung);
+        if takes > hung_us {
+            self.at(w, hung_us, SimEvent::Watchdog { append: number });
         }
         self.at(w, takes, SimEvent::Disk);
     }
@@ -292,8 +300,9 @@ impl Process {
             self.notice(w, shard, ShardNotice::Settled(settled));
         }
         for (request, result) in answers.reads {
-            self.reads_open = self.reads_open.saturating_sub(1);
+            self.reads_open = self.reads_open.saturating_sub(usize::from(request.id != ReadId::Probe));
             match request.id {
+                ReadId::Probe => self.peers.probe.answered(result.is_ok(), self.now_ms(w)),
                 ReadId::Shard { shard, ticket } => {
                     self.notice(w, shard, ShardNotice::ReadDone { ticket, result });
                 }
@@ -337,6 +346,12 @@ impl Process {
         if w.watch.services.is_some() {
             self.run_lease_tasks(w);
         }
+        let now_ms = self.now_ms(w);
+        if w.tune.probes
+            && let Some(read) = self.peers.probe.due(now_ms)
+        {
+            self.push(w, Event::Read(read));
+        }
         let (chains, digest) = self.peers.own_points();
         let gossip = Gossip {
             clock_ms: self.wall_ms(w),
@@ -346,6 +361,7 @@ impl Process {
             quarantined: self.phase == Phase::Quarantined,
             pinned: self.members.pinned(),
             alarms: Default::default(),
+            latency: self.peers.latency_report(&[], now_ms),
         };
         for node in self.members.dial().into_keys() {
             let to = Self::index_of(node);
@@ -357,7 +373,7 @@ impl Process {
             w.send_lossy(self.ix, to, Packet::Gossip { gossip, taken });
         }
         if self.phase != Phase::Quarantined {
-            let next = self.clock.span_us(super::GOSSIP_MS * 1_000);
+            let next = self.clock.span_us(us(GOSSIP_EVERY));
             self.at(w, next, SimEvent::Gossip);
         }
     }

@@ -325,7 +325,7 @@ impl Process {
             return self.notice(w, shard, notice);
         }
         self.reads_open += 1;
-        let deadline_ms = self.now_ms(w) + super::READ_TIMEOUT_MS;
+        let deadline_ms = self.read_deadline_ms(w);
         self.push(w, Event::Read(ReadRequest { id: ReadId::Shard { shard, ticket }, deadline_ms }));
     }
 

@@ -2,7 +2,7 @@
 //! verifies and installs snapshots. Only the transport is simulated: chunks travel over the simulated links
 //! instead of a gRPC stream.
 
-use super::{Process, TICK_MS, host::slots_intact};
+use super::{Process, host::slots_intact};
 use crate::{
     core::{Core, ExitKind},
     net::Packet,
@@ -344,6 +344,6 @@ impl Process {
         w.watch_left(self.ix);
         self.damaged = true;
         self.quarantine(w, "removed");
-        self.at(w, TICK_MS * 1_000, SimEvent::Halt);
+        self.at(w, super::us(w.tune.raft.tick), SimEvent::Halt);
     }
 }

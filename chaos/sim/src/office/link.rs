@@ -301,7 +301,7 @@ impl OfficeSim {
     /// Advances the requests that nodes are processing: takes in the results of their commands and ReadIndex
     /// requests, drops those that expired or lost their process, and answers those that are ready.
     pub(super) fn work(&mut self, world: &mut World) {
-        for (tag, outcome) in std::mem::take(&mut world.w.office_results) {
+        for (tag, outcome) in std::mem::take(&mut world.w.tagged_results) {
             let Some(mut job) = self.jobs.remove(&tag) else { continue };
             job.stage = match outcome {
                 TaggedResult::Command(result) if job.sync_request.is_none() => {

@@ -166,7 +166,9 @@ impl World {
         if self.office.as_ref().is_some_and(|office| !office.jobs.is_empty()) {
             self.with_office(|world, office| office.work(world));
         }
-        self.w.office_results.clear();
+        if self.office.is_some() {
+            self.w.tagged_results.clear();
+        }
     }
 
     /// Writes a line to the readable trace.

@@ -30,6 +30,7 @@ use super::{
 };
 use crate::{
     api::{NodeId, Role, RoleState},
+    limits::Limits,
     settings::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, BACKLOG_MAX, CAUGHT_UP_LAG_MAX, ClusterSettings},
     status::{ChangeError, TransferError},
 };
@@ -70,13 +71,12 @@ pub struct Start {
     pub unreadable: LogReadError,
 }
 
-/// The settings a driver needs, in ticks and milliseconds.
+/// The settings a driver needs.
 #[derive(Debug, Clone)]
 pub struct Timing {
     pub heartbeat_ticks: usize,
     pub election_ticks: (usize, usize),
-    pub transfer_park_ms: u64,
-    pub read_round_ms: u64,
+    pub limits: Limits,
     /// The number of entries that a voter may lag and still count towards the quorum after a change. A
     /// learner within this lag is promoted.
     pub caught_up: u64,
@@ -85,13 +85,11 @@ pub struct Timing {
 
 impl From<&ClusterSettings> for Timing {
     fn from(s: &ClusterSettings) -> Self {
-        let ms = |d: std::time::Duration| u64::try_from(d.as_millis()).unwrap_or(u64::MAX);
         let min = s.raft.ticks(s.raft.election_min);
         Self {
             heartbeat_ticks: s.raft.ticks(s.raft.heartbeat),
             election_ticks: (min, s.raft.ticks(s.raft.election_max).max(min + 1)),
-            transfer_park_ms: ms(s.transfer_park),
-            read_round_ms: ms(s.read_round),
+            limits: Limits::of(&s.raft),
             caught_up: CAUGHT_UP_LAG_MAX,
             seed: s.seed,
         }
@@ -483,11 +481,8 @@ impl Driver {
     pub(super) fn caught_up(&self) -> u64 {
         self.timing.caught_up
     }
-    pub(super) fn transfer_park_ms(&self) -> u64 {
-        self.timing.transfer_park_ms
-    }
-    pub(super) fn read_round_ms(&self) -> u64 {
-        self.timing.read_round_ms
+    pub(super) fn limits(&self) -> &Limits {
+        &self.timing.limits
     }
     /// Returns each member's match index, or an empty list if this node does not lead.
     pub fn matches(&self) -> Vec<(NodeId, u64)> {

@@ -11,6 +11,7 @@ use crate::{failure::Failure, node_backend::NodeBackend};
 use futures::{StreamExt, stream};
 use okno_backoff::Backoff;
 use okno_domain::entity::Kind;
+use okno_infra::alarms::Duty;
 use okno_infra::alarms::kinds;
 use okno_storage::files::{FileError, Id};
 use parking_lot::Mutex;
@@ -300,16 +301,15 @@ async fn compare(backend: &Arc<NodeBackend>) {
     loop {
         _ = tokio::time::timeout(pause, lacking.compare.notified()).await;
         let (gaps, began) = (lacking.state.lock().gaps, Instant::now());
-        pause = match compare_all(backend).await {
+        let compared = compare_all(backend).await;
+        backend.alarms.report(Duty::new("file comparison"), &compared);
+        pause = match compared {
             Ok((known, untracked)) => {
                 let mut state = lacking.state.lock();
                 (state.compared, state.known, state.untracked) = (Some(gaps), known, untracked);
                 if untracked.0 > 0 { PAUSE_MAX.max(began.elapsed()) } else { DAY }
             }
-            Err(failure) => {
-                tracing::error!(?failure, "the files cannot be compared with the state");
-                PAUSE_MAX
-            }
+            Err(_) => PAUSE_MAX,
         };
     }
 }

@@ -3,6 +3,7 @@
 
 use crate::{failure::Failure, node_backend::NodeBackend};
 use okno_domain::file::FileId;
+use okno_infra::alarms::Duty;
 use okno_runtime::files::FileStatus;
 use okno_storage::files::{FOLDER, FileError, Id};
 use std::{
@@ -27,21 +28,20 @@ const CLOCK_SLACK: Duration = Duration::from_secs(1);
 pub async fn run(backend: &Arc<NodeBackend>) {
     let settings = &backend.files.settings;
     let sweeps = async {
+        let interval = SWEEP_EVERY.min(settings.orphans_kept.min(settings.unfinished_kept) / 4);
+        let mut pause = interval;
         loop {
-            let shortest = settings.orphans_kept.min(settings.unfinished_kept);
-            tokio::time::sleep(SWEEP_EVERY.min(shortest / 4)).await;
-            if let Err(failure) = sweep(backend).await {
-                tracing::warn!(?failure, "files that may go were not looked for");
-            }
+            tokio::time::sleep(pause).await;
+            let swept = sweep(backend).await;
+            backend.alarms.report(Duty::new("file removal"), &swept);
+            pause = if swept.is_ok() { interval } else { interval.min(RETRY_AFTER) };
         }
     };
     let scrubs = async {
         loop {
-            let pause = scrub(backend).await.unwrap_or_else(|failure| {
-                tracing::warn!(?failure, "the files were not read through");
-                RETRY_AFTER
-            });
-            tokio::time::sleep(pause).await;
+            let pause = scrub(backend).await;
+            backend.alarms.report(Duty::new("file scrub"), &pause);
+            tokio::time::sleep(pause.unwrap_or(RETRY_AFTER)).await;
         }
     };
     tokio::join!(sweeps, scrubs);
@@ -107,7 +107,7 @@ async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
     if is_needed(backend, &id) {
         return Ok(());
     }
-    let caught_up = backend.cluster.read_index(Instant::now() + Duration::from_secs(5)).await;
+    let caught_up = backend.cluster.read_index(Instant::now() + backend.platform.limits().command).await;
     caught_up.map_err(|error| super::unavailable(error.to_string()))?;
     let reading = backend.clone();
     if backend.files.with_store(move |files| Ok(is_removable(&reading, &id) && files.remove(&id)?)).await? {

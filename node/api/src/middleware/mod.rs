@@ -281,8 +281,15 @@ where
         let state = self.state.clone();
         let call = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
         async move {
-            let outcome =
-                if rule.stream { Ok(call.await) } else { tokio::time::timeout_at(latest.into(), call).await };
+            let outcome = if rule.stream {
+                Ok(call.await)
+            } else {
+                let call = std::pin::pin!(tokio::time::timeout_at(latest.into(), call));
+                match listener {
+                    Listener::Clients => state.traces.observe(rule.method, span.as_ref(), call).await,
+                    Listener::Peers => call.await,
+                }
+            };
             let response = match outcome {
                 Ok(Ok(Ok(response))) => {
                     state.unless_closed(rule, state.translate(response, language), language)
@@ -431,8 +438,9 @@ impl MiddlewareState {
             request.extensions_mut().insert(identity);
         }
         let sent = request.headers().get("traceparent").filter(|value| value.len() <= TRACEPARENT_MAX);
-        // Streams get no span, because it could stay open for days.
-        let span = (!rule.stream).then(|| self.traces.call(rule.method, caller.kind.name(), sent)).flatten();
+        // Streams get no span, because it could stay open for days. The nodes' own polling starts no trace.
+        let is_traced = !rule.stream && (self.listener == Listener::Clients || sent.is_some());
+        let span = is_traced.then(|| self.traces.call(rule.method, caller.kind.name(), sent)).flatten();
         let traceparent = match &span {
             Some(span) => HeaderValue::try_from(span.traceparent()).ok(),
             None => sent.cloned(),

@@ -4,6 +4,7 @@
 use super::ClusterTrail;
 use crate::{node_backend::NodeBackend, sessions::now_ms};
 use okno_domain::{level, time::DAY_MS};
+use okno_infra::alarms::Duty;
 use okno_infra::{
     alarms::kinds,
     error_chain,
@@ -17,7 +18,6 @@ use std::time::{Duration, Instant};
 
 /// The interval between comparisons of the log with its committed head.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the alarm for lost records lasts. `CheckAuditTrail` reports the loss after that too.
 const LOSS_ALARM_MS: i64 = 14 * DAY_MS;
 
@@ -76,22 +76,25 @@ impl ClusterTrail {
 pub async fn keep_committing(backend: &NodeBackend, interval: Duration) {
     let mut due = Instant::now() + interval;
     loop {
-        let outcome = match backend.trail.compare().await {
-            Ok(Some(_)) if Instant::now() >= due && backend.platform.level() >= level::ACCESS => {
-                due = Instant::now() + interval;
-                commit(backend).await
+        const DUTY: Duty = Duty::new("audit trail");
+        match backend.trail.compare().await {
+            Ok(Some(_)) if backend.platform.level() >= level::ACCESS => {
+                if Instant::now() >= due {
+                    let committed = commit(backend).await;
+                    backend.alarms.report(DUTY, &committed);
+                    if committed.is_ok() {
+                        due = Instant::now() + interval;
+                    }
+                }
             }
-            other => other.map(drop),
-        };
-        if let Err(reason) = outcome {
-            tracing::warn!(reason, "the head of the security log is not committed");
+            other => backend.alarms.report(DUTY, &other),
         }
         tokio::time::sleep(CHECK_INTERVAL.min(interval)).await;
     }
 }
 
 async fn commit(backend: &NodeBackend) -> Result<(), String> {
-    let deadline = Instant::now() + COMMIT_TIMEOUT;
+    let deadline = Instant::now() + backend.platform.limits().command;
     // A node that has just started may not have applied its own last head, and must not replace it unchecked.
     backend.platform.read_index(deadline).await.map_err(|error| error.to_string())?;
     let Some(head) = backend.trail.compare().await? else { return Ok(()) };

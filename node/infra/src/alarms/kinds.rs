@@ -110,6 +110,8 @@ kinds! {
     // The cluster.
     NO_LEADER: Alarm, false, "no-leader", "Нет ведущего сервера: запись временно недоступна";
     MEMBER_DOWN: Warning, false, "member-down", "Нет связи с сервером";
+    MEMBER_SLOW: Warning, false, "slow-calls", "Один из серверов работает намного медленнее других";
+    DUTY_FAILS: Warning, false, "duty-fails", "Фоновая работа сервера не выполняется";
     NODE_CLONED: Alarm, false, "history-forked", "Работают две копии одного сервера";
     NODE_QUARANTINED: Alarm, false, "node-quarantined", "Сервер закрыт: данные не прошли проверку";
     CLOCK_DEVIATES: Warning, false, "clock-deviates", "Часы сервера расходятся с часами остальных";

@@ -4,8 +4,10 @@
 //! [`kinds`] lists the kinds of alarm and who is notified of each. An alarm is reported in `/metrics` and to
 //! the other members. Some kinds are also sent to every attached workstation.
 
+mod duties;
 pub mod kinds;
 
+pub use duties::{Duty, Outcome};
 pub use kinds::{KINDS, Kind, Severity};
 
 use parking_lot::Mutex;
@@ -72,6 +74,7 @@ pub struct Alarms {
     active: Mutex<BTreeMap<Cow<'static, str>, ActiveAlarm>>,
     /// The kinds that are never raised, because the operator has accepted their conditions.
     accepted: Vec<String>,
+    duties: Mutex<duties::Records>,
 }
 
 impl Alarms {

@@ -160,6 +160,7 @@ described! {
     Gauge "okno_disk_reserve_bytes" "Disk space reserved for the final writes when the disk fills up";
     Gauge "okno_disk_size_bytes" "Size of the data directory's file system";
     Gauge "okno_disk_slow" "1 while the disk responds slowly";
+    Gauge "okno_duty_last_success_timestamp_seconds" "Time of each background duty's last success on this node";
     Gauge "okno_entities_quarantined" "Entities quarantined after repeated failures; the count is capped at 1000";
     Counter "okno_feed_delivered_total" "Feed messages accepted by the recipient";
     Counter "okno_feed_given_up_total" "Feed messages rejected by the recipient or discarded manually";
@@ -183,6 +184,7 @@ described! {
     Gauge "okno_files_unfinished_bytes" "Size of incomplete uploads and replicas on this disk, as of the last count";
     Counter "okno_files_uploaded_bytes_total" "Bytes of the uploads completed on this node";
     Counter "okno_files_uploaded_total" "Uploads completed on this node";
+    Counter "okno_log_lines_dropped_total" "Log lines dropped because the reader of standard error did not take them";
     Counter "okno_multiplex_calls_total" "Calls that arrived on streams of concurrent calls";
     Gauge "okno_outpost_alone_seconds" "Time that an office has been offline, as seen by the cluster; 0 if it is online";
     Gauge "okno_outpost_numbers" "Case numbers in the blocks reserved for an office server, as of the last sync";

@@ -2,6 +2,7 @@
 //! background task counts them periodically, so the cost does not depend on the number of scrapes.
 
 use okno_domain::queue::{Subset, TicketState, WindowState};
+use okno_infra::alarms::{Alarms, Duty};
 use okno_runtime::query::Query;
 use okno_storage::{error::StorageError, priority};
 use std::time::{Duration, Instant};
@@ -29,23 +30,22 @@ pub struct RowCounts {
     pub windows: Vec<(&'static str, u64)>,
 }
 
-/// Runs `collect` every [`COUNT_INTERVAL`] until `stop` is cancelled, and gives its result to `publish`. `what`
-/// names the count in the log.
+/// Runs `collect` every [`COUNT_INTERVAL`] until `stop` is cancelled, and gives its result to `publish`.
 pub async fn run<T: Send + 'static>(
     query: Query,
-    what: &'static str,
+    (alarms, duty): (std::sync::Arc<Alarms>, Duty),
     collect: fn(&Query) -> Result<T, StorageError>,
     publish: impl Fn(T),
     stop: CancellationToken,
 ) {
     loop {
         let (query, begun) = (query.clone(), Instant::now());
-        match tokio::task::spawn_blocking(move || priority::run_low(|| collect(&query))).await {
-            Ok(Ok(counted)) => publish(counted),
-            // Corruption is only logged here. The code that needs these rows detects it too, and quarantines
-            // the node.
-            Ok(Err(error)) => tracing::warn!(%error, what, "cannot be counted"),
-            Err(_) => return,
+        let counting = tokio::task::spawn_blocking(move || priority::run_low(|| collect(&query)));
+        let counted = counting.await.unwrap_or_else(|error| Err(StorageError::Engine(error.to_string())));
+        // Corruption is only reported here. The code that needs these rows detects it too, and quarantines the node.
+        alarms.report(duty, &counted);
+        if let Ok(counted) = counted {
+            publish(counted);
         }
         let pause = tokio::time::sleep(COUNT_INTERVAL.max(begun.elapsed() * PAUSE_FACTOR));
         if stop.run_until_cancelled(pause).await.is_none() {

@@ -6,12 +6,16 @@ use super::{
 };
 use crate::{
     metrics::{channels, row_counts, samples},
-    tasks::{backups, calendar_alarm, channel_alarms, host_alarms, signer_alarms},
+    tasks::{backups, calendar_alarm, channel_alarms, host_alarms, member_checks, signer_alarms},
 };
 use okno_api::middleware::MiddlewareState;
 use okno_domain::command::Class;
 use okno_infra::tls::ListenerMetrics;
-use okno_infra::{alarms::kinds, metrics::Sample};
+use okno_infra::{
+    alarms::{Duty, kinds},
+    logs,
+    metrics::Sample,
+};
 use tokio::sync::watch;
 
 impl Node {
@@ -29,6 +33,7 @@ impl Node {
         // A quarantined node has no rows to count.
         if self.home.is_some() {
             let (query, stop) = (backend.query.clone(), self.stop.clone());
+            let duty = |name| (self.alarms.clone(), Duty::new(name));
             let (stored, alarms) = (latest.clone(), self.alarms.clone());
             let publish = move |counts: RowCounts| {
                 let reason =
@@ -36,13 +41,19 @@ impl Node {
                 alarms.set(kinds::ENTITIES_QUARANTINED, (counts.quarantined > 0).then_some(reason));
                 *stored.lock() = counts;
             };
-            self.tasks.spawn(row_counts::run(query, "rows", row_counts::collect, publish, stop));
+            self.tasks.spawn(row_counts::run(query, duty("row counts"), row_counts::collect, publish, stop));
             metrics.add_samples(Box::new(move || samples::row_counts(&latest.lock())));
             let latest: Arc<Mutex<Vec<Sample>>> = Arc::default();
             let (query, stop) = (backend.query.clone(), self.stop.clone());
             let stored = latest.clone();
             let publish = move |samples: Vec<Sample>| *stored.lock() = samples;
-            self.tasks.spawn(row_counts::run(query, "channels", channels::collect, publish, stop));
+            self.tasks.spawn(row_counts::run(
+                query,
+                duty("channel counts"),
+                channels::collect,
+                publish,
+                stop,
+            ));
             metrics.add_samples(Box::new(move || latest.lock().clone()));
             let traffic = backend.traffic.clone();
             metrics.add_samples(Box::new(move || {
@@ -59,6 +70,7 @@ impl Node {
             ready: self.ready(phases),
             alarms: self.alarms.clone(),
             logs: self.logs.clone(),
+            traces: self.traces.clone(),
             callers: self.sides.clients.callers.clone(),
             settings: self.settings.to_toml(),
             client_addresses: (self.settings.cluster.client_addresses.iter())
@@ -71,9 +83,9 @@ impl Node {
     /// Starts the tasks that raise alarms about the host, the calendars, the signer and the connectors.
     pub(super) fn start_checks(&self, backend: &Arc<NodeBackend>, clients: &Arc<MiddlewareState>) {
         let (alarms, stop) = (&self.alarms, &self.stop);
-        let absent = match okno_ops::backup::lineage::is_rehearsal(&self.settings.node.data_dir) {
-            Ok(true) => "this node is a REHEARSAL, and takes backups only on a target of its own",
-            _ => "neither backup.target nor backup.bucket is set, so this node takes no backups",
+        let absent = match self.is_rehearsal {
+            true => "this node is a REHEARSAL, and takes backups only on a target of its own",
+            false => "neither backup.target nor backup.bucket is set, so this node takes no backups",
         };
         alarms.set(kinds::BACKUP_ABSENT, (!self.settings.backup.has_target()).then(|| absent.to_owned()));
         self.tasks.spawn(host_alarms::run(alarms.clone(), stop.clone()));
@@ -89,6 +101,7 @@ impl Node {
             ));
         }
         if self.home.is_some() {
+            self.tasks.spawn(member_checks::run(backend.clone()));
             self.tasks.spawn(channel_alarms::run(backend.clone(), clients.clone(), alarms.clone()));
         }
     }
@@ -140,6 +153,8 @@ impl Node {
                 }
             }),
         );
+        let cluster = self.cluster.clone();
+        checks.add("reads", Box::new(move || cluster.check_reads()));
         let intake = self.intake.clone();
         checks.add(
             "intake",
@@ -221,6 +236,9 @@ impl Node {
             let up = move || vec![("up", f64::from(u8::from(!alarms.is_active(kinds::SIGNER_DOWN))))];
             metrics.add("signer", Box::new(up));
         }
+        let alarms = self.alarms.clone();
+        metrics.add_samples(Box::new(move || alarms.duty_samples()));
+        metrics.add("log", Box::new(|| vec![("lines_dropped_total", logs::dropped_lines() as f64)]));
         let traces = self.traces.metrics();
         metrics.add("traces", Box::new(move || traces.list()));
         let leases = backend.clone();

@@ -17,10 +17,9 @@ use okno_storage::{commit::SystemOp, error::StorageError};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
-const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The number of journal rows, or of channels, read at a time.
 const PAGE: usize = 1_024;
 
@@ -76,7 +75,11 @@ pub async fn withdraw(
         return Ok(());
     }
     let caught_up = async || {
-        backend.platform.read_index(Instant::now() + CALL_TIMEOUT).await.map_err(|error| error.to_string())
+        backend
+            .platform
+            .read_index(Instant::now() + backend.platform.limits().change)
+            .await
+            .map_err(|error| error.to_string())
     };
     caught_up().await?;
     let mut done: BTreeMap<EntityRef, BTreeSet<String>> = BTreeMap::new();
@@ -88,7 +91,10 @@ pub async fn withdraw(
             continue;
         }
         let by = Principal { kind: "admin".to_owned(), id: RESTORE_ADMIN.to_owned() };
-        match backend.internal_command_as(by, entity.clone(), command, &mark, CALL_TIMEOUT).await {
+        match backend
+            .internal_command_as(by, entity.clone(), command, &mark, backend.platform.limits().change)
+            .await
+        {
             CallResult::Done { .. } => {}
             // What does not exist gives no access.
             CallResult::Refused(refusal) if refusal.class == RefusalClass::NotFound => {}
@@ -98,7 +104,10 @@ pub async fn withdraw(
                     && read(backend, || backend.cluster.state().view().quarantined(&key))?.is_some()
                 {
                     backend
-                        .internal_system(SystemOp::Release { entity: key }, Instant::now() + CALL_TIMEOUT)
+                        .internal_system(
+                            SystemOp::Release { entity: key },
+                            Instant::now() + backend.platform.limits().change,
+                        )
                         .await;
                 }
                 return Err(format!("access is not withdrawn again from {entity}: {}", refusal.text_en));
@@ -112,7 +121,11 @@ pub async fn withdraw(
 
 /// Lets the retention terms run in this generation if they ran in the `former` one.
 pub async fn continue_terms(backend: &NodeBackend, former: u64) -> Result<(), String> {
-    backend.platform.read_index(Instant::now() + CALL_TIMEOUT).await.map_err(|error| error.to_string())?;
+    backend
+        .platform
+        .read_index(Instant::now() + backend.platform.limits().change)
+        .await
+        .map_err(|error| error.to_string())?;
     let world = backend.query.world();
     let policy = world.directory.privacy();
     let Some(rule) = policy.rules().next().filter(|_| !policy.is_paused(former)) else { return Ok(()) };
@@ -123,7 +136,10 @@ pub async fn continue_terms(backend: &NodeBackend, former: u64) -> Result<(), St
     };
     let by = Principal { kind: "admin".to_owned(), id: RESTORE_ADMIN.to_owned() };
     let entity = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
-    match backend.internal_command_as(by, entity, AnyCommand::Directory(command), "", CALL_TIMEOUT).await {
+    match backend
+        .internal_command_as(by, entity, AnyCommand::Directory(command), "", backend.platform.limits().change)
+        .await
+    {
         CallResult::Done { .. } => {}
         CallResult::Refused(refusal) => {
             tracing::warn!(reason = refusal.text_en, "the retention terms are not resumed")
@@ -160,7 +176,10 @@ pub async fn ask_again(backend: &NodeBackend, restored: u64) -> Result<(), Strin
         let mut doubted = 0;
         loop {
             let command = AnyCommand::Channel(channel::Command::AskAgain);
-            match backend.internal_command(entity.clone(), command, "", CALL_TIMEOUT).await {
+            match backend
+                .internal_command(entity.clone(), command, "", backend.platform.limits().change)
+                .await
+            {
                 CallResult::Done {
                     reply: AnyReply::Channel(channel::Reply::Moved { count, left }), ..
                 } => {

@@ -18,6 +18,7 @@ use okno_domain::{
     level,
     registry::AnyCommand,
 };
+use okno_infra::alarms::{Duty, Outcome};
 use okno_runtime::{CallResult, ListCursor, Query, world::World};
 use okno_storage::{error::StorageError, priority};
 use std::{
@@ -32,7 +33,6 @@ const PAGE: usize = 100;
 const PAUSE_FACTOR: u32 = 3;
 /// The number of cases updated concurrently. It is small so that officers notice no slowdown.
 const CONCURRENCY: usize = 4;
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The initial delay before the cases are scanned again. A rescan is needed because an update may arrive by
 /// message, and a case may change during a scan. The delay doubles each time; otherwise one quarantined case
@@ -55,6 +55,7 @@ struct Migration {
     /// The feature level that introduced the migration.
     level: u32,
     name: &'static str,
+    duty: Duty,
 }
 
 const LEVEL: Migration = Migration {
@@ -72,6 +73,7 @@ const LEVEL: Migration = Migration {
     },
     level: level::NUMBERS,
     name: "what came with the feature level",
+    duty: Duty::new("case upgrade"),
 };
 
 const DAYS: Migration = Migration {
@@ -85,6 +87,7 @@ const DAYS: Migration = Migration {
     command: |_, _| Ok(Some(case::Command::Recount)),
     level: level::CALENDARS,
     name: "days by the present production calendars",
+    duty: Duty::new("deadline recount"),
 };
 
 /// Runs both migrations whenever this node is the leader. Returns when the node stops.
@@ -104,6 +107,7 @@ async fn run_migration(backend: &NodeBackend, migration: &Migration) {
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         if backend.platform.level() < migration.level || !is_leader(backend) {
+            backend.alarms.report(migration.duty, Outcome::Idle);
             (idle_at, last) = (None, None);
             continue;
         }
@@ -113,6 +117,7 @@ async fn run_migration(backend: &NodeBackend, migration: &Migration) {
             continue;
         }
         let Some((target, done)) = (migration.completion)(&world, level) else {
+            backend.alarms.report(migration.duty, Outcome::Done);
             (idle_at, last) = (Some((world.index, level)), None);
             continue;
         };
@@ -127,10 +132,14 @@ async fn run_migration(backend: &NodeBackend, migration: &Migration) {
                     tracing::info!(what = migration.name, "every case has it");
                 }
             }
-            Ok(found) => tracing::info!(found, what = migration.name, "cases are brought up to date"),
+            Ok(found) => {
+                tracing::info!(found, what = migration.name, "cases are brought up to date");
+                if last.as_ref().is_some_and(|(before, ..)| *before == done) {
+                    backend.alarms.report(migration.duty, Outcome::Failed(format!("{found} cases remain")));
+                }
+            }
             Err(error) => {
-                let error = okno_infra::error_chain(&error);
-                tracing::error!(error, "cases cannot be read");
+                backend.alarms.report(migration.duty, Outcome::Failed(okno_infra::error_chain(&error)));
             }
         }
         last = Some((done, Instant::now() + backoff.next_delay(), backoff));
@@ -168,5 +177,5 @@ async fn migrate_cases(backend: &NodeBackend, migration: &Migration) -> Result<u
 }
 
 async fn send_command(backend: &NodeBackend, target: EntityRef, command: AnyCommand) -> CallResult {
-    backend.internal_command(target, command, "", COMMAND_TIMEOUT).await
+    backend.internal_command(target, command, "", backend.platform.limits().command).await
 }

@@ -8,6 +8,7 @@ use okno_domain::{
     channel::{Breaker, Mode},
     time::HOUR_MS,
 };
+use okno_infra::alarms::Duty;
 use okno_infra::alarms::{
     Alarms,
     kinds::{
@@ -87,9 +88,10 @@ pub async fn run(backend: Arc<NodeBackend>, clients: Arc<MiddlewareState>, alarm
             tokio::time::sleep(POLL_INTERVAL).await;
             alarms.set(CONNECTOR_REFUSED, listing("this node refuses", refused(&backend, &clients)));
             alarms.set(CONNECTOR_PROBLEM, listing("connectors report", backend.traffic.problems()));
-            match tokio::task::block_in_place(|| heads(&backend)) {
-                Ok(heads) => check_channels(&backend, &heads, &mut watches, &alarms).await,
-                Err(error) => tracing::warn!(%error, "the channels cannot be read"),
+            let heads = tokio::task::block_in_place(|| heads(&backend));
+            alarms.report(Duty::new("channel checks"), &heads);
+            if let Ok(heads) = heads {
+                check_channels(&backend, &heads, &mut watches, &alarms).await;
             }
         }
     };

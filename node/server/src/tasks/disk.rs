@@ -11,11 +11,12 @@
 //!
 //! All of these conditions clear automatically once there is space again.
 
+use super::sync_probe::SyncProbe;
 use okno_cluster::{
     ClusterHandle,
     api::{Proposer, Role},
 };
-use okno_infra::alarms::{Alarms, kinds};
+use okno_infra::alarms::{Alarms, Duty, kinds};
 use okno_ops::disk::{
     DiskSection, DiskSpace, Level, LevelTracker, SlowDiskDetector, cluster_level, successor,
 };
@@ -162,6 +163,7 @@ fn check_space(
 pub async fn run(task: DiskTask) {
     let mut gauge = LevelTracker::new(task.settings.clone());
     let mut slowness = SlowDiskDetector::default();
+    let mut probe = SyncProbe::default();
     let mut handed_over: Option<Instant> = None;
     let mut every = tokio::time::interval(POLL_INTERVAL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -174,19 +176,23 @@ pub async fn run(task: DiskTask) {
         // A hung file system must not block a network thread.
         let checked = tokio::task::spawn_blocking(move || {
             let found = check_space(&directory, &Reserve::new(&directory, &settings), &mut gauge);
-            (gauge, found)
+            (gauge, found, okno_infra::disk::free_and_total_inodes(&directory))
         });
-        let Ok((after, found)) = checked.await else { return };
+        let Ok((after, found, inodes)) = checked.await else { return };
         gauge = after;
-        match found {
-            Ok((room, level, reserve)) => task.report_space(room, level, reserve),
-            Err(error) => tracing::warn!(%error, "the disk's room cannot be told"),
+        let inodes = inodes.unwrap_or_default();
+        let own = gauge.level().max(Level::of_inodes(inodes.0, inodes.1));
+        task.alarms.report(Duty::new("disk checks"), &found);
+        if let Ok((room, _, reserve)) = found {
+            task.report_space(room, inodes, own, reserve);
         }
         let (slow_appends, now) = task.cluster.disk_slow();
-        let slow = slowness.update(slow_appends, now);
-        task.report_slow(slow, slow_appends);
+        // A vote needs two syncs.
+        let limit = task.cluster.limits().vote / 2;
+        task.alarms.report(Duty::new("sync checks"), &probe.check(&task.directory, limit).await);
+        let slow = slowness.update(slow_appends, now || probe.is_slow());
+        task.report_slow(slow, limit);
         let voters = task.voters();
-        let own = gauge.level();
         task.update_intake(own, &voters);
         if handed_over.is_none_or(|at| at.elapsed() >= TRANSFER_INTERVAL)
             && let Some(to) = task.successor(own, slow, &voters)
@@ -212,7 +218,7 @@ struct DiskReport {
 }
 
 impl DiskTask {
-    fn report_space(&self, room: DiskSpace, level: Level, reserve: u64) {
+    fn report_space(&self, room: DiskSpace, (free, total): (u64, u64), level: Level, reserve: u64) {
         self.metrics.free.store(room.free, Relaxed);
         self.metrics.total.store(room.total, Relaxed);
         self.metrics.level.store(level as u64, Relaxed);
@@ -225,17 +231,20 @@ impl DiskTask {
         };
         let mib = |bytes: u64| bytes >> 20;
         for kind in [kinds::DISK_LOW, kinds::DISK_FULL, kinds::DISK_STOPPED] {
-            let reason = format!("{} of {} MiB are free", mib(room.free), mib(room.total));
+            let reason = if Level::of_inodes(free, total) == level {
+                format!("{free} of {total} inodes are free")
+            } else {
+                format!("{} of {} MiB are free", mib(room.free), mib(room.total))
+            };
             self.alarms.set(kind, (active == Some(kind)).then_some(reason));
         }
         self.cluster.set_disk_stopped(level == Level::Stop);
     }
 
-    fn report_slow(&self, slow: bool, appends: u64) {
+    fn report_slow(&self, slow: bool, limit: Duration) {
         self.metrics.slow.store(slow, Relaxed);
-        // The count excludes an append that is still running, which may be the only slow one.
         let reason =
-            || format!("an append took too long within the last minute; {} since the start", appends.max(1));
+            || format!("within the last minute, an append stalled or syncs kept taking over {limit:?}");
         self.alarms.set(kinds::DISK_SLOW, slow.then(reason));
     }
 

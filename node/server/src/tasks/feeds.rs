@@ -11,7 +11,7 @@ use okno_domain::{
     time::HOUR_MS,
 };
 use okno_infra::{
-    alarms::{Alarms, kinds::FEED_BEHIND},
+    alarms::{Duty, Outcome, kinds::FEED_BEHIND},
     metrics::Sample,
 };
 use okno_runtime::{CallResult, query::Snapshot};
@@ -30,7 +30,6 @@ const PAUSE_FACTOR: u32 = 3;
 /// The number of journal entries with nothing for the feed after which an empty batch is sent to advance its
 /// cursor. It is large because each batch writes a journal entry itself.
 const IDLE_ENTRIES: u64 = 10_000;
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The alarm is raised when an undelivered event is this old, or when a feed has been blocked for
 /// `STUCK_FOR`.
 const BEHIND_MS: i64 = 4 * HOUR_MS;
@@ -41,15 +40,13 @@ struct FeedReader {
     /// The feed's cursor at the last read, and the log index up to which that read found nothing for the
     /// feed. While the cursor is unchanged, the next read resumes from that index.
     scanned: (u64, u64),
-    stuck_since: Option<Instant>,
-    /// The alarm text for this feed, if it is behind or blocked.
+    /// The alarm text for this feed, if it is behind.
     alarm: Option<String>,
 }
 
 /// Fills all feeds whenever this node is the leader. Returns when the node stops.
-pub async fn run(backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
-    let mut readers =
-        Source::ALL.map(|source| FeedReader { source, scanned: (0, 0), stuck_since: None, alarm: None });
+pub async fn run(backend: Arc<NodeBackend>) {
+    let mut readers = Source::ALL.map(|source| FeedReader { source, scanned: (0, 0), alarm: None });
     let mut pause = POLL_INTERVAL;
     loop {
         tokio::select! {
@@ -60,21 +57,17 @@ pub async fn run(backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
         let leads =
             backend.platform.level() >= level::STATE && backend.cluster.role().leading_term().is_some();
         for reader in &mut readers {
-            reader.alarm = None;
+            let duty = Duty { name: reader.source.name(), alarm: FEED_BEHIND, patience: STUCK_FOR };
             if !leads {
-                reader.stuck_since = None;
+                backend.alarms.report(duty, Outcome::Idle);
                 continue;
             }
-            match reader.send_batch(&backend).await {
-                Ok(again) => {
-                    reader.stuck_since = None;
-                    pause = pause.min(again);
-                }
-                Err(why) => reader.stuck(&why),
-            }
+            let again = reader.send_batch(&backend).await;
+            let cause = again.as_ref().err().map(|why| format!(" ({why})")).unwrap_or_default();
+            let behind = reader.alarm.take().map(|behind| Outcome::Paused(behind + &cause));
+            backend.alarms.report(duty, behind.unwrap_or_else(|| (&again).into()));
+            pause = pause.min(again.unwrap_or(pause));
         }
-        let reasons: Vec<_> = readers.iter().filter_map(|reader| reader.alarm.as_deref()).collect();
-        alarms.set(FEED_BEHIND, (!reasons.is_empty()).then(|| reasons.join("; ")));
     }
 }
 
@@ -92,7 +85,10 @@ impl FeedReader {
             self.scanned = (batch.after, through);
         } else {
             let take = AnyCommand::Feed(Command::Take(Box::new(batch)));
-            match backend.internal_command(self.source.entity(), take, "", COMMAND_TIMEOUT).await {
+            match backend
+                .internal_command(self.source.entity(), take, "", backend.platform.limits().command)
+                .await
+            {
                 CallResult::Done { reply: AnyReply::Feed(Reply::Taken(true)), .. } => {}
                 // The next read of the cursor shows whether the batch was accepted.
                 CallResult::Done { .. } => return Ok(POLL_INTERVAL),
@@ -111,8 +107,8 @@ impl FeedReader {
         let Some(root) = snapshot.feed_head(self.source)? else { return Ok(None) };
         let age_ms = age_ms(&root, &snapshot);
         if age_ms > BEHIND_MS {
-            let (name, hours) = (self.source.name(), age_ms / HOUR_MS);
-            self.alarm = Some(format!("feed {name}: what happened {hours} hours ago is not delivered yet"));
+            let hours = age_ms / HOUR_MS;
+            self.alarm = Some(format!("what happened {hours} hours ago is not delivered yet"));
         }
         if !root.takes() {
             return Ok(None);
@@ -120,15 +116,6 @@ impl FeedReader {
         let scanned = if self.scanned.0 == root.cursor { self.scanned.1 } else { root.cursor };
         let (batch, stall) = snapshot.feed_batch((self.source, &root), &world, scanned, PAGE)?;
         Ok(Some((batch, snapshot.applied_index, stall.map(|stall| stall.to_string()))))
-    }
-
-    fn stuck(&mut self, why: &str) {
-        if self.stuck_since.is_none() {
-            tracing::info!(feed = self.source.name(), why, "a feed waits");
-        }
-        if self.stuck_since.get_or_insert_with(Instant::now).elapsed() > STUCK_FOR {
-            self.alarm = Some(format!("feed {} cannot go on: {why}", self.source.name()));
-        }
     }
 }
 

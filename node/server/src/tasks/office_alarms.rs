@@ -13,7 +13,7 @@ use okno_domain::{
 };
 use okno_infra::{
     alarms::{
-        Alarms,
+        Alarms, Duty,
         kinds::{
             OFFICE_CASE_TOO_LARGE, OFFICE_EXCHANGE_FAILS, OFFICE_NUMBERS_LOW, OFFICE_TASKS_WAIT,
             OFFICE_WORKS_ALONE,
@@ -73,10 +73,8 @@ pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>, alarms: Arc
             Some(_) => tokio::task::block_in_place(|| read_statuses(&backend.query.snapshot()?)),
             None => Ok(Vec::new()),
         };
-        let statuses = read.unwrap_or_else(|error| {
-            tracing::warn!(error = error_chain(&error), "the offices' outposts cannot be read");
-            Vec::new()
-        });
+        alarms.report(Duty::new("office checks"), &read);
+        let Ok(statuses) = read else { continue };
         let offline = statuses.iter().filter(|one| one.offline_ms >= OFFLINE_ALARM_MS);
         let offline =
             offline.map(|one| format!("{} for {} min", one.sync.office(), one.offline_ms / MINUTE_MS));

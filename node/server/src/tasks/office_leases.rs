@@ -25,12 +25,10 @@ use tokio::time::MissedTickBehavior;
 
 /// The interval at which followers report and the leader checks the leases.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of office servers in one report, which keeps it under 100 KiB.
 const REPORT_SERVERS_MAX: usize = 1_000;
 /// The maximum number of commands in flight. If the data centre's own link fails, all leases expire together.
 const COMMANDS_MAX: usize = 64;
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Periodically reports to the leader which office servers have contacted this node, until the node stops.
 /// There are no office servers below feature level 8, so no member receives a message format that it cannot
@@ -46,8 +44,10 @@ pub async fn report_contacts(backend: Arc<Backend>, servers: Arc<OfficeServers>)
             let Some(reported) = codec::encode_wire(&chunk) else { continue };
             let payload = [&[WIRE_FORM_OFFICES], reported.as_ref()].concat().into();
             // No retry is needed: the next report follows soon, and goes to the leader at that time.
-            if let Err(error) =
-                servers.cluster().forward(leader, payload, Instant::now() + REPORT_TIMEOUT).await
+            if let Err(error) = servers
+                .cluster()
+                .forward(leader, payload, Instant::now() + backend.platform.limits().exchange / 2)
+                .await
             {
                 tracing::debug!(leader, ?error, "the leader was not told of the offices heard here");
                 break;
@@ -96,7 +96,10 @@ fn expired_leases(backend: &Backend, servers: &OfficeServers) -> Vec<(String, Co
 /// not applied, the next check produces it again.
 async fn expire(backend: &Backend, office: String, command: Command) -> String {
     let target = EntityRef { kind: Kind::Outpost, id: office.clone() };
-    match backend.internal_command(target, AnyCommand::Outpost(command), "", COMMAND_TIMEOUT).await {
+    match backend
+        .internal_command(target, AnyCommand::Outpost(command), "", backend.platform.limits().command)
+        .await
+    {
         CallResult::Done { .. } => {
             tracing::info!(office, "an office's machine is silent, and counts as alone")
         }

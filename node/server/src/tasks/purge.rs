@@ -1,13 +1,10 @@
 //! Completes erasures in the background (ADR 0024). The leader redacts the journal, and every node periodically
 //! purges its own disk.
 
-use okno_api::{
-    failure::{Failure, Language},
-    node_backend::NodeBackend,
-};
+use okno_api::{failure::Failure, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
 use okno_domain::time::DAY_MS;
-use okno_infra::alarms::{Alarms, kinds::PURGE_FAILS};
+use okno_infra::alarms::{Alarms, Duty, Outcome, kinds::PURGE_FAILS};
 use okno_settings::{at_least, section};
 use okno_storage::{error::StorageError, keys, state::StateReader};
 use std::{
@@ -16,6 +13,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+const PURGE: Duty = Duty { alarm: PURGE_FAILS, ..Duty::new("purge") };
+const REDACTION: Duty = Duty::new("journal redaction");
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const RETRY_AFTER: Duration = Duration::from_secs(600);
 /// How long after the latest erasure the purges go on. An offline office may report on an erased case for days, and
@@ -33,12 +32,12 @@ section! {
 }
 
 /// Runs both tasks until the node stops.
-pub async fn run(backend: Arc<NodeBackend>, alarms: Arc<Alarms>, settings: PurgeSection, data_dir: PathBuf) {
+pub async fn run(backend: Arc<NodeBackend>, settings: PurgeSection, data_dir: PathBuf) {
     let file = data_dir.join(FILE);
     tokio::select! {
         () = backend.stop.cancelled() => {}
         () = redact(&backend) => {}
-        () = purge(&backend, &alarms, settings.interval, &file) => {}
+        () = purge(&backend, settings.interval, &file) => {}
     }
 }
 
@@ -46,23 +45,24 @@ async fn redact(backend: &NodeBackend) {
     loop {
         let (began, mut pause) = (Instant::now(), POLL_INTERVAL);
         if backend.cluster.role().leading_term().is_some() {
-            match backend.redact_step(0).await {
+            let step = backend.redact_step(0).await;
+            backend.alarms.report(REDACTION, &step);
+            if matches!(step, Ok(true)) {
                 // Half of the time is left to other work.
-                Ok(true) => pause = began.elapsed(),
-                Ok(false) => {}
-                Err(failure) => tracing::warn!(?failure, "the journal is not redacted yet"),
+                pause = began.elapsed();
             }
+        } else {
+            backend.alarms.report(REDACTION, Outcome::Idle);
         }
         tokio::time::sleep(pause).await;
     }
 }
 
-async fn purge(backend: &Arc<NodeBackend>, alarms: &Alarms, interval: Duration, file: &Path) {
+async fn purge(backend: &Arc<NodeBackend>, interval: Duration, file: &Path) {
     // Nodes come due at different times, so that their disks are not all busy at once.
     let share = u32::try_from(backend.node_id % 4).unwrap_or(0);
     let interval_ms = i64::try_from((interval - interval / 16 * share).as_millis()).unwrap_or(i64::MAX);
     let mut last_ms = purged_at(file);
-    let mut failed_before = false;
     loop {
         tokio::time::sleep(interval.min(RETRY_AFTER)).await;
         let now_ms = backend.query.applied().1;
@@ -73,19 +73,11 @@ async fn purge(backend: &Arc<NodeBackend>, alarms: &Alarms, interval: Duration, 
             backend.purge().await.map(|()| true)
         };
         let purged = purged.await;
-        // One failure may be an election, so only the second in a row raises the alarm.
-        let repeated = purged.as_ref().err().filter(|_| failed_before);
-        alarms
-            .set(PURGE_FAILS, repeated.map(|failure| failure.status(Language::English).message().to_owned()));
-        failed_before = purged.is_err();
-        match purged {
-            Ok(false) => {}
-            Ok(true) => {
-                last_ms = Some(now_ms);
-                // Losing the file only causes an early purge.
-                drop(std::fs::write(file, now_ms.to_string()));
-            }
-            Err(failure) => tracing::error!(?failure, "the remains of erased records are still on this disk"),
+        backend.alarms.report(PURGE, &purged);
+        if matches!(purged, Ok(true)) {
+            last_ms = Some(now_ms);
+            // Losing the file only causes an early purge.
+            drop(std::fs::write(file, now_ms.to_string()));
         }
     }
 }
@@ -96,7 +88,12 @@ fn purged_at(file: &Path) -> Option<i64> {
 
 /// Purges a standby's database when a node would, and returns the pause before the next call. The primary has redacted
 /// the journal, and a standby has no log. Blocks.
-pub fn standby_turn(reader: Option<&StateReader>, settings: &PurgeSection, data_dir: &Path) -> Duration {
+pub fn standby_turn(
+    reader: Option<&StateReader>,
+    settings: &PurgeSection,
+    data_dir: &Path,
+    alarms: &Alarms,
+) -> Duration {
     let (file, pause) = (data_dir.join(FILE), settings.interval.min(RETRY_AFTER));
     let Some(reader) = reader else { return pause };
     let times = || -> Result<Option<(i64, i64)>, StorageError> {
@@ -112,10 +109,10 @@ pub fn standby_turn(reader: Option<&StateReader>, settings: &PurgeSection, data_
         (i64::try_from(settings.interval.as_millis()).unwrap_or(i64::MAX), reader.applied().1);
     let due =
         times().map(|times| times.is_some_and(|times| is_due(times, purged_at(&file), interval_ms, now_ms)));
-    match due.and_then(|due| if due { reader.purge().map(|()| true) } else { Ok(false) }) {
-        Ok(false) => {}
-        Ok(true) => drop(std::fs::write(file, now_ms.to_string())),
-        Err(error) => tracing::error!(%error, "the remains of erased records are still on this disk"),
+    let purged = due.and_then(|due| if due { reader.purge().map(|()| true) } else { Ok(false) });
+    alarms.report(PURGE, &purged);
+    if matches!(purged, Ok(true)) {
+        drop(std::fs::write(file, now_ms.to_string()));
     }
     pause
 }

@@ -10,6 +10,7 @@ use okno_domain::{
     registry::AnyCommand,
     reporting::{Command, Reporting, SettingKind},
 };
+use okno_infra::alarms::{Duty, Outcome};
 use okno_reports::{
     Period, ReportRequest, Table, Visibility,
     files::{self, File},
@@ -24,10 +25,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+const DUTY: Duty = Duty::new("report mail");
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The delay before retrying a schedule whose e-mails were not accepted.
 const RETRY_DELAY: Duration = Duration::from_secs(30);
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The space reserved in a message body for its other fields, such as the address and names, in bytes.
 const ENVELOPE_BYTES: usize = 2 * 1024;
 
@@ -40,9 +41,13 @@ pub async fn run(backend: Arc<NodeBackend>) {
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         if backend.platform.level() < level::STATE || backend.cluster.role().leading_term().is_none() {
+            backend.alarms.report(DUTY, Outcome::Idle);
             continue;
         }
-        let Ok(reporting) = backend.reporting() else { continue };
+        let Ok(reporting) = backend.reporting() else {
+            backend.alarms.report(DUTY, Outcome::Failed("the schedules cannot be read".to_owned()));
+            continue;
+        };
         retry_at.retain(|_, until| *until > Instant::now());
         let (now_ms, world) = (okno_api::features::reports::now_ms(), backend.query.world());
         // A day counts as over only when it has ended in every office's time zone.
@@ -56,9 +61,14 @@ pub async fn run(backend: Arc<NodeBackend>) {
                 continue;
             }
             if let Err(reason) = send(&backend, &reporting, schedule, period).await {
-                tracing::warn!(schedule = code, reason, "a report was not sent; trying again");
+                backend
+                    .alarms
+                    .report(DUTY, Outcome::Failed(format!("schedule {code} was not sent: {reason}")));
                 retry_at.insert(code, Instant::now() + RETRY_DELAY);
             }
+        }
+        if retry_at.is_empty() {
+            backend.alarms.report(DUTY, Outcome::Done);
         }
     }
 }
@@ -98,7 +108,12 @@ async fn send(
         let offer =
             Command::Offer { schedule: code.clone(), until: period.to, to, channel: channel.clone(), body };
         match backend
-            .internal_command(Reporting::entity(), AnyCommand::Reporting(offer), "", COMMAND_TIMEOUT)
+            .internal_command(
+                Reporting::entity(),
+                AnyCommand::Reporting(offer),
+                "",
+                backend.platform.limits().command,
+            )
             .await
         {
             CallResult::Done { .. } => {}

@@ -14,7 +14,10 @@ use okno_domain::{
     method::Method,
     privacy::RecordClass,
 };
-use okno_infra::security_log::{Action, Event};
+use okno_infra::{
+    alarms::{Duty, Outcome},
+    security_log::{Action, Event},
+};
 use okno_runtime::{CallResult, query::privacy::RetentionScan};
 use okno_storage::{error::StorageError, priority};
 use std::{
@@ -22,6 +25,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+const DUTY: Duty = Duty::new("retention");
+const RETRY_AFTER: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The least time for each erasure. It allows 400 a second, or 100,000 in about four minutes.
 const ERASURE_INTERVAL: Duration = Duration::from_micros(2_500);
@@ -29,7 +34,6 @@ const ERASURE_INTERVAL: Duration = Duration::from_micros(2_500);
 const CONCURRENCY: usize = 16;
 /// The number of erasures between two pauses, which is also the number that one audit record names.
 const BATCH: usize = 50;
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after a step of a scan, as a multiple of the step's time. This limits a scan to a quarter of one core.
 const PAUSE_FACTOR: u32 = 3;
 /// The pause between scans, as a multiple of the time spent reading, and its bounds. A change of the directory ends it.
@@ -55,6 +59,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         if !may_erase(&backend) {
+            backend.alarms.report(DUTY, Outcome::Idle);
             last = None;
             continue;
         }
@@ -64,9 +69,8 @@ pub async fn run(backend: Arc<NodeBackend>) {
             continue;
         }
         if world.directory.privacy().is_paused(backend.cluster.origin().0) {
-            tracing::warn!(
-                "retention terms are paused after a restore: check the holds, then set a term again"
-            );
+            let reason = "the terms are paused after a restore: check the holds, then set a term again";
+            backend.alarms.report(DUTY, Outcome::Paused(reason.to_owned()));
             last = Some((version, Instant::now() + RESCAN.1));
             continue;
         }
@@ -75,12 +79,14 @@ pub async fn run(backend: Arc<NodeBackend>) {
                 if erased + postponed > 0 {
                     tracing::info!(erased, postponed, "records whose retention term is over were erased");
                 }
+                let failed = (postponed > 0).then(|| format!("{postponed} records could not be erased"));
+                backend.alarms.report(DUTY, failed.map_or(Outcome::Done, Outcome::Failed));
                 // Back off less while work remains, but do not let one quarantined record cause constant scans.
                 (reading * if postponed > 0 { PAUSE_FACTOR } else { RESCAN_FACTOR }).clamp(RESCAN.0, RESCAN.1)
             }
             Err(error) => {
-                tracing::error!(error = okno_infra::error_chain(&error), "retention terms cannot be applied");
-                RESCAN.1
+                backend.alarms.report(DUTY, Outcome::Failed(okno_infra::error_chain(&error)));
+                RETRY_AFTER
             }
         };
         last = Some((version, Instant::now() + pause));
@@ -128,7 +134,8 @@ async fn scan(backend: &NodeBackend) -> Result<Scanned, StorageError> {
 async fn erase(backend: &NodeBackend, records: Vec<EntityRef>, scanned: &mut Scanned) {
     let calls = records.into_iter().map(|record| async move {
         let command = Order::by_term().command(record.kind)?;
-        let result = backend.internal_command(record.clone(), command, "", COMMAND_TIMEOUT).await;
+        let result =
+            backend.internal_command(record.clone(), command, "", backend.platform.limits().command).await;
         Some((record, result))
     });
     let results: Vec<_> = stream::iter(calls).buffer_unordered(CONCURRENCY).collect().await;

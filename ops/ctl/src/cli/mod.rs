@@ -198,7 +198,7 @@ pub enum Command {
     /// Check the whole service and say what to do; exit code 1 if there is a problem, 3 if no node answers
     Doctor(doctor::DoctorArgs),
     /// Check that every member is live and ready, and list the alarms; exit code 1 if a member is not ready
-    Health,
+    Health(health::HealthArgs),
     /// Live view of the cluster: members, load, latencies, queues, alarms
     Top(top::TopArgs),
     /// Show the active alarms of all nodes
@@ -285,7 +285,7 @@ impl Command {
             Self::Status
             | Self::Top(_)
             | Self::Doctor(_)
-            | Self::Health
+            | Self::Health(_)
             | Self::Connector(_)
             | Self::Alarm(_)
             | Self::Certificate(_)
@@ -508,7 +508,7 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Top(args) => top::run(session, args).await,
         Command::Doctor(args) => doctor::run(session, args).await,
         Command::Connector(command) => connector::run(session, command).await,
-        Command::Health => health::run(session).await,
+        Command::Health(args) => health::run(session, args).await,
         Command::Alarm(command) => alarms::run(session, command).await,
         Command::Certificate(command) => certificates::run(session, command).await,
         Command::Journal(args) => journal::run(session, args).await,

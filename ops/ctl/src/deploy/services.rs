@@ -110,6 +110,8 @@ defaults
     log-format \"%ci [%tr] %HM %[var(txn.path)] %ST %B %Ta %s\"
     option forwardfor
     timeout connect 2s
+    # /alive waits up to two seconds for a read.
+    timeout check 3s
     timeout http-request 20s
     timeout client 120s
     timeout server 300s

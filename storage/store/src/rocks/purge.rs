@@ -72,7 +72,7 @@ fn expect_room(tables: &[LiveFile], free: u64) -> Result<(), StorageError> {
 }
 
 #[allow(unsafe_code)]
-fn free_bytes(folder: &Path) -> io::Result<u64> {
+pub(crate) fn free_bytes(folder: &Path) -> io::Result<u64> {
     let folder = fs::File::open(folder)?;
     // SAFETY: the struct consists of integers, for which zero is valid.
     let mut found: libc::statvfs = unsafe { std::mem::zeroed() };

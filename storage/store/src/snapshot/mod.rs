@@ -109,6 +109,11 @@ pub trait DatabaseHome: Send + std::marker::Sync + 'static {
     /// one transfer may use it at a time.
     fn incoming(&self) -> Result<Box<dyn Staging>, StorageError>;
 
+    /// Returns the free space for received files.
+    fn free_bytes(&self) -> Result<u64, StorageError> {
+        Ok(u64::MAX)
+    }
+
     /// Moves the received files to their own directory, opens them as a database and checks it against the
     /// manifest. `receiver` must be complete. It is slow, so keep it off the raft and apply threads.
     fn candidate(&self, receiver: Receiver) -> Result<Candidate, SnapshotError>;

@@ -107,6 +107,10 @@ impl DatabaseHome for RocksHome {
         Ok(Box::new(DirectoryStaging::new(self.data.join(INCOMING))?))
     }
 
+    fn free_bytes(&self) -> Result<u64, StorageError> {
+        crate::rocks::free_bytes(&self.data).map_err(files::io_error(&self.data))
+    }
+
     fn candidate(&self, receiver: Receiver) -> Result<Candidate, SnapshotError> {
         let (manifest, staging) = receiver.into_parts()?;
         drop(staging);

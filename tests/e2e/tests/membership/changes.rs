@@ -112,7 +112,7 @@ async fn impossible_member_changes_are_refused_with_a_reason() {
     oknoctl(&cluster, &["member", "add", "4", "--address", &four]).await.done();
     assert_eq!(voters(&cluster).await, [1, 2, 3]);
     let early = oknoctl(&cluster, &["member", "promote", "4"]).await.refused();
-    assert!(["LEARNER_BEHIND", "FEATURE_LEVEL_UNSUPPORTED"].contains(&early.as_str()), "{early}");
+    assert_eq!(early, "LEARNER_BEHIND");
     // A member removed before it ever joined still uses up its id.
     oknoctl(&cluster, &["member", "remove", "4"]).await.done();
     let used = oknoctl(&cluster, &["member", "add", "4", "--address", &four]).await.refused();
@@ -203,7 +203,7 @@ async fn a_follower_forwards_member_changes_to_the_leader() {
     assert!(added["index"].as_u64().is_some_and(|index| index > 0), "{added}");
     assert_eq!(run_at(&cluster, follower, &add).await.done()["already"], true);
     let early = run_at(&cluster, follower, &["member", "promote", "4"]).await.refused();
-    assert!(["LEARNER_BEHIND", "FEATURE_LEVEL_UNSUPPORTED"].contains(&early.as_str()), "{early}");
+    assert_eq!(early, "LEARNER_BEHIND");
     run_at(&cluster, follower, &["member", "remove", "4"]).await.done();
     assert_eq!(run_at(&cluster, follower, &add).await.refused(), "MEMBER_ID_USED");
     cluster.retire(4);

@@ -95,6 +95,56 @@ async fn doctor_names_each_fault_until_it_is_repaired() {
     assert!(says("unknown") && !says("ok"), "{nobody:?}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_that_was_off_for_eleven_days_raises_no_false_alarm() {
+    let mut cluster = Cluster::prepare(3);
+    let time = okno_e2e::office::Time::of(&mut cluster);
+    // A boot shows as an uptime that went back.
+    time.forward(Duration::from_secs(3_600));
+    cluster.start_all();
+    cluster.wait_ready().await;
+    okno_e2e::queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    cluster.kill_all();
+    time.forward(Duration::from_secs(11 * 24 * 3_600));
+    time.reboot();
+    cluster.start_all();
+    cluster.wait_ready().await;
+    let officer = cluster.officer();
+    for visitor in 0..50 {
+        officer.open(visitor).await.expect("opened");
+    }
+    // A failing duty would raise its alarm after 45 s.
+    tokio::time::sleep(Duration::from_secs(50)).await;
+    finds(&cluster, &[], "members", &[], 0).await;
+    // Only `oknoctl` itself is still in the past.
+    finds(&cluster, &[], "clocks", &["OWN_CLOCK"], 1).await;
+    for log in cluster.ids().into_iter().map(|node| cluster.log(node)) {
+        assert!(!log.contains("DUTY_FAILS"), "{log}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_gate_does_not_count_a_slow_disk_in_an_idle_cluster() {
+    let mut cluster = Cluster::start_empty(3).await;
+    okno_e2e::queue::wait_level(&cluster).await;
+    let slow = cluster.follower().await;
+    let gate = ["health", "--without", &(slow % 3 + 1).to_string()];
+    eventually("an open gate", SEEN_WITHIN, async || {
+        oknoctl(&cluster, &gate).await.status.success().then_some(()).ok_or(())
+    })
+    .await;
+    cluster.kill(slow);
+    let strace =
+        "strace -f --seccomp-bpf -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=400000";
+    cluster.set_launch(slow, okno_e2e::plan::Launch::by(strace.split(' ')));
+    cluster.start_node(slow);
+    cluster.wait_for_alarm(slow, "DISK_SLOW", okno_e2e::PATIENCE).await;
+    let refused = oknoctl(&cluster, &gate).await;
+    assert_eq!(refused.status.code(), Some(1), "{refused:?}");
+    assert!(text(&refused.stderr).contains(&format!("; node {slow} ")), "{refused:?}");
+}
+
 async fn connectors(cluster: &Cluster, rig: &mut Rig, file: &str) {
     // The channel does not list this connector.
     let refused = finds(cluster, &[], "connectors", &["CONNECTOR_REFUSED"], 1).await;

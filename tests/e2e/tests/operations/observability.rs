@@ -256,6 +256,7 @@ async fn a_support_bundle_contains_no_personal_data() {
             "metrics.txt",
             "log.jsonl",
             "rocksdb.txt",
+            "slow-calls.txt",
             "threads.txt",
             "process.txt",
         ] {

@@ -162,6 +162,9 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     assert_eq!(officer.case(&person).await.unwrap_err().class(), okno_client::Class::Refused);
     cluster.check_download(1, &scan).await.unwrap();
     assert!(are_terms_paused(&cluster).await, "the first promotion may have lost holds");
+    assert!(
+        cluster.wait_for_alarm(1, "DUTY_FAILS", PATIENCE).await.contains("retention: the terms are paused")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -122,10 +122,20 @@ async fn one_call_is_one_trace_over_both_nodes_and_a_collector_that_hangs_slows_
     .await;
     assert_eq!(forwarded.parent, received.id, "the leader's span hangs on the follower's");
     assert_ne!(forwarded.node, follower.to_string(), "it was carried out by the leader");
+    let children = |of: &SeenSpan| {
+        let seen = well.seen.lock().expect("never poisoned");
+        Vec::from_iter(seen.iter().filter(|span| span.parent == of.id).map(|span| span.name.clone()))
+    };
+    assert_eq!(
+        children(&forwarded),
+        ["okno.waiting", "okno.deciding", "okno.syncing", "okno.quorum", "okno.apply"]
+    );
+    assert!(children(&received).contains(&"okno.forwarding".to_owned()));
     assert_eq!(received.attributes["rpc.grpc.status_code"], "0");
     assert_eq!(received.attributes["okno.caller.kind"], "operator");
     let dump = format!("{:?}", well.seen.lock().expect("never poisoned"));
     assert!(!dump.contains(okno_e2e::people::OFFICER), "no ids of people");
+    assert!(!dump.contains("okno.peer."), "the nodes' own polling is not traced");
     assert!(metric(&cluster, follower, "okno_traces_spans_sent_total").await > 0.0);
 
     // The same with a collector that hangs, on every node.

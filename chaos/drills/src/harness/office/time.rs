@@ -54,6 +54,11 @@ impl Time {
         desk::set_ahead(Duration::from_millis(clocks.all[0].offset_ms().unsigned_abs()));
     }
 
+    /// Makes the nodes' next start look like a boot, after [`Self::forward`] has moved the clocks.
+    pub fn reboot(&self) {
+        self.clocks().all[0].set_uptime(0);
+    }
+
     /// Adds a clock set to the cluster's time, and returns its index.
     pub(super) fn add(&self) -> usize {
         let mut clocks = self.clocks();

@@ -175,7 +175,7 @@ async fn with_state<T: Send + 'static>(
 
 /// Waits until the node has applied everything that was committed before the call.
 async fn catch_up(backend: &NodeBackend) -> Result<(), Failure> {
-    let caught_up = backend.cluster.read_index(Instant::now() + Duration::from_secs(5)).await;
+    let caught_up = backend.cluster.read_index(Instant::now() + backend.platform.limits().command).await;
     caught_up.map(drop).map_err(|error| unavailable(error.to_string()))
 }
 

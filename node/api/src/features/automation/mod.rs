@@ -19,6 +19,7 @@ use okno_domain::{
     registry::AnyCommand,
     rows::Table,
 };
+use okno_infra::alarms::{Duty, Outcome};
 use okno_runtime::CallResult;
 use okno_signing::Signer;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -67,15 +68,21 @@ impl From<okno_signing::Error> for Halt {
 pub async fn run(backend: Arc<NodeBackend>, key: String) {
     let (stop, worker) = (backend.stop.clone(), Worker { backend, key });
     let work = async {
-        let (mut after, mut logged) = (None, None);
+        const DUTY: Duty = Duty::new("automatic steps");
+        // `pass` is the outcome of all pages since the first.
+        let (mut after, mut pass) = (None, Ok(()));
         loop {
             let is_leader = worker.backend.cluster.role().leading_term().is_some();
-            let problem = if is_leader { worker.round(&mut after).await.err() } else { None };
-            if let Some(why) = problem.as_ref().filter(|_| problem != logged) {
-                tracing::warn!(why, "an automatic step waits");
+            let page = if is_leader { worker.round(&mut after).await } else { Ok(()) };
+            let pause = if page.is_err() { RETRY_INTERVAL } else { POLL_INTERVAL };
+            pass = page.and(pass);
+            if !is_leader || after.is_none() || pass.is_err() {
+                worker.backend.alarms.report(DUTY, if is_leader { (&pass).into() } else { Outcome::Idle });
             }
-            tokio::time::sleep(if problem.is_some() { RETRY_INTERVAL } else { POLL_INTERVAL }).await;
-            logged = problem;
+            if after.is_none() {
+                pass = Ok(());
+            }
+            tokio::time::sleep(pause).await;
         }
     };
     stop.run_until_cancelled(work).await;

@@ -59,7 +59,11 @@ fn member(status: &ClusterStatus, member: &MemberStatus) -> v1::Member {
     }
 }
 
-fn status_response(status: &ClusterStatus, started_at: SystemTime) -> v1::GetStatusResponse {
+fn status_response(
+    status: &ClusterStatus,
+    started_at: SystemTime,
+    snapshot: Option<String>,
+) -> v1::GetStatusResponse {
     let (reason, remedy) = match &status.phase {
         NodePhase::Quarantined { reason, remedy } => (reason.clone(), remedy.clone()),
         NodePhase::Pinning { .. } => {
@@ -99,6 +103,7 @@ fn status_response(status: &ClusterStatus, started_at: SystemTime) -> v1::GetSta
         members: status.members.iter().map(|one| member(status, one)).collect(),
         level: status.level,
         started_at: Some(started_at.into()),
+        snapshot: snapshot.unwrap_or_default(),
     }
 }
 
@@ -137,7 +142,8 @@ async fn get_status(
     _: CallContext,
     _: v1::GetStatusRequest,
 ) -> Result<v1::GetStatusResponse, Failure> {
-    let mut response = status_response(&backend.cluster.status(), backend.started_at);
+    let mut response =
+        status_response(&backend.cluster.status(), backend.started_at, backend.cluster.snapshot_progress());
     let own = backend.cluster.alarms().into_iter().filter(|member| member.node == response.node_id);
     let forked = own.flat_map(|member| member.alarms).find(|alarm| alarm.kind == kinds::HISTORY_FORKED);
     if let Some(alarm) = forked.filter(|_| response.phase() == v1::NodePhase::Serving) {
@@ -189,6 +195,13 @@ async fn add_member(
     message: v1::AddMemberRequest,
 ) -> Result<v1::AddMemberResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
+    if backend.is_rehearsal {
+        return Err(Failure::field(
+            "node_id",
+            "в пробный кластер нельзя добавить узел: он не знал бы, что это проба",
+            "a rehearsal takes no new member, because that node could pass for a real one",
+        ));
+    }
     let v1::AddMemberRequest { node_id, address, dry_run, .. } = message;
     let peer_address = members::address(&address)?;
     let change = MemberChange::AddLearner { node_id, peer_address, incarnation: None };

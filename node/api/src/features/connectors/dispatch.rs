@@ -65,8 +65,6 @@ const CONNECTOR_STREAMS_MAX: usize = 16;
 const TRACKED_MAX: usize = 4_096;
 /// The time limit for one dispatch. It is longer than a leader election.
 const DISPATCH_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time limit for a request to the leader about deliveries.
-pub const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The minimum time that a caller waits for its turn, even if it does not want to wait for messages. The
 /// callers ahead of it finish quickly.
 const TURN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -541,7 +539,8 @@ impl NodeBackend {
 
     /// Sends a request about leases or sessions to the leader.
     pub async fn query_leader(&self, request: LeaderRequest) -> Result<LeaderResponse, Failure> {
-        let response = self.traffic.tracker.request(request, Instant::now() + LEADER_TIMEOUT).await;
+        let response =
+            self.traffic.tracker.request(request, Instant::now() + self.platform.limits().command).await;
         response.ok_or_else(|| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), "nobody keeps leases at the moment")
         })

@@ -5,7 +5,7 @@ use crate::{backend::not_applied, failure::Failure, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
 use okno_domain::{entity::RefusalClass, level};
 use okno_infra::{
-    alarms::{Alarms, kinds},
+    alarms::{Duty, Outcome, kinds},
     tls::Side,
 };
 use okno_proof::{Base64, Checkpoint, LogHead, Signed, SigningKey, Time};
@@ -31,8 +31,8 @@ const SETTLE: Duration = Duration::from_secs(600);
 const ATTEMPT: Duration = Duration::from_secs(30);
 /// A backlog, such as the whole journal after an upgrade, takes one part in this many of a thread's time.
 const BACKLOG_SHARE: u32 = 4;
-/// How long scheduled checkpoints may fail before an alarm is raised. A change of leader causes brief failures.
-const ALARM_AFTER: Duration = Duration::from_secs(300);
+const DUTY: Duty =
+    Duty { name: "checkpoints", alarm: kinds::CHECKPOINTS_FAIL, patience: Duration::from_secs(300) };
 /// The maximum size of a GOST signature that is stored, which keeps a list of checkpoints within a gRPC message.
 const GOST_BYTES_MAX: usize = 64 * 1024;
 
@@ -228,26 +228,23 @@ impl Notary {
     }
 
     /// Makes the scheduled checkpoints while this node leads, until it stops.
-    pub async fn run(self: Arc<Self>, backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
+    pub async fn run(self: Arc<Self>, backend: Arc<NodeBackend>) {
         let work = async {
-            let (started, mut failing_since) = (Instant::now(), None);
+            let started = Instant::now();
             loop {
                 let leads = backend.cluster.role().leading_term().is_some()
                     && level::allows(backend.platform.level(), level::LIFE_CYCLE);
                 let outcome =
                     if leads { self.sign_if_due(&backend, started.elapsed()).await } else { Ok(()) };
-                let (reason, pause) = match outcome {
-                    Ok(()) => {
-                        failing_since = None;
-                        (self.without_gost.lock().clone().filter(|_| leads), POLL_INTERVAL)
-                    }
-                    Err(failure) => {
-                        tracing::warn!(?failure, "the journal's checkpoint was not made");
-                        let long = failing_since.get_or_insert_with(Instant::now).elapsed() >= ALARM_AFTER;
-                        (long.then(|| format!("no checkpoint can be made: {}", failure.reason())), ATTEMPT)
-                    }
+                let (outcome, pause) = match outcome {
+                    Ok(()) if !leads => (Outcome::Idle, POLL_INTERVAL),
+                    Ok(()) => (
+                        self.without_gost.lock().clone().map_or(Outcome::Done, Outcome::Paused),
+                        POLL_INTERVAL,
+                    ),
+                    Err(failure) => (Outcome::Failed(failure.to_string()), ATTEMPT),
                 };
-                alarms.set(kinds::CHECKPOINTS_FAIL, reason);
+                backend.alarms.report(DUTY, outcome);
                 tokio::time::sleep(pause).await;
             }
         };

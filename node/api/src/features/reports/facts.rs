@@ -6,6 +6,7 @@
 
 use crate::failure::Failure;
 use okno_domain::entity::EntityRef;
+use okno_infra::alarms::{Alarms, Duty, Outcome};
 use okno_infra::error_chain;
 use okno_reports::{
     Error, Store, View,
@@ -47,6 +48,7 @@ const READ_PAUSE: Duration = Duration::from_millis(1);
 /// The shorter pause while the thread is at least `CATCH_UP_LAG` entries behind.
 const CATCH_UP_PAUSE: Duration = Duration::from_micros(500);
 const CATCH_UP_LAG: u64 = 20_000;
+const DUTY: Duty = Duty::new("report data");
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(10);
 /// How long the fact store may be ahead of the database after startup. This happens after a power loss, until
 /// the database has reapplied its log.
@@ -91,14 +93,15 @@ impl ReportFacts {
         }
     }
 
-    pub fn start(self: &Arc<Self>, journal: StateReader, stop: CancellationToken) {
+    pub fn start(self: &Arc<Self>, journal: StateReader, alarms: &Arc<Alarms>, stop: CancellationToken) {
         if !self.keep {
             return;
         }
-        let this = Arc::clone(self);
-        match thread::Builder::new().name("figures".into()).spawn(move || this.follow(&journal, &stop)) {
+        let (this, own) = (Arc::clone(self), alarms.clone());
+        match thread::Builder::new().name("figures".into()).spawn(move || this.follow(&journal, &own, &stop))
+        {
             Ok(thread) => *self.thread.lock() = Some(thread),
-            Err(error) => tracing::error!(%error, "figures are not kept"),
+            Err(error) => alarms.report(DUTY, Outcome::Paused(format!("its thread cannot start: {error}"))),
         }
     }
 
@@ -156,10 +159,10 @@ impl ReportFacts {
             .unwrap_or_else(|_| Err(Failure::Internal { detail: "the report was not computed".into() }))
     }
 
-    fn follow(&self, journal: &StateReader, stop: &CancellationToken) {
+    fn follow(&self, journal: &StateReader, alarms: &Alarms, stop: &CancellationToken) {
         priority::lower(0);
-        while let Err(error) = self.derive_facts(journal, stop) {
-            tracing::error!(%error, "figures are not kept up; trying again");
+        while let Err(error) = self.derive_facts(journal, alarms, stop) {
+            alarms.report(DUTY, Outcome::Failed(okno_infra::error_chain(&error)));
             let again = Instant::now() + PAUSE_AFTER_ERROR;
             while Instant::now() < again && !stop.is_cancelled() {
                 thread::park_timeout(POLL_INTERVAL);
@@ -171,7 +174,12 @@ impl ReportFacts {
     }
 
     /// Derives facts from the journal, from the last saved position until the node stops.
-    fn derive_facts(&self, journal: &StateReader, stop: &CancellationToken) -> Result<(), Error> {
+    fn derive_facts(
+        &self,
+        journal: &StateReader,
+        alarms: &Alarms,
+        stop: &CancellationToken,
+    ) -> Result<(), Error> {
         self.views.send_replace(None);
         let mut store = Store::open(&self.folder)?;
         let (began, mut saved, mut extractor) = (Instant::now(), Instant::now(), None);
@@ -212,6 +220,7 @@ impl ReportFacts {
             if saved.elapsed() >= SAVE_EVERY {
                 store.save()?;
                 saved = Instant::now();
+                alarms.report(DUTY, Outcome::Done);
             }
             if through >= applied {
                 thread::park_timeout(POLL_INTERVAL);

@@ -48,12 +48,8 @@ const COMMANDS_MAX: usize = 64;
 /// The maximum number of commands in flight to one queue, so that an unresponsive queue leaves room for the
 /// others.
 const COMMANDS_OF_OFFICE_MAX: usize = 4;
-/// The timeout of one command, after which it is retried.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before a command is retried.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// The timeout of a report to the leader.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The leader's attendance ledger, and a signal that it has changes to send.
 #[derive(Debug)]
@@ -153,7 +149,7 @@ async fn report_once(backend: &Backend, attendance: &Attendance) {
                 });
                 let mut payload = vec![WIRE_FORM_ATTENDANCE];
                 payload.extend(pb::Attendance { attached: attached.collect() }.encode_to_vec());
-                let deadline = std::time::Instant::now() + REPORT_TIMEOUT;
+                let deadline = std::time::Instant::now() + backend.platform.limits().exchange;
                 // Do not retry, because the next report follows soon and goes to the current leader.
                 if let Err(error) = cluster.forward(leader, Bytes::from(payload), deadline).await {
                     tracing::debug!(leader, ?error, "the leader was not told of the workstations here");
@@ -343,5 +339,12 @@ async fn command(backend: &Backend, update: &Update) -> CallResult {
         Command::Unattended { window, term }
     };
     let target = EntityRef { kind: Kind::Queue, id: update.office.clone() };
-    backend.internal_command(target, AnyCommand::Queue(command), &update.workstation, COMMAND_TIMEOUT).await
+    backend
+        .internal_command(
+            target,
+            AnyCommand::Queue(command),
+            &update.workstation,
+            backend.platform.limits().command,
+        )
+        .await
 }

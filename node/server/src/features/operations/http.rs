@@ -16,6 +16,7 @@ use okno_infra::{
     logs::Logs,
     metrics::Metrics,
     tls::Callers,
+    traces::Traces,
 };
 use std::{collections::BTreeMap, fmt::Write, sync::Arc, time::Instant};
 
@@ -46,6 +47,7 @@ pub struct Ops {
     pub ready: Checks,
     pub alarms: Arc<Alarms>,
     pub logs: Arc<Logs>,
+    pub traces: Arc<Traces>,
     /// The certificates that clients have presented to this node.
     pub callers: Arc<Callers>,
     /// The effective settings, as TOML.

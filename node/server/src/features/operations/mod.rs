@@ -146,8 +146,9 @@ async fn get_metrics(
     _: CallContext,
     _: v1::GetMetricsRequest,
 ) -> Result<v1::GetMetricsResponse, Failure> {
+    let slow_calls = ops.traces.slow_calls.list();
     let text = tokio::task::spawn_blocking(move || ops.render_metrics()).await.map_err(|_| panicked())?;
-    Ok(v1::GetMetricsResponse { served_by: backend.node_id, text })
+    Ok(v1::GetMetricsResponse { served_by: backend.node_id, text, slow_calls })
 }
 
 async fn get_log_filter(

@@ -24,6 +24,7 @@ pub fn parts(ops: &Ops, engine: Option<&RocksEngine>) -> Vec<(&'static str, Vec<
         ("settings.toml", settings(&ops.settings).into_bytes()),
         ("metrics.txt", ops.render_metrics().into_bytes()),
         ("log.jsonl", log),
+        ("slow-calls.txt", (ops.traces.slow_calls.list().join("\n") + "\n").into_bytes()),
         ("rocksdb.txt", engine.map_or_else(String::new, |engine| engine.report()).into_bytes()),
         ("threads.txt", threads().into_bytes()),
         ("process.txt", process().into_bytes()),

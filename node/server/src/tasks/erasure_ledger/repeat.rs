@@ -46,7 +46,6 @@ use tokio_util::sync::CancellationToken;
 
 /// The number of erasures in flight.
 const CONCURRENT: usize = 32;
-const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an attempt waits for other entities to act on the erasures, and how many quarantined ones it then releases.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
 const RELEASES_MAX: usize = 100;
@@ -338,13 +337,20 @@ impl Repeat {
             return Ok(());
         }
         let began = Instant::now();
-        self.backend.platform.read_index(began + CALL_TIMEOUT).await.map_err(|error| error.to_string())?;
+        self.backend
+            .platform
+            .read_index(began + self.backend.platform.limits().change)
+            .await
+            .map_err(|error| error.to_string())?;
         while self.read(|| self.backend.query.snapshot()?.is_erasing())? {
             if began.elapsed() > SETTLE_TIMEOUT {
                 // A quarantined entity takes no message, and the node serves no administrator who could release it.
                 for (entity, _) in self.read(|| self.backend.query.quarantines(RELEASES_MAX))? {
                     self.backend
-                        .internal_system(SystemOp::Release { entity }, Instant::now() + CALL_TIMEOUT)
+                        .internal_system(
+                            SystemOp::Release { entity },
+                            Instant::now() + self.backend.platform.limits().change,
+                        )
                         .await;
                 }
                 return Err("queues, channels or files still hold data of erased records".to_owned());
@@ -429,8 +435,12 @@ impl Eraser<'_> {
         entity: EntityRef,
         command: okno_domain::registry::AnyCommand,
     ) -> Result<(), String> {
-        let deadline = Instant::now() + CALL_TIMEOUT;
-        match self.backend.internal_command(entity.clone(), command, "", CALL_TIMEOUT).await {
+        let deadline = Instant::now() + self.backend.platform.limits().change;
+        match self
+            .backend
+            .internal_command(entity.clone(), command, "", self.backend.platform.limits().change)
+            .await
+        {
             CallResult::Done { index, .. } => {
                 self.backend.cluster.wait_applied(index, deadline).await.map(drop).map_err(|e| e.to_string())
             }
@@ -459,7 +469,12 @@ impl Eraser<'_> {
         {
             return Err(waiting);
         }
-        match backend.internal_system(SystemOp::Level { level: needed }, Instant::now() + CALL_TIMEOUT).await
+        match backend
+            .internal_system(
+                SystemOp::Level { level: needed },
+                Instant::now() + self.backend.platform.limits().change,
+            )
+            .await
         {
             SystemResult::Done { .. } => Ok(()),
             _ => Err(waiting),

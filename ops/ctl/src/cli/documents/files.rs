@@ -197,7 +197,8 @@ async fn status(session: &Session) -> Result<(), Failure> {
             let [id, files, lacking, lost, fetched, damaged] =
                 [node.served_by, node.files, node.lacking, node.lost, node.fetched, node.damaged]
                     .map(|n| n.to_string());
-            let compared = if node.compared { "yes" } else { "not yet" };
+            let (compared, lacking, lost) =
+                if node.compared { ("yes", lacking, lost) } else { ("not yet", "?".into(), "?".into()) };
             [id, compared.into(), files, (node.bytes >> 20).to_string(), lacking, lost, fetched, damaged]
         });
         output::line(&table(

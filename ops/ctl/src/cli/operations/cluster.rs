@@ -134,7 +134,8 @@ pub async fn status(session: &Session) -> Result<(), Failure> {
 }
 
 fn status_row(endpoint: &str, status: &GetStatusResponse) -> [String; 9] {
-    let mut reason = status.reason.clone();
+    let parts = [status.reason.as_str(), &status.snapshot];
+    let mut reason = Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("; ");
     if status.phase() == NodePhase::Quarantined {
         reason.push_str(&format!(" — {}", status.remedy));
     }

@@ -10,15 +10,30 @@ use crate::cli::{
 use okno_client::v1::Alarm;
 use serde_json::json;
 
-pub async fn run(session: &Session) -> Result<(), Failure> {
+#[derive(Debug, clap::Args)]
+pub struct HealthArgs {
+    /// Ask instead whether this member may be stopped; exit code 1 unless the others can commit without it
+    #[arg(long, value_name = "NODE")]
+    without: Option<u64>,
+}
+
+pub async fn run(session: &Session, args: HealthArgs) -> Result<(), Failure> {
     // A caller that names nodes on the command line asks about those nodes.
     let whole = session.endpoint().is_none() && session.connection.endpoints.is_empty();
-    let survey = if whole {
+    if args.without.is_some() && session.endpoint().is_some() {
+        return Err(Failure::Usage("--without asks the whole cluster: leave out --node".into()));
+    }
+    let survey = if whole || args.without.is_some() {
         Survey::of_members(session, Metrics::Without).await
     } else {
         Survey::of_endpoints(session, Metrics::Without).await
     };
-    let (unhealthy, active) = (unhealthy(&survey, whole), survey.alarms());
+    let verdict = match (args.without, unhealthy(&survey, whole)) {
+        (Some(node), _) => may_stop(&survey, node),
+        (None, unhealthy) if unhealthy.is_empty() => Ok(()),
+        (None, unhealthy) => Err(Failure::Broken(format!("not healthy: {}", unhealthy.join(", ")))),
+    };
+    let active = survey.alarms();
     match session.format {
         Format::Json => {
             let nodes = survey.probes.iter().map(|probe| {
@@ -34,7 +49,7 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
             let alarms: Vec<_> = active.alarms.iter().map(output::to_json).collect();
             output::line(&format!(
                 "{:#}",
-                json!({"healthy": unhealthy.is_empty(), "nodes": nodes, "alarms": alarms})
+                json!({"healthy": verdict.is_ok(), "nodes": nodes, "alarms": alarms})
             ));
         }
         Format::Table => {
@@ -43,13 +58,34 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
             if !active.alarms.is_empty() {
                 output::line(&format!("\n{}\n`oknoctl doctor` says what to do", alarm_lines(&active.alarms)));
             }
+            if let (Some(node), Ok(())) = (args.without, &verdict) {
+                output::line(&format!("\nnode {node} may be stopped: the others can commit without it"));
+            }
         }
     }
-    if unhealthy.is_empty() {
-        Ok(())
-    } else {
-        Err(Failure::Broken(format!("not healthy: {}", unhealthy.join(", "))))
+    verdict
+}
+
+fn may_stop(survey: &Survey, node: u64) -> Result<(), Failure> {
+    let members = survey.members();
+    if !members.is_empty() && members.iter().all(|member| member.node_id != node) {
+        return Err(Failure::Usage(format!("--without: node {node} is not a member")));
     }
+    survey.failures_tolerated(Some(node)).map(drop).ok_or_else(|| {
+        let others = || survey.voters().filter(|id| *id != node);
+        let fault = |id| {
+            let Some(Ok(other)) = survey.of(id).map(|probe| &probe.answer) else {
+                return Some("does not answer");
+            };
+            let mut cut = other.status.members.iter().filter(|member| !member.connected);
+            let is_cut = cut.any(|member| others().any(|id| id == member.node_id));
+            let faults =
+                [(!other.is_ready(), "is not ready"), (other.is_slow(), "is slow"), (is_cut, "lacks a link")];
+            faults.into_iter().find_map(|(applies, text)| applies.then_some(text))
+        };
+        let faults = String::from_iter(others().filter_map(|id| Some(format!("; node {id} {}", fault(id)?))));
+        Failure::Broken(format!("do not stop node {node}: the others are no sound majority{faults}"))
+    })
 }
 
 /// Formats each alarm as a heading and its reason. In a table, one long reason would widen every row.
@@ -87,7 +123,7 @@ fn row(probe: &Probe, is_outsider: bool) -> [String; 5] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::operations::survey::samples::{node, silent};
+    use crate::cli::operations::survey::samples::{changed, node, silent};
 
     #[test]
     fn a_long_reason_does_not_widen_the_other_alarms() {
@@ -99,6 +135,23 @@ mod tests {
         };
         let text = alarm_lines(&[alarm(&"long ".repeat(50)), alarm("short")]);
         assert!(text.ends_with("\nnode 2: SIGNER_DOWN (unspecified)\n    short"), "{text}");
+    }
+
+    #[test]
+    fn a_member_may_stop_only_if_the_others_are_ready_and_reach_each_other() {
+        let all = [1, 2, 3];
+        let allowed = |third| {
+            let survey = Survey { probes: vec![node(1, &all, &[]), node(2, &all, &[]), third] };
+            Vec::from_iter((1..=4).filter(|id| may_stop(&survey, *id).is_ok()))
+        };
+        assert_eq!(allowed(node(3, &all, &[])), [1, 2, 3]);
+        assert_eq!(allowed(node(3, &all, &[2])), [2, 3]);
+        assert_eq!(allowed(silent(3)), [3]);
+        assert_eq!(allowed(changed(node(3, &all, &[]), |node| node.health.ready = false)), [3]);
+        for kind in ["MEMBER_SLOW", "DISK_SLOW"] {
+            let slow = Alarm { node_id: 3, kind: kind.into(), ..Default::default() };
+            assert_eq!(allowed(changed(node(3, &all, &[]), |node| node.alarms.alarms.push(slow))), [3]);
+        }
     }
 
     #[test]

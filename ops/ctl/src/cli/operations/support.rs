@@ -33,6 +33,7 @@ What it contains
   <node>/settings.toml    effective settings; settings hold no secrets, and values named like one are replaced
   <node>/metrics.txt      figures as Prometheus reads them
   <node>/log.jsonl        the newest log lines of the node's memory
+  <node>/slow-calls.txt   the last slow calls: time, method and steps
   <node>/rocksdb.txt      figures of the database: levels, stalls, compaction; no keys, no values
   <node>/threads.txt      names, states and CPU time of threads
   <node>/process.txt      memory, descriptors, limits

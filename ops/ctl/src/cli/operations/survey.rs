@@ -27,6 +27,12 @@ impl Node {
         self.health.live && self.health.ready
     }
 
+    /// Returns true if the node may be too slow to take part in an election.
+    pub fn is_slow(&self) -> bool {
+        let mut own = self.alarms.alarms.iter().filter(|alarm| alarm.node_id == self.status.node_id);
+        own.any(|alarm| ["MEMBER_SLOW", "DISK_SLOW"].contains(&alarm.kind.as_str()))
+    }
+
     /// Describes the health checks that fail.
     pub fn failing(&self) -> String {
         let checks = self.health.live_checks.iter().chain(&self.health.ready_checks);
@@ -142,6 +148,20 @@ impl Survey {
             Ok(node) => !self.is_member(node),
             Err(_) => !self.members().is_empty() && self.unanswered().next().is_none(),
         }
+    }
+
+    pub fn voters(&self) -> impl Iterator<Item = u64> {
+        self.members().iter().filter(|member| !member.learner).map(|member| member.node_id)
+    }
+
+    /// Returns how many voters may fail besides `stopped`, or `None` if the others are no quorum to rely on.
+    pub fn failures_tolerated(&self, stopped: Option<u64>) -> Option<usize> {
+        let able = self.voters().filter(|id| Some(*id) != stopped).filter_map(|id| {
+            let node = self.of(id)?.answer.as_ref().ok()?;
+            let reached = node.status.members.iter().filter(|member| member.connected);
+            (node.is_ready() && !node.is_slow()).then(|| (id, reached.map(|member| member.node_id).collect()))
+        });
+        okno_cluster::core::health::failures_tolerated(self.voters().count(), able.collect())
     }
 
     /// Returns the alarms of all members.

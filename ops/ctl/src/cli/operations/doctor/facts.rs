@@ -142,6 +142,7 @@ impl<'a> Facts<'a> {
             0 => ", no leader".to_owned(),
             leader => format!(", node {leader} leads"),
         };
+        text += &format!("; further failures tolerated: {}", survey.failures_tolerated(None).unwrap_or(0));
         let outsiders = survey.probes.iter().filter(|probe| survey.is_outsider(probe));
         let outsiders: Vec<&str> = outsiders.map(|probe| probe.endpoint.as_str()).collect();
         if !outsiders.is_empty() {

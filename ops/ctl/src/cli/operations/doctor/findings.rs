@@ -67,6 +67,26 @@ pub fn all(survey: &Survey, remarks: &[(bool, String)], now: i64) -> Vec<Finding
     found
 }
 
+/// Returns what an operator should know although nothing is wrong.
+pub fn notes(survey: &Survey, russian: bool) -> Vec<String> {
+    let text = |english: String, translation: String| if russian { translation } else { english };
+    let single = (survey.voters().count() == 1).then(|| {
+        text(
+            "The cluster is a single node, so it tolerates no failure.".into(),
+            "В кластере один узел, поэтому его отказ остановит работу.".into(),
+        )
+    });
+    let level = survey.authority().map_or(0, |node| node.status.level);
+    let known = survey.members().iter().map(|member| member.feature_level).min();
+    let unraised = known.filter(|known| *known > level).map(|known| {
+        text(
+            format!("The feature level is {level}, and all members know {known}. Run `oknoctl level raise` once no rollback is needed."),
+            format!("Уровень возможностей — {level}, а все узлы знают {known}. Когда откат станет не нужен, выполните `oknoctl level raise`."),
+        )
+    });
+    single.into_iter().chain(unraised).collect()
+}
+
 fn of_alarms(survey: &Survey) -> Vec<Finding> {
     let list = survey.alarms();
     // The members notice a lost connection sooner than a missing report.
@@ -136,6 +156,9 @@ fn of_members(survey: &Survey) -> Vec<Finding> {
                 "Добавьте его адрес в oknoctl.toml, в настройки коннекторов, офисов и балансировщика.",
             )
             .at(unlisted),
+        Finding::new("NO_REDUNDANCY", false, "member-down", ("The next failure stops all work", "Следующий отказ остановит всю работу"))
+            .remedy("Add a third member with `oknoctl member add`.", "Добавьте третий узел командой `oknoctl member add`.")
+            .at((survey.voters().count() == 2).then(|| ("the cluster".to_owned(), "it has two voters, and needs both".to_owned()))),
     ]
 }
 
@@ -198,6 +221,23 @@ mod tests {
             found(vec![up(1), up(2), changed(up(4), |node| node.health.ready = false)]),
             ["NODE_NOT_READY node 4"]
         );
+    }
+
+    #[test]
+    fn two_voters_are_a_problem_and_a_single_node_or_an_unraised_level_is_a_note() {
+        assert_eq!(found(vec![node(1, &[1, 2], &[]), node(2, &[1, 2], &[])]), ["NO_REDUNDANCY the cluster"]);
+        let old = || {
+            changed(node(1, &[1], &[]), |node| {
+                (node.status.level, node.status.members[0].feature_level) = (9, 10)
+            })
+        };
+        assert_eq!(found(vec![old()]), [""; 0]);
+        let said = notes(&Survey { probes: vec![old()] }, false);
+        assert!(
+            said[0].contains("single node") && said[1].contains("is 9, and all members know 10"),
+            "{said:?}"
+        );
+        assert!(notes(&Survey { probes: vec![node(1, &[1, 2, 3], &[])] }, false).is_empty());
     }
 
     #[test]

@@ -48,7 +48,12 @@ pub async fn run(session: &Session, args: DoctorArgs) -> Result<(), Failure> {
         session.connection.lang.as_deref().is_some_and(|lang| lang.to_lowercase().starts_with("ru"));
     output::line(&match session.format {
         Format::Json => format!("{:#}", as_json(&survey, &checks, &findings, russian)),
-        Format::Table => as_text(&checks, &findings, russian),
+        Format::Table => {
+            let label = if russian { "Примечание" } else { "Note" };
+            let notes =
+                findings::notes(&survey, russian).into_iter().map(|note| format!("\n{label}: {note}"));
+            as_text(&checks, &findings, russian) + &String::from_iter(notes)
+        }
     });
     if survey.authority().is_none() {
         let mut errors = survey.probes.into_iter().filter_map(|probe| probe.answer.err());
@@ -151,6 +156,8 @@ fn as_json(survey: &Survey, checks: &[Check], findings: &[Finding], russian: boo
         "state": findings.iter().map(|finding| finding.critical).max().map_or("ok", severity),
         "cluster": survey.authority().map(|node| &node.status.cluster),
         "members": members.collect::<Vec<_>>(),
+        "failures_tolerated": survey.failures_tolerated(None).unwrap_or(0),
+        "notes": findings::notes(survey, russian),
         "checks": checks.collect::<Vec<_>>(),
         "problems": problems.collect::<Vec<_>>(),
     })

@@ -119,6 +119,8 @@ async fn sample(session: &Session, begun: Instant) -> ClusterSample {
             Ok(status) => one.status = Some(status),
             Err(error) => one.error = format!("{}: {}", error.reason(), error.problem().message),
         }
+        one.slow_calls =
+            metrics.answer.as_ref().map(|metrics| metrics.slow_calls.clone()).unwrap_or_default();
         // A node of another version may expose metrics that this parser rejects. Its other data is still
         // displayed.
         one.metrics = metrics.answer.ok().and_then(|metrics| Exposition::parse(&metrics.text).ok());
@@ -138,9 +140,13 @@ fn print(session: &Session, view: &View) -> Result<(), Failure> {
         }
         output::Format::Table => {
             output::line(&output::table(screen::HEADINGS, view.nodes.iter().map(screen::cells)));
+            for node in view.nodes.iter().filter(|node| !node.error.is_empty()) {
+                output::line(&format!("{}: {}", node.endpoint, node.error));
+            }
             for alarm in &view.alarms {
                 output::line(&format!("node {}  {}  {}", alarm.node_id, alarm.kind, alarm.reason));
             }
+            screen::slow_calls(view).for_each(|line| output::line(&line));
         }
     }
     if view.nodes.iter().any(|node| node.node_id != 0) {

@@ -14,6 +14,7 @@ pub struct NodeSample {
     pub status: Option<GetStatusResponse>,
     pub health: Option<GetHealthResponse>,
     pub metrics: Option<Exposition>,
+    pub slow_calls: Vec<String>,
     /// The reason why the endpoint did not respond; empty if it did.
     pub error: String,
 }
@@ -60,6 +61,7 @@ pub struct NodeRow {
     pub backup_age_seconds: Option<f64>,
     pub ups_charge_ratio: Option<f64>,
     pub on_battery: Option<bool>,
+    pub slow_calls: Vec<String>,
     /// The reason why the node did not respond, or the reason it reports for its phase.
     pub error: String,
 }
@@ -106,6 +108,7 @@ impl View {
                     view.cluster.clone_from(&status.cluster);
                 }
             }
+            row.slow_calls.clone_from(&now.slow_calls);
             row.ready = now.health.as_ref().map(|health| health.ready);
             if let Some(metrics) = &now.metrics {
                 row.set_gauges(metrics);

@@ -11,6 +11,7 @@ use ratatui::{
 
 /// The maximum number of alarms displayed. Further alarms are only counted.
 const ALARMS_SHOWN: usize = 8;
+const SLOW_CALLS_SHOWN: usize = 3;
 
 /// The total number of columns. The first `ACTIVITY_COLUMNS` describe a node's activity, and the rest its resources.
 const COLUMNS: usize = 17;
@@ -127,7 +128,18 @@ fn alarms(view: &View) -> Vec<Line<'static>> {
     if view.alarms.len() > ALARMS_SHOWN {
         lines.push(Line::from(format!("and {} more", view.alarms.len() - ALARMS_SHOWN)));
     }
+    lines.extend(slow_calls(view).map(Line::from));
     lines
+}
+
+/// Formats each node's newest slow calls.
+pub fn slow_calls(view: &View) -> impl Iterator<Item = String> {
+    view.nodes.iter().flat_map(|node| {
+        node.slow_calls
+            .iter()
+            .take(SLOW_CALLS_SHOWN)
+            .map(|call| format!("node {}  slow call  {call}", node.node_id))
+    })
 }
 
 fn node_row(node: &NodeRow, part: ColumnRange) -> Row<'static> {
