@@ -14,7 +14,7 @@
 use crate::Options;
 use crate::harness::cluster::Cluster;
 use crate::harness::plan::Plan;
-use crate::harness::queue;
+use crate::harness::{desk, people, queue};
 use crate::load::{Load, Staff};
 use crate::watch::Watch;
 use okno_checks::invariants::{CheckResult, Invariant};
@@ -245,6 +245,33 @@ impl Bench {
             }
             tokio::time::sleep(crate::harness::POLL).await;
         }
+    }
+
+    /// Writes and reads `rounds` times through each of these nodes, without retries or failover, and checks that no call
+    /// fails. Returns the median time of a write.
+    pub async fn reads_and_writes(&mut self, nodes: &[u64], rounds: u32) -> Duration {
+        self.allow(Duration::from_secs(5) * rounds);
+        let cluster = &*self.cluster();
+        let calls = nodes.iter().map(async |node| {
+            let (officer, mut outcomes) = (cluster.desk_at(*node, "operator", people::OFFICER), Vec::new());
+            for visitor in 0..rounds {
+                let pair = async {
+                    let began = Instant::now();
+                    let case_id = officer.once(desk::open(people::QUIET_OFFICE, visitor)).await?.case_id;
+                    let took = began.elapsed();
+                    officer.once(okno_client::v1::GetCaseRequest { read: None, case_id }).await.map(|_| took)
+                };
+                outcomes.push(pair.await.map_err(|error| format!("node {node}: {error}")));
+            }
+            outcomes
+        });
+        let outcomes = futures::future::join_all(calls).await.concat();
+        let failed = Vec::from_iter(outcomes.iter().filter_map(|outcome| outcome.as_ref().err()));
+        let detail = format!("of {} writes, each with a read, these failed: {failed:?}", outcomes.len());
+        self.check(Invariant::QuorumServes, failed.is_empty(), detail);
+        let mut times = Vec::from_iter(outcomes.into_iter().flatten());
+        times.sort_unstable();
+        times.get(times.len() / 2).copied().unwrap_or_default()
     }
 
     /// Waits until every node not marked absent is serving and has applied what the leader had committed at

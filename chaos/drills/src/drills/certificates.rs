@@ -229,6 +229,11 @@ async fn stale_list(bench: &mut Bench) {
     tokio::time::sleep(Duration::from_secs(1)).await;
     let written = bench.acknowledged() - connected;
     bench.measure("writes_of_the_connected_in_a_second", written as f64);
+    bench.check(
+        Invariant::Progress,
+        written > 0,
+        format!("connected callers wrote {written} times in a second"),
+    );
 
     clients.revoke(&list, &[], tomorrow());
     let healed = Instant::now();

@@ -9,7 +9,8 @@ use crate::harness::process::Process;
 use crate::harness::{desk, eventually, people};
 use okno_checks::invariants::Invariant;
 use okno_client::{CallError, v1 as proto};
-use std::fs::File;
+use std::collections::BTreeMap;
+use std::fs::{self, File};
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -64,14 +65,21 @@ async fn workstation_lost(bench: &mut Bench) {
         (0..WATCHERS).find(is_silent).map_or(Ok(()), Err)
     })
     .await;
-    let before = closed_connections(bench).await;
+    let own = sockets(watchers[..WATCHERS / 2].iter().map(Process::id));
+    let nodes = Vec::from_iter(bench.cluster().processes().lock().expect("never poisoned").values().copied());
+    let held = sockets(nodes.iter().copied()).into_iter().filter(|(_, ends)| {
+        ends.as_ref().is_some_and(|(local, remote)| {
+            own.values().flatten().any(|(from, to)| (from, to) == (remote, local))
+        })
+    });
+    let held = Vec::from_iter(held.map(|(inode, _)| inode));
+    assert!(held.len() >= WATCHERS / 2, "the nodes hold {} connections of the watchers", held.len());
     let fault = bench.fault(format!("{} clients are killed, {} stand still", WATCHERS / 2, WATCHERS / 2));
     let paused = watchers.split_off(WATCHERS / 2);
     for watcher in &paused {
         watcher.signal(libc::SIGSTOP);
         bench.injected("client-paused", 1);
     }
-    let killed = watchers.len();
     for mut watcher in watchers {
         watcher.kill();
         watcher.wait();
@@ -79,26 +87,31 @@ async fn workstation_lost(bench: &mut Bench) {
     }
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     eventually("the nodes let the dead go", LET_GO_WITHIN, async || {
-        let closed = closed_connections(bench).await - before;
-        if closed >= killed as f64 { Ok(()) } else { Err(format!("{closed} connections were closed")) }
+        let open = sockets(nodes.iter().copied());
+        held.iter().find(|inode| open.contains_key(*inode)).map_or(Ok(()), Err)
     })
     .await;
     tokio::time::sleep(MEANWHILE).await;
+    let ids = bench.cluster().ids();
+    bench.reads_and_writes(&ids, 3).await;
     drop(paused);
     bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
 
-/// Returns the number of client connections that the nodes have closed. The number of open ones would not do, because the
-/// load opens more at any time.
-async fn closed_connections(bench: &mut Bench) -> f64 {
-    let (cluster, mut closed) = (bench.cluster(), 0.0);
-    for node in cluster.ids() {
-        let metric = async |name| cluster.metric(node, name).await.expect("a node has this metric");
-        closed += metric("okno_clients_connections_total").await - metric("okno_clients_connections").await;
-    }
-    closed
+/// Returns the inodes of the sockets that these processes hold, with the local and remote address of each TCP connection.
+fn sockets(processes: impl Iterator<Item = u32>) -> BTreeMap<String, Option<(String, String)>> {
+    let table = fs::read_to_string("/proc/net/tcp").expect("Linux lists its connections");
+    let rows = Vec::from_iter(table.lines().map(|line| Vec::from_iter(line.split_whitespace())));
+    let files = processes.flat_map(|id| fs::read_dir(format!("/proc/{id}/fd")).expect("the process runs"));
+    let socket = |file: fs::DirEntry| {
+        let target = fs::read_link(file.path()).ok()?;
+        let inode = target.to_str()?.strip_prefix("socket:[")?.trim_end_matches(']');
+        let row = rows.iter().find(|row| row.get(9) == Some(&inode));
+        Some((inode.to_owned(), row.map(|row| (row[1].to_owned(), row[2].to_owned()))))
+    };
+    files.flatten().filter_map(socket).collect()
 }
 
 pub const REPLAYED_IDS: Drill = Drill {

@@ -167,6 +167,8 @@ async fn slow_disk(bench: &mut Bench) {
     tokio::time::sleep(SLOW_FOR).await;
     let rate = (bench.acknowledged() - before) as f64 / began.elapsed().as_secs_f64();
     bench.measure("writes_per_second_slow", rate);
+    let mut nodes = bench.cluster().ids();
+    bench.reads_and_writes(&nodes, 3).await;
     bench.injected("syncs-delayed-50-ms", tracer.detach());
     bench.fault_ended(slow);
 
@@ -187,6 +189,8 @@ async fn slow_disk(bench: &mut Bench) {
     let elsewhere = Instant::now();
     bench.served_since(elsewhere, NEXT_WRITE_WITHIN).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
+    nodes.retain(|other| *other != node);
+    bench.reads_and_writes(&nodes, 3).await;
     // A call appears in the trace only when it returns, which may be after another node has taken over.
     crate::harness::in_time("a delayed sync has returned", NEXT_WRITE_WITHIN, async || {
         if tracer.injected() > 0 { Ok(()) } else { Err("none yet") }

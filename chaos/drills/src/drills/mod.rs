@@ -17,6 +17,7 @@ pub mod erasure;
 pub mod files;
 pub mod input;
 pub mod journal;
+pub mod limping;
 pub mod membership;
 pub mod network;
 pub mod network_links;
@@ -118,6 +119,11 @@ pub const ALL: &[Drill] = &[
     network_links::NARROW_LINKS,
     network_links::RESETS,
     network_links::HALF_OPEN,
+    limping::SLOW_QUORUM,
+    limping::SLOW_LEADER,
+    limping::ONE_WAY_RESTART,
+    limping::HALF_BROKEN,
+    limping::SNAPSHOT_TOO_LARGE,
 ];
 
 /// Looks up a drill by name.

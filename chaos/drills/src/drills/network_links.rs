@@ -94,7 +94,8 @@ async fn lossy(bench: &mut Bench) {
     bench.redundant(last.expect("three stages"), REDUNDANT_WITHIN).await;
 }
 
-async fn slow_links(bench: &mut Bench) {
+/// Starts three nodes under load, with a proxy before each peer port, and returns the proxies' links.
+pub(super) async fn start_behind_proxies(bench: &mut Bench) -> Vec<Arc<Link>> {
     let mut plan = Plan::default();
     let mut proxies = Vec::new();
     for node in plan.ids().collect::<Vec<_>>() {
@@ -110,6 +111,11 @@ async fn slow_links(bench: &mut Bench) {
     }
     bench.retain(proxies);
     bench.begin().await;
+    links
+}
+
+async fn slow_links(bench: &mut Bench) {
+    let (links, nodes) = (start_behind_proxies(bench).await, bench.cluster().ids());
     let stages = [("long", 20, 15, 0), ("long-and-narrow", 100, 100, 512 << 10)];
     let mut first = None;
     for (name, delay, jitter, bytes_per_second) in stages {
@@ -124,6 +130,7 @@ async fn slow_links(bench: &mut Bench) {
         bench.served_since(began, NEXT_WRITE_WITHIN).await;
         let rate = (bench.acknowledged() - before) as f64 / began.elapsed().as_secs_f64();
         bench.measure(&format!("writes_per_second_{name}"), rate);
+        bench.reads_and_writes(&nodes, 3).await;
         for line in &links {
             line.set(Duration::ZERO, Duration::ZERO, 0);
         }
@@ -147,6 +154,7 @@ async fn narrow_links(bench: &mut Bench) {
     bench.served_since(began, NEXT_WRITE_WITHIN).await;
     let rate = (bench.acknowledged() - before) as f64 / began.elapsed().as_secs_f64();
     bench.measure("writes_per_second_narrow", rate);
+    bench.reads_and_writes(&nodes, 3).await;
     for node in &nodes {
         bench.injected("packets-held-back", lab::unthrottle(*node));
     }

@@ -109,7 +109,7 @@ async fn overload(bench: &mut Bench) {
     while in_flight.join_next().await.is_some() {}
     bench.fault_ended(fault);
     let mut before = 0;
-    for done in seconds.values() {
+    for (_, done) in seconds.range(..OVERLOADED.as_secs()) {
         slowest_slice = slowest_slice.min(done - before);
         before = *done;
     }
@@ -123,6 +123,12 @@ async fn overload(bench: &mut Bench) {
     bench.measure("turned_away", turned_away as f64);
     bench.measure("refused_by_a_rule", get(&counts.refused) as f64);
     let other = std::mem::take(&mut *counts.other.lock().unwrap_or_else(PoisonError::into_inner));
+    let failed: u64 = other.values().sum();
+    bench.check(
+        Invariant::Progress,
+        failed == 0,
+        format!("calls that were neither done nor turned away: {other:?}"),
+    );
     for (reason, times) in other {
         bench.measure(&format!("ended_as_{reason}"), times as f64);
     }
@@ -130,7 +136,11 @@ async fn overload(bench: &mut Bench) {
     let detail =
         format!("{turned_away} calls turned away with a hint, {} without", get(&counts.without_hint));
     bench.check(Invariant::MemoryBounded, hints, detail);
-    bench.check(Invariant::Progress, done > 0, format!("{done} calls done while {sent} were asked for"));
+    bench.check(
+        Invariant::Progress,
+        slowest_slice > 0,
+        format!("{done} of {sent} calls were done, {slowest_slice} in the slowest second"),
+    );
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }

@@ -227,14 +227,22 @@ async fn cpu_starved(bench: &mut Bench) {
     for (node, role) in [(leader, "the leader"), (follower, "a follower")] {
         let before = bench.acknowledged();
         let fault = bench.fault(format!("node {node}, {role}, starves"));
-        let mut slices = 0;
-        while fault.began.elapsed() < STARVED {
-            bench.cluster().pause(node);
-            tokio::time::sleep(PAUSED_FOR).await;
-            bench.cluster().resume(node);
-            tokio::time::sleep(RUNS_FOR).await;
-            slices += 1;
-        }
+        let process = bench.cluster().pid(node).expect("it runs");
+        let others = Vec::from_iter(bench.cluster().ids().into_iter().filter(|other| *other != node));
+        let (mut slices, is_served) = (0, std::cell::Cell::new(false));
+        let starve = async {
+            while fault.began.elapsed() < STARVED || !is_served.get() {
+                crate::harness::process::signal_child(process, libc::SIGSTOP);
+                tokio::time::sleep(PAUSED_FOR).await;
+                crate::harness::process::signal_child(process, libc::SIGCONT);
+                tokio::time::sleep(RUNS_FOR).await;
+                slices += 1;
+            }
+        };
+        tokio::join!(starve, async {
+            bench.reads_and_writes(&others, 3).await;
+            is_served.set(true);
+        });
         bench.fault_ended(fault);
         bench.injected("starved-slices", slices);
         let written = bench.acknowledged() - before;

@@ -18,6 +18,8 @@ pub enum Fault {
     Lose(f64),
     /// The packet is answered with a TCP reset.
     Reset,
+    /// Like `Reset`, but only on connections to this port.
+    Refuse(u16),
 }
 
 /// An iptables rule, which is removed on drop.
@@ -46,6 +48,9 @@ pub fn one_way(from: u64, to: u64, fault: Fault) -> Rule {
             add(&["-m", "statistic", "--mode", "random", "--probability", &probability, "-j", "DROP"]);
         }
         Fault::Reset => add(&["-p", "tcp", "-j", "REJECT", "--reject-with", "tcp-reset"]),
+        Fault::Refuse(port) => {
+            add(&["-p", "tcp", "--dport", &port.to_string(), "-j", "REJECT", "--reject-with", "tcp-reset"])
+        }
     }
     let rule = Rule { namespace: lab::namespace(to), tag, specification, removed: false };
     let ruled = rule.iptables(&["-I", "INPUT"], &rule.specification);
