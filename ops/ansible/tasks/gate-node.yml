@@ -25,4 +25,5 @@
         that: others_health.results | map(attribute='rc') | select | list | length == 0
         fail_msg:
           - Node {{ okno_id }} was not restarted, because another node is not ready, is slow or lacks a link. Repair or replace that one first.
-          - "{{ others_health.results[0].stdout ~ others_health.results | map(attribute='stderr') | join }}"
+          - "{{ others_health.results[0].stdout }}"
+          - "{{ others_health.results | map(attribute='stderr') | join(' ') }}"
