@@ -125,11 +125,9 @@ async fn impossible_member_changes_are_refused_with_a_reason() {
     let followers: Vec<u64> = cluster.ids().into_iter().filter(|node| *node != leader).collect();
     let (down, up) = (followers[0], followers[1].to_string());
     cluster.kill(down);
-    let () = eventually("it is missed", PATIENCE, async || {
-        let refused = oknoctl(&cluster, &["member", "remove", &up, "--dry-run"]).await;
-        if refused.reason == "QUORUM_WOULD_BE_LOST" { Ok(()) } else { Err(format!("{refused:?}")) }
-    })
-    .await;
+    let at_once = proto::RemoveMemberRequest { node_id: followers[1], dry_run: true, meta: None };
+    let at_once = cluster.desk_at(leader, "admin", "dev").call(at_once).await;
+    assert_eq!(at_once.expect_err("the other follower has just died").reason(), "QUORUM_WOULD_BE_LOST");
     assert_eq!(oknoctl(&cluster, &["member", "remove", &up]).await.refused(), "QUORUM_WOULD_BE_LOST");
     let dry = oknoctl(&cluster, &["member", "remove", &down.to_string(), "--dry-run"]).await.done();
     let (before, after) = (quorum(&dry, "before"), quorum(&dry, "after"));

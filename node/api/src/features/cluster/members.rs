@@ -10,6 +10,9 @@ use bytes::Bytes;
 use okno_cluster::{
     ChangeError, ClusterHandle, ForwardError, MembersChanged, NodeId, QuorumPlan,
     api::{Proposer, Role},
+    core::clock::REPORT_TTL_MS,
+    limits::ms,
+    settings::GOSSIP_EVERY,
 };
 use okno_domain::{
     entity::{Principal, Refusal, RefusalClass},
@@ -24,7 +27,10 @@ use okno_runtime::{
 use okno_storage::members::{MemberChange, MemberRefusal, MemberRole};
 use prost::Message;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
 
 /// The suggested retry delay when a change cannot be accepted now.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
@@ -198,6 +204,9 @@ async fn execute(
             absent: String::new(),
         });
     }
+    if let MemberChange::Remove { node_id } = change {
+        expect_quorum_without(cluster, node_id).await.map_err(failure)?;
+    }
     let MembersChanged { index, plan } =
         cluster.change_members(change.clone(), dry_run).await.map_err(failure)?;
     if index.is_some() {
@@ -214,6 +223,31 @@ async fn execute(
         served_by,
         absent,
     })
+}
+
+/// Fails unless a quorum of the remaining voters is heard after this call began, and can be reached. Raft's own check still
+/// counts a voter that has just stopped, and a removal cannot be undone.
+async fn expect_quorum_without(cluster: &ClusterHandle, node_id: NodeId) -> Result<(), ChangeError> {
+    let began = Instant::now();
+    loop {
+        let mut plan = match cluster.change_members(MemberChange::Remove { node_id }, true).await {
+            // The next leader makes this check.
+            Err(ChangeError::Leads) => return Ok(()),
+            planned => planned?.plan,
+        };
+        let (waited_ms, members) = (ms(began.elapsed()), cluster.status().members);
+        let heard =
+            cluster.alarms().into_iter().filter(|report| report.age_ms < waited_ms).map(|report| report.node);
+        let reached = heard.filter(|id| members.iter().any(|member| member.id == *id && member.connected));
+        plan.after.healthy = reached.filter(|id| plan.after.voters.contains(id)).count();
+        if plan.after.healthy >= plan.after.quorum || plan.after.voters == plan.before.voters {
+            return Ok(());
+        }
+        if waited_ms > REPORT_TTL_MS {
+            return Err(ChangeError::QuorumWouldBeLost(Box::new(plan)));
+        }
+        tokio::time::sleep(GOSSIP_EVERY / 4).await;
+    }
 }
 
 /// Probes the addresses that a change adds or moves, and describes those that are unreachable. Returns an
