@@ -10,6 +10,8 @@ use okno_infra::{
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// An operator checks the cluster right after a move.
+const ADDRESSES: Duty = Duty { patience: Duration::ZERO, ..Duty::new("member addresses") };
 
 pub async fn run(backend: Arc<NodeBackend>) {
     let (cluster, alarms) = (&backend.cluster, &backend.alarms);
@@ -23,7 +25,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
             let reads = backend.leader().map_or(Outcome::Idle, |_| (&cluster.check_reads()).into());
             alarms.report(Duty::new("reads"), reads);
             alarms.report(Duty::new("log"), &logs::check_output());
-            alarms.report(Duty::new("member addresses"), &try_new_addresses(cluster, &mut tried).await);
+            alarms.report(ADDRESSES, &try_new_addresses(cluster, &mut tried).await);
         }
     };
     backend.stop.run_until_cancelled(work).await;
@@ -33,7 +35,8 @@ pub async fn run(backend: Arc<NodeBackend>) {
 async fn try_new_addresses(cluster: &ClusterHandle, tried: &mut BTreeMap<u64, String>) -> Result<(), String> {
     for member in cluster.status().members {
         let (id, address) = (member.id, member.address);
-        if member.connected && id != cluster.node_id() && tried.get(&id) != Some(&address) {
+        // A new member that does not answer has no link, and so has its own alarm.
+        if id != cluster.node_id() && *tried.entry(id).or_insert_with(|| address.clone()) != address {
             if let Some(why) = cluster.probe_address(id, &address).await {
                 return Err(format!(
                     "node {id} does not answer at {address}, which `oknoctl member move` corrects: {why}"
