@@ -55,7 +55,9 @@ fn every_invariant_holds_in_a_quick_batch() {
         .collect();
     assert!(report.held(), "{:?} {}", report.gaps, shown.join("\n"));
     assert!(report.steps_min >= 1_000, "{}", report.steps_min);
-    for (id, held) in &report.held {
+    let of_lasting = [Invariant::QuorumServes, Invariant::HealthTrue];
+    assert_eq!(of_lasting.map(|id| report.held[&id]), [report.injected[&Kind::Lasting]; 2]);
+    for (id, held) in report.held.iter().filter(|(id, _)| !of_lasting.contains(id)) {
         assert_eq!(*held, report.runs, "{}", id.id());
     }
     // Check coverage: leaders change, messages and timers occur, and some callers get unknown outcomes.
