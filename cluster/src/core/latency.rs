@@ -112,7 +112,10 @@ impl Latency {
         self.slower = round_trip_ms.zip(fastest).and_then(|(round_trip_ms, (faster_ms, faster))| {
             let own_ms = sync_ms + round_trip_ms;
             let factor = if own_ms > ms(self.limits.vote) { 1 } else { SLOWER_FACTOR };
-            let is_slower = own_ms.saturating_sub(SLOWER_MARGIN_MS) / factor > faster_ms;
+            // Votes split again and again beyond the supported 80 % of the election timeout.
+            let percent = |time_ms: u64| time_ms.saturating_mul(100) / ms(self.limits.vote);
+            let splits_votes = percent(own_ms) > 83 && percent(faster_ms) <= 80;
+            let is_slower = splits_votes || own_ms.saturating_sub(SLOWER_MARGIN_MS) / factor > faster_ms;
             let since_ms = self.slower.map_or(now_ms, |(since_ms, _)| since_ms);
             is_slower.then_some((since_ms, Slowness { sync_ms, round_trip_ms, faster, faster_ms }))
         });
@@ -156,7 +159,8 @@ mod tests {
         assert_eq!(after(15, 1, 300, Some(5)), Some(2));
         assert_eq!(after(9, 400, 1, Some(5)), None, "it is brief");
         assert_eq!(after(15, 90, 1, Some(1)), None, "it is small");
-        assert_eq!(after(15, 180, 300, Some(300)), None, "all are slow");
+        assert_eq!(after(15, 100, 300, Some(300)), None, "all are slow");
+        assert_eq!(after(15, 17, 451, Some(161)), Some(2), "its votes would split");
         assert_eq!(after(15, 400, 300, Some(300)), Some(2), "it would vote too late");
         assert_eq!(after(15, 400, 1, None), None, "the other node should not lead");
     }
