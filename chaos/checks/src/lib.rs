@@ -14,6 +14,7 @@
 //! - [`office`]: checks an office that keeps working while offline.
 //! - [`report`]: a drill's report, as JSON.
 //! - [`page`]: renders reports as an HTML page.
+//! - [`random`], [`shrink`]: choose steps from a seed, and shrink the steps of a failure.
 
 #![deny(clippy::iter_over_hash_type, reason = "checks visit things in an order that a seed repeats")]
 
@@ -28,6 +29,8 @@ pub mod linear;
 pub mod models;
 pub mod office;
 pub mod page;
+pub mod random;
 pub mod report;
 pub mod requests;
+pub mod shrink;
 pub mod survive;

@@ -1,12 +1,10 @@
 //! A simulated program that calls the cluster, such as a kiosk, a workstation or a connector. It makes one
 //! call at a time and retries it according to [`RetryState`]. Its owner chooses the calls.
 
-use super::{
-    random::Random,
-    retry_state::{Attempt, AttemptEnd, Endpoints, Next, Payload, RetryState, Timeouts},
-};
+use super::retry_state::{Attempt, AttemptEnd, Endpoints, Next, Payload, RetryState, Timeouts};
 use crate::port::{Action, AttemptId, CommandRequest, Event, NodeId};
 use okno_checks::history::Outcome;
+use okno_checks::random::Random;
 use okno_client::Route;
 use okno_domain::{
     entity::{EntityRef, Principal},

@@ -1,8 +1,9 @@
 //! All clients of a run. There are always officers, whose histories are checked for linearizability. Some
 //! runs add a hall, channels with connectors, and officers who compete for the visitors of one office.
 
-use super::{Population, deliveries::Deliveries, exchange::Exchange, hall::Hall, random::Random};
+use super::{Population, deliveries::Deliveries, exchange::Exchange, hall::Hall};
 use crate::port::{Action, Clients, Event, NodeId};
+use okno_checks::random::Random;
 
 /// The numbers of the seed's independent random streams: `DRAW` decides which clients a run has, and each of
 /// the others drives one group. They are far from the officers' streams, which start at 0.

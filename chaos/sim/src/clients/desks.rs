@@ -2,8 +2,9 @@
 //! every window operation in `docs/administrator/queue.md`, often two at once on the same ticket. Their
 //! history is checked for linearizability.
 
-use super::{fixtures, random::Random, workload::Workload};
+use super::{fixtures, workload::Workload};
 use okno_checks::history::{Call, Destination, Phase, Purpose, TicketName};
+use okno_checks::random::Random;
 
 /// The target number of open tickets. It is small so that windows contend for them.
 const OPEN_TICKETS: usize = 5;

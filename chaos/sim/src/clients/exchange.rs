@@ -14,9 +14,9 @@
 use super::{
     caller::{CallOutcome, CallRequest, Caller},
     fixtures, places,
-    random::Random,
 };
 use crate::port::{Action, Event, NOTICE_ATTEMPT, NodeId, Notice, StreamMessage};
+use okno_checks::random::Random;
 use okno_domain::{
     case,
     channel::{

@@ -13,9 +13,9 @@ mod outside;
 use super::{
     caller::{CallOutcome, CallRequest, Caller},
     fixtures, places,
-    random::Random,
 };
 use crate::port::{Action, Event, NOTICE_ATTEMPT, NodeId, Notice};
+use okno_checks::random::Random;
 use okno_domain::{
     entity::Principal,
     queue::{self, BookingRef, Command, Destination, Purpose, TicketRef, TicketState, VisitOutcome},

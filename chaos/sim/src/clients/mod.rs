@@ -19,7 +19,6 @@ pub mod exchange;
 pub mod fixtures;
 pub mod hall;
 pub mod places;
-pub mod random;
 pub mod retry_state;
 pub mod translate;
 pub mod workload;
@@ -28,8 +27,8 @@ use crate::port::{Action, AttemptId, Clients, CommandRequest, Event, NodeId, Que
 use okno_checks::history::{
     Call, Entity as Subject, Final, History, Late, Operation, Outcome, Reply, RequestId, Seen,
 };
+use okno_checks::random::Random;
 use okno_client::{Route, retry::REQUEST_ID_EXPIRED};
-use random::Random;
 use retry_state::{AttemptEnd, Endpoints, Next, Payload, RetryState, Timeouts};
 use std::collections::{BTreeMap, VecDeque};
 use uuid::Uuid;

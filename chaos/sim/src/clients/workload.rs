@@ -1,11 +1,12 @@
 //! The officers' workload: their number, their pace, and the choice of their next call based on what all of
 //! them have seen. That knowledge may be stale or wrong on purpose, to provoke refusals.
 
-use super::{desks, fixtures, random::Random};
+use super::{desks, fixtures};
 use okno_checks::history::{
     Call, Entity as Subject, Operation, Outcome, Phase, Purpose, Reply, Seen, Stage, Step, TicketName,
     TicketSeen,
 };
+use okno_checks::random::Random;
 
 /// The number of tickets per office that clients remember. The oldest are forgotten first.
 const TICKETS_MAX: usize = 32;

@@ -17,7 +17,7 @@ pub use campaign::Campaign;
 pub use checks::{Invariant, Violation};
 pub use script::Script;
 
-use crate::clients::random::Random;
+use okno_checks::random::Random;
 use okno_storage::level::FEATURE_LEVEL;
 use script::Action;
 use std::collections::BTreeSet;

@@ -9,6 +9,7 @@ use super::{
     verbs::{self, Verb},
     world::World,
 };
+use okno_checks::shrink::shrink;
 use okno_storage::level::FEATURE_LEVEL;
 use std::{fmt, str::FromStr};
 
@@ -39,19 +40,9 @@ impl Script {
     /// Deletes actions for as long as the clause is still violated.
     #[must_use]
     pub fn shrink(&self, clause: &str) -> Self {
-        let failing = |script: Self| {
-            let outcome = script.run();
-            outcome.violations.iter().any(|one| one.clause == clause).then_some(outcome.script)
-        };
-        let mut best = self.clone();
-        for length in [16, 4, 1, 2, 1] {
-            for start in (0..best.actions.len()).step_by(length).rev() {
-                let (mut shorter, end) = (best.clone(), best.actions.len());
-                shorter.actions.drain(start.min(end)..(start + length).min(end));
-                best = failing(shorter).unwrap_or(best);
-            }
-        }
-        best
+        let run = |actions: &[Action]| Self { level: self.level, actions: actions.to_vec() }.run();
+        let fails = |actions: &[Action]| run(actions).violations.iter().any(|one| one.clause == clause);
+        run(&shrink(self.actions.clone(), fails)).script
     }
 }
 

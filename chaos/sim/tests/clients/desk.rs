@@ -2,6 +2,7 @@
 //! time, and deduplicates requests.
 
 use okno_checks::history::{Entity as Subject, Final, History, Seen};
+use okno_checks::random::Random;
 use okno_domain::{
     case::Case,
     catalogue::Catalogue,
@@ -16,7 +17,7 @@ use okno_domain::{
 };
 use okno_runtime::call::CallResult;
 use okno_sim::{
-    clients::{Population, fixtures, random::Random, translate, workload::Workload},
+    clients::{Population, fixtures, translate, workload::Workload},
     port::{Action, Clients, CommandRequest, Event, ReadFailed},
 };
 use std::collections::{BTreeMap, VecDeque};

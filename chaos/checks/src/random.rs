@@ -1,4 +1,4 @@
-//! The random number generator of a simulated client, derived from the run's seed.
+//! A random number generator that a seed and a stream determine.
 
 use rand::{Rng, RngCore, SeedableRng};
 use rand_chacha::ChaCha8Rng;
