@@ -57,10 +57,10 @@ kinds! {
     guest: queue::GuestCommand { Book Move Cancel } except { SendCode UseCode } "The region of the histories sends no text messages.";
     directory: directory::Command {
         PutOffice PutWindow PutPerson RemoveOffice RemoveWindow RemovePerson PutQueueSettings PutTimetable PutRetention
-        PutAbsence RemoveAbsence CloseOffice CasesUpToDate
+        PutAbsence RemoveAbsence CloseOffice CasesUpToDate PutGrant
     }
     except { CreateKey SetMode } "The set-up of a feature level gives them."
-    except { PutGrant RevokeGrant } "They only decide who may call, which the reviewed access table tests."
+    except { RevokeGrant } "It only decides who may call, which the reviewed access table tests."
     except { Resting PutPrivacySettings } "They add a check or a text that no record depends on.";
 }
 

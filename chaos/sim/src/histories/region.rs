@@ -1,6 +1,9 @@
 //! The region of the histories: its offices, staff, services and residents.
 
-use super::cluster::Cluster;
+use super::{
+    cluster::Cluster,
+    services::{FEE, add_ruled},
+};
 use crate::clients::fixtures::{self, OFFSET_MINUTES, START_MS};
 use okno_application::Form;
 use okno_domain::{
@@ -97,6 +100,8 @@ impl Resident {
     pub const ATTORNEY: Self = Self(4);
     /// Somebody who has the first applicant's name, and no case.
     pub const NAMESAKE: Self = Self(5);
+    /// Somebody who has no case, and whom requests are about.
+    pub const RELATIVE: Self = Self(6);
 
     pub fn in_cases() -> impl Iterator<Item = Self> {
         Self::APPLICANTS.into_iter().chain([Self::ATTORNEY])
@@ -184,7 +189,7 @@ impl Resident {
 }
 
 pub fn form() -> Form {
-    Form::parse(r#"{"fields":[{"name":"purpose","label":"Цель"}]}"#).expect("the form is valid")
+    Form::parse(r#"{"fields":[{"name":"purpose","label":"Цель"},{"name":"urgent","label":"Срочно","type":"boolean"}]}"#).expect("the form is valid")
 }
 
 fn services(level: u32) -> Load {
@@ -213,7 +218,7 @@ fn services(level: u32) -> Load {
         let exemptions = vec![FeeExemption { code: EXEMPTION.into(), name, kopecks: 0 }];
         service.details.fee = Some(Fee {
             name: service.name.clone(),
-            kopecks: 100,
+            kopecks: FEE,
             legal_entity_kopecks: None,
             exemptions,
             payee: None,
@@ -243,12 +248,15 @@ fn services(level: u32) -> Load {
                 &Form::default(),
             );
         }
+        if level >= level::RULES && matches!(route, Route::Authority | Route::Automatic | Route::Centre) {
+            add_ruled(&mut load, &service);
+        }
         load.add_service(service, &form());
     }
     load
 }
 
-fn title() -> catalogue::Text {
+pub fn title() -> catalogue::Text {
     catalogue::Text { ru: "Образец".into(), en: "Sample".into() }
 }
 

@@ -4,7 +4,7 @@
 //! state that it meets, and `CHOICE` selects among them, so any line can be deleted. `#` begins a comment.
 
 use super::{
-    CASES, Outcome,
+    CASES, Outcome, Violation,
     region::RELEASED,
     verbs::{self, Verb},
     world::World,
@@ -37,11 +37,11 @@ impl Script {
         world.finish()
     }
 
-    /// Deletes actions for as long as the clause is still violated.
+    /// Deletes actions for as long as a wanted violation remains.
     #[must_use]
-    pub fn shrink(&self, clause: &str) -> Self {
+    pub fn shrink(&self, is_wanted: impl Fn(&Violation) -> bool) -> Self {
         let run = |actions: &[Action]| Self { level: self.level, actions: actions.to_vec() }.run();
-        let fails = |actions: &[Action]| run(actions).violations.iter().any(|one| one.clause == clause);
+        let fails = |actions: &[Action]| run(actions).violations.iter().any(&is_wanted);
         run(&shrink(self.actions.clone(), fails)).script
     }
 }

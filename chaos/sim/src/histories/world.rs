@@ -1,7 +1,7 @@
 //! Runs the actions of one history, and remembers what its people did and received.
 
 use super::{
-    CASES, Outcome,
+    CASES, Outcome, PLAIN,
     checks::{Invariant, Reports, View},
     cluster::{Cluster, IN_MEMORY},
     commands,
@@ -12,12 +12,13 @@ use super::{
 use crate::clients::fixtures::OFFSET_MINUTES;
 use jiff::civil::Date;
 use okno_domain::{
-    case::{self, Case, Step, import::OldCase},
+    case::{self, Case, Step, import::OldCase, submit::Submission},
     channel::{self, Channel, MessageState, Outgoing, Take, Verdict, VerdictKind},
     entity::{Kind, Principal},
     exchange::{Content, sha256},
     file::{FileId, FileRef, Media},
     method::Routing,
+    people::Applicant,
     registry::{AnyCommand, AnyReply, Registered},
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
@@ -55,6 +56,15 @@ pub struct Tracked {
     pub offline_decision: Option<Step>,
     /// The payment that was recorded in the cluster while the link was cut.
     pub online_payment: Option<String>,
+    /// The sum that was paid, unless an offline office may have recorded another.
+    pub paid: Option<u64>,
+    /// The portal's last submission that succeeded.
+    pub order: Option<Submission>,
+    /// The parties whose names were last checked.
+    pub named: Vec<Applicant>,
+    pub imported_on: Option<Date>,
+    /// True if the case was imported, and no person's command has named it since.
+    pub is_untouched: bool,
     pub complaint: String,
     /// True if somebody has changed the register entry by hand.
     pub is_entry_edited: bool,
@@ -77,6 +87,8 @@ pub struct World {
     pub cases: [Tracked; CASES],
     pub requests: Vec<Request>,
     pub transfers: Vec<String>,
+    /// The sums that the bank has received, by their references.
+    pub payments: BTreeMap<String, u64>,
     /// The registers whose signed sheets name a person who was erased on request.
     pub spoiled_sheets: BTreeSet<String>,
     /// The people who have imported twins, which no erasure covers.
@@ -86,6 +98,8 @@ pub struct World {
     /// The requests that the registry's connector has taken and not answered.
     pub taken: Vec<Arc<Outgoing>>,
     pub reports: Reports,
+    /// The last day of the agreement with the authority.
+    pub agreed_until: Option<Date>,
     /// The case on which the last action took a single step, and its view before that.
     pub undoable: Option<(usize, View)>,
     /// The number of actions after which messages are delivered again.
@@ -94,6 +108,9 @@ pub struct World {
     pub slot: usize,
     pub offline: bool,
     choice: usize,
+    details: usize,
+    /// The reason of the cluster's last refusal.
+    refusal: String,
     note: String,
     typed: Vec<String>,
 }
@@ -109,15 +126,19 @@ impl World {
             cases: Default::default(),
             requests: Vec::new(),
             transfers: Vec::new(),
+            payments: BTreeMap::new(),
             spoiled_sheets: BTreeSet::new(),
             twinned: BTreeSet::new(),
             visitors: BTreeSet::new(),
             taken: Vec::new(),
+            agreed_until: None,
             undoable: None,
             lag: 0,
             slot: 0,
             offline: false,
             choice: 0,
+            details: 0,
+            refusal: String::new(),
             note: String::new(),
             typed: Vec::new(),
         }
@@ -128,11 +149,14 @@ impl World {
         if action.offline && !(self.cluster.is_cut && action.verb.is_offline) {
             return;
         }
-        (self.slot, self.choice, self.offline) = (action.case, action.choice, action.offline);
+        (self.slot, self.choice, self.offline) = (action.case, action.choice % PLAIN, action.offline);
+        self.details = action.choice / PLAIN;
         self.typed.clear();
         let (commands, before) = (self.cluster.commands, self.view(self.slot).filter(|_| self.lag == 0));
+        let payments = self.payments.clone();
         let succeeded = (action.verb.run)(self).is_some();
         if !succeeded && commands == self.cluster.commands {
+            self.payments = payments;
             return;
         }
         self.cases[self.slot].texts.extend(self.typed.drain(..));
@@ -155,10 +179,15 @@ impl World {
     pub fn finish(mut self) -> Outcome {
         (self.offline, self.lag) = (false, 0);
         self.sync();
+        self.cases.iter_mut().for_each(|tracked| tracked.named.clear());
         self.settle();
         self.check_search();
         self.check_erased();
+        let world = self.cluster.world();
         for tracked in &self.cases {
+            if let Some(service) = tracked.seen.as_ref().and_then(|case| case.service(&world.catalogue)) {
+                self.outcome.fields.note(&(service, world.catalogue.agreement(service)));
+            }
             self.outcome.pairs.extend(Feature::pairs(&Vec::from_iter(tracked.features.iter().copied())));
         }
         self.outcome
@@ -197,7 +226,9 @@ impl World {
         }
         let taken = self.take(REGISTRY);
         self.taken.extend(taken);
-        self.reports.catch_up(&self.cluster.snapshot());
+        for kind in self.reports.catch_up(&self.cluster.snapshot()) {
+            self.expect(false, Invariant::Facts, "a restarted extractor gives other facts", &kind);
+        }
         for failure in std::mem::take(&mut self.cluster.failures) {
             self.expect(false, Invariant::Sound, "an entity fails", &failure);
         }
@@ -234,6 +265,18 @@ impl World {
         let picked = self.choice % bound;
         self.choice /= bound;
         picked
+    }
+
+    /// Returns true for a third of the choices, and never for one below [`PLAIN`].
+    pub const fn varies(&mut self) -> bool {
+        let varies = self.details % 3 == 1;
+        self.details /= 3;
+        varies
+    }
+
+    /// Returns an optional detail or its default. Released clients, which the earlier levels stand for, give none.
+    pub fn maybe<T: Default>(&mut self, detail: impl FnOnce(&mut Self) -> T) -> T {
+        if self.varies() && self.is_latest() { detail(self) } else { T::default() }
     }
 
     pub fn one_of<T>(&mut self, all: impl IntoIterator<Item = T>) -> Option<T> {
@@ -297,10 +340,11 @@ impl World {
         let (kinds, is_case) = (commands::kinds_of(&command), command.kind() == Kind::Case);
         let reply = if self.offline {
             command.row().methods.iter().find(|method| method.routing == Routing::Offline)?;
-            self.cluster.call_offline(by, id, command)?
+            self.cluster.call_offline(by, id, command.clone())?
         } else {
-            self.cluster.call(by, id, command).ok()?
+            self.cluster.call(by, id, command.clone()).map_err(|refusal| self.refusal = refusal).ok()?
         };
+        self.remember(by, id, &command);
         if self.offline && is_case {
             self.cases[self.slot].offline_texts.extend(self.typed.first().cloned());
         }
@@ -308,6 +352,34 @@ impl World {
         self.note.extend(kinds[1].or(kinds[0]).into_iter().flat_map(|kind| [" ", kind]));
         self.tracked().twin = None;
         Some(reply)
+    }
+
+    /// Notes what the invariants need to know about a command that has succeeded.
+    fn remember(&mut self, by: &Principal, id: &str, command: &AnyCommand) {
+        for tracked in self.cases.iter_mut().filter(|tracked| tracked.is_untouched && by.kind != "node") {
+            tracked.is_untouched = !format!("{id} {command:?}").contains(&tracked.id);
+        }
+        let AnyCommand::Case(command) = command else { return };
+        self.outcome.fields.note(command);
+        let record = match command {
+            case::Command::RecordFee(record) => Some(&**record),
+            case::Command::Submit(submission) if !submission.is_final => submission.fee.as_ref(),
+            _ => None,
+        };
+        if let Some(record) = record {
+            self.tracked().paid = (!self.cluster.is_cut).then_some(record.paid_kopecks);
+            if self.cluster.is_cut && !self.offline {
+                let is_checked = record.checked && !record.reference.is_empty();
+                self.tracked().online_payment = is_checked.then(|| record.reference.clone());
+            }
+        }
+    }
+
+    /// Gives the current case a command in the cluster, and returns the reason if it is refused.
+    pub fn refusal_of(&mut self, by: &Principal, command: case::Command) -> Option<String> {
+        let id = self.tracked().id.clone();
+        let is_refused = self.send::<Case>(by, &id, command).is_none();
+        self.refusal.split(' ').next().filter(|_| is_refused).map(str::to_owned)
     }
 
     pub fn send<E: Registered>(&mut self, by: &Principal, id: &str, command: E::Command) -> Option<()> {

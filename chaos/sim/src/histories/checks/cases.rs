@@ -6,13 +6,13 @@ use super::{
 };
 use crate::histories::{
     cluster::IN_MEMORY,
-    region::{self, OFFICES, REGISTER, Resident},
+    region::{REGISTER, Resident},
+    services::BUYER,
     world::World,
 };
 use okno_domain::{
     case::{Case, Command, FeeStatus, Lifecycle, State, Step, StepKind, amend::Action, is_done},
     channel::Outgoing,
-    entity::{Context, Entity, EntityRef, EventMeta, Kind, Origin},
     entry::{Entry, entry_id},
     transfer::{LineStatus, Purpose, Transfer},
 };
@@ -27,6 +27,10 @@ pub struct View {
 /// Returns the result or refusal that is in force.
 pub fn decision_of(case: &Case) -> Option<&Step> {
     case.steps().map(|record| &record.step).filter(|step| step.result_details().is_some()).last()
+}
+
+pub fn payer_of(case: &Case) -> Option<Resident> {
+    case.applicants().min_by_key(|one| one.role() != BUYER).map(Resident::of)
 }
 
 fn has(case: &Case, person: Resident) -> bool {
@@ -62,17 +66,20 @@ impl World {
         self.check_notices(slot, &case);
         self.check_twin(slot, &case);
         self.check_waiting(&case);
+        self.check_names(slot, &case);
         if slot == self.slot || before != Some(&case) {
             self.check_parties(slot, &case);
             self.check_paper(&case);
             self.check_ends(&case);
+            self.check_money(slot, before, &case);
+            self.check_facts(slot, &case);
+            if self.is_latest() && !case.is_blocked() {
+                self.check_offers(slot, &case);
+                self.check_custody(&case);
+                before.inspect(|before| self.check_hand_out(before, &case));
+            }
+            before.inspect(|before| self.check_reminders(before, &case));
             let counts = self.reports.of(case.id());
-            self.expect(
-                !case.is_annulled() || !counts.contains_key("accepted"),
-                Effects,
-                "a report counts an annulled case",
-                &counts,
-            );
             let is_sane = counts.iter().all(|(kind, count)| {
                 *count == 1 || *count > 1 && ["requested", "answered", "procedure-missed"].contains(kind)
             });
@@ -175,9 +182,12 @@ impl World {
         self.expect(!is_stuck, Effects, "an entry stays blocked", &());
     }
 
-    fn check_parties(&mut self, slot: usize, case: &Case) {
-        let people: Vec<_> = case.applicants().map(Resident::of).collect();
-        for person in &people {
+    fn check_names(&mut self, slot: usize, case: &Case) {
+        if case.applicants().eq(&self.cases[slot].named) {
+            return;
+        }
+        self.cases[slot].named = case.applicants().cloned().collect();
+        for person in case.applicants().map(Resident::of) {
             let name = case.caller_name(&person.snils());
             self.expect(
                 name.starts_with(person.last_name()),
@@ -186,10 +196,15 @@ impl World {
                 &name,
             );
         }
-        let is_exempt =
-            case.fee(&self.cluster.world().catalogue).is_some_and(|fee| fee.status == FeeStatus::Exempt);
+    }
+
+    fn check_parties(&mut self, slot: usize, case: &Case) {
+        let people: Vec<_> = case.applicants().map(Resident::of).collect();
+        let is_exempt = case
+            .fee(&self.cluster.world().catalogue)
+            .is_some_and(|fee| !fee.exemption.is_empty() || fee.status == FeeStatus::Exempt);
         self.expect(
-            !is_exempt || self.cases[slot].exempt.contains(&people[0]),
+            !is_exempt || payer_of(case).is_some_and(|payer| self.cases[slot].exempt.contains(&payer)),
             Identity,
             "an exemption passes to another payer",
             &people,
@@ -232,35 +247,9 @@ impl World {
         }
     }
 
-    /// Returns the case after a command, if any head may give it. Nothing is stored.
-    fn tried(&self, case: &Case, command: &Command) -> Option<Case> {
-        let (world, this) = (self.cluster.world(), EntityRef { kind: Kind::Case, id: case.id().to_owned() });
-        OFFICES.into_iter().find_map(|office| {
-            let meta = EventMeta {
-                time_ms: self.cluster.now_ms,
-                origin: Origin { principal: region::head(office), workstation: String::new() },
-            };
-            let context = Context {
-                this: &this,
-                now_ms: meta.time_ms,
-                origin: &meta.origin,
-                request_id: self.cluster.request_id(),
-                catalogue: &world.catalogue,
-                directory: &world.directory,
-                level: self.cluster.level(),
-                fence: Default::default(),
-            };
-            let decision =
-                case.authorise(command, &context).and_then(|()| case.decide(command, &context)).ok()?;
-            let mut after = case.clone();
-            decision.events.iter().for_each(|event| after.evolve(event, &meta));
-            Some(after)
-        })
-    }
-
     fn can_cancel(&self, case: &Case) -> bool {
         let is_collected = case.steps().any(|record| record.step.kind().hands_out());
-        is_collected || self.tried(case, &Action::Annul.because("ошибка")).is_some()
+        is_collected || self.tried(case, &Action::Annul.because("ошибка")).is_none()
     }
 
     fn check_ends(&mut self, case: &Case) {
@@ -278,7 +267,7 @@ impl World {
                 step: Step::Issue { received_by: "получатель".into(), paper_copy: false },
             };
             self.expect(
-                self.tried(case, &issue).is_some(),
+                self.tried(case, &issue).is_none(),
                 NoDeadEnd,
                 "nobody can hand the result out",
                 &case.holding_office(),
@@ -325,7 +314,8 @@ impl World {
         }
         let [own, other] = [case, &twin]
             .map(|one| (one.state(), one.head().deadline().map(|due| due.date), one.next_steps()));
-        self.expect(own == other, Twin, "the twin has another state or deadline", &(&own, &other));
+        let delivery = case.service(&self.cluster.world().catalogue).map(|service| service.delivery.kind);
+        self.expect(own == other, Twin, "the twin has another state or deadline", &(delivery, &own, &other));
         let owes = |one: &Case| {
             one.fee(&self.cluster.world().catalogue).is_some_and(|fee| fee.status == FeeStatus::Due)
         };
@@ -381,7 +371,7 @@ impl World {
             else {
                 continue;
             };
-            let lost = texts.iter().find(|text| self.journals_with(text).is_empty());
+            let lost = texts.iter().find(|text| self.journals()(text).is_empty());
             self.expect(lost.is_none(), Offline, "an offline act is lost without a task", &lost);
             self.expect(
                 decision.is_none() || decision.as_ref() == decision_of(&case),

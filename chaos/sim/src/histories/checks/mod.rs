@@ -2,10 +2,12 @@
 //! product's own rules what is right.
 
 mod cases;
+mod ledgers;
+mod offers;
 mod privacy;
 mod reports;
 
-pub use cases::{View, decision_of};
+pub use cases::{View, decision_of, payer_of};
 pub use reports::Reports;
 
 use super::world::World;
@@ -37,9 +39,19 @@ pub enum Invariant {
     Slots,
     /// No entity panics, and messages, timers and syncs come to an end.
     Sound,
+    /// Whatever a view or a plan offers succeeds, and so do a repeated submission and the undoing of an untouched import.
+    Offered,
+    /// A case's sums agree with the tariff and the payments, and no payment is spent twice unnoticed.
+    Money,
+    /// Originals go back to their owners, and a result goes only to those whom the rules allow.
+    Custody,
+    /// A timer runs only for somebody who can act.
+    Timers,
+    /// The facts of reports do not depend on where their extraction starts, and count only what happened in a real case here.
+    Facts,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     pub invariant: Invariant,
     /// What is wrong. Shrinking preserves it.
@@ -62,8 +74,8 @@ impl World {
         clause: &'static str,
         detail: &dyn fmt::Debug,
     ) {
-        if !holds && self.outcome.violations.iter().all(|known| known.clause != clause) {
-            self.outcome.violations.push(Violation { invariant, clause, detail: format!("{detail:?}") });
-        }
+        let violation = (!holds).then(|| Violation { invariant, clause, detail: format!("{detail:?}") });
+        let violations = &mut self.outcome.violations;
+        violations.extend(violation.filter(|new| !violations.contains(new)));
     }
 }

@@ -73,26 +73,32 @@ impl World {
         })
     }
 
-    /// Returns the entities whose events have a text.
-    pub(super) fn journals_with(&self, text: &str) -> BTreeSet<EntityRef> {
-        let (finder, rows) =
-            (Finder::new(text), self.cluster.store.reader().view().journal(0, usize::MAX).expect(IN_MEMORY));
-        let found =
-            rows.iter().filter(|row| row.events.iter().any(|event| finder.find(&event.body).is_some()));
-        found.filter_map(|row| entity_ref(row.entity.as_ref()?)).collect()
+    /// Reads the journal, and returns a search for the entities whose events have a text.
+    pub(super) fn journals(&self) -> impl Fn(&str) -> BTreeSet<EntityRef> + use<> {
+        let rows = self.cluster.store.reader().view().journal(0, usize::MAX).expect(IN_MEMORY);
+        move |text| {
+            let finder = Finder::new(text);
+            let found =
+                rows.iter().filter(|row| row.events.iter().any(|event| finder.find(&event.body).is_some()));
+            found.filter_map(|row| entity_ref(row.entity.as_ref()?)).collect()
+        }
     }
 
     pub fn check_search(&mut self) {
         let people: BTreeSet<_> = self.cases.iter().flat_map(|tracked| tracked.people.clone()).collect();
-        for person in people.into_iter().filter(|_| self.is_latest()).collect::<Vec<_>>() {
+        let people =
+            Vec::from_iter(people.into_iter().chain([Resident::RELATIVE]).filter(|_| self.is_latest()));
+        let journals_with = self.journals();
+        for person in people {
+            let naming = journals_with(&person.snils());
+            if naming.is_empty() && person == Resident::RELATIVE {
+                continue;
+            }
             let found = self.personal(|data| data.find(&person.snils()));
             let is_found = |record: &EntityRef| {
                 found.partial || found.records.iter().any(|one| one.record.entity == *record)
             };
-            let missed = self
-                .journals_with(&person.snils())
-                .into_iter()
-                .find(|one| one.kind == Kind::Case && !is_found(one));
+            let missed = naming.into_iter().find(|one| one.kind == Kind::Case && !is_found(one));
             self.expect(missed.is_none(), Found, "the search misses a case", &person);
             let queue = self.cluster.read::<Queue>(HOME);
             let listed =

@@ -4,16 +4,17 @@ use crate::histories::region::RESULT_KIND;
 use crate::{
     clients::fixtures::SUSPENSION,
     histories::{
-        checks::{Invariant, decision_of},
+        checks::{Invariant, decision_of, payer_of},
         cluster::IN_MEMORY,
         region::{self, EXEMPTION, HOME, OFFICES, REGISTRY, ROUTES, Resident, principal, working},
+        services::{self, BUYER, GROUND, SELLER, URGENT},
         world::World,
     },
 };
 use okno_domain::{
     case::{
-        Addressee, Case, Command, DocumentForm, FeeRecord, FormAnswers, Opening, RequestBody, State, Step,
-        StepKind,
+        Addressee, AnswerNotes, Case, Command, DocumentForm, DocumentHandling, FeeRecord, FormAnswers,
+        Opening, Refilled, RequestBody, State, Step, StepKind,
         amend::{Action, DocumentEdit, Length},
         complex,
         correspondence::{Correspondence, Means},
@@ -51,28 +52,52 @@ super::verbs! {
     }
     online {
         apply Inbox 8, automate Progress 8, reply Progress 6, download Progress 3, extend Term 10, annul Cancellation 1, revoke Revocation 10, correct_result Revocation 2,
-        join Complex 16, stop_waiting Complex 1, assign Staff 3, comment Staff 2,
+        join Complex 16, stop_waiting Complex 1, assign Staff 3, comment Staff 2, change_facts Rules 8, ask_about Requests 2,
     }
 }
 
-fn open_as(w: &mut World, by: Option<Principal>, service: Option<String>) -> Option<()> {
+/// Returns an application for the current case, unless that is open already.
+pub fn opening(w: &mut World, service: Option<String>) -> Option<Opening> {
     w.tracked().id.is_empty().then_some(())?;
     let (route, first, count) = (w.one_of(ROUTES)?, w.pick(3), w.one_of([1, 1, 2, 2, 3])?);
     let people: Vec<_> = Resident::APPLICANTS.into_iter().cycle().skip(first).take(count).collect();
     let mut applicants: Vec<_> = people.iter().map(|one| one.applicant()).collect();
-    let attorney = (w.pick(3) == 2).then_some(Resident::ATTORNEY);
-    if attorney.is_some() {
+    if w.pick(3) == 2 {
         applicants[0] = people[0].represented();
     }
-    let office = if w.pick(5) == 4 { OFFICES[1] } else { HOME };
-    let mut opening = Opening::new(office, service.as_deref().unwrap_or(route.name()), applicants);
+    let (office, world) = (if w.pick(5) == 4 { OFFICES[1] } else { HOME }, w.cluster.world());
+    let ruled =
+        Some(services::ruled(route)).filter(|code| w.varies() && world.catalogue.service(code).is_some());
+    let service = world.catalogue.service(service.or(ruled).as_deref().unwrap_or(route.name()))?;
+    let roles = if service.details.roles.is_empty() { [""; 3] } else { [SELLER, BUYER, BUYER] };
+    let applicants = applicants.into_iter().zip(roles).map(|(one, role)| one.with_role(role));
+    let mut opening = Opening::new(office, &service.code, applicants);
     opening.details.note = w.text();
-    let by = by.unwrap_or_else(|| w.head_of(office));
-    let (id, is_old) = (ids::case_id(&by, w.cluster.request_id()), !w.is_latest());
-    w.send::<Case>(&by, &id, opening.into())?;
+    opening.details.batch = w.maybe(|w| format!("batch-{}", w.slot));
+    Some(opening)
+}
+
+/// Gives the command that opens the current case.
+pub fn start(w: &mut World, by: &Principal, command: Command) -> Option<()> {
+    let applicants = &command.opening()?.applicants;
+    let has_attorney = applicants.iter().any(|one| matches!(**one, Applicant::AuthorisedRepresentative(_)));
+    let people = applicants
+        .iter()
+        .map(|one| Resident::of(one))
+        .chain(has_attorney.then_some(Resident::ATTORNEY))
+        .collect();
+    let (id, is_old) = (ids::case_id(by, w.cluster.request_id()), !w.is_latest());
+    w.send::<Case>(by, &id, command)?;
+    let is_agreed = w.offline || w.agreed_until.is_none_or(|last| w.today() <= last);
+    w.expect(is_agreed, Invariant::Effects, "a case is opened after its agreement has ended", &());
     let tracked = w.tracked();
-    (tracked.id, tracked.is_old, tracked.people) = (id, is_old, people.into_iter().chain(attorney).collect());
+    (tracked.id, tracked.is_old, tracked.people) = (id, is_old, people);
     Some(())
+}
+
+fn open_as(w: &mut World, by: Option<Principal>, service: Option<String>) -> Option<()> {
+    let opening = opening(w, service)?;
+    start(w, &by.unwrap_or_else(|| w.head_of(&opening.office)), opening.into())
 }
 
 fn open(w: &mut World) -> Option<()> {
@@ -108,12 +133,8 @@ pub fn signed_file(w: &World) -> ResultFile {
     }
 }
 
-/// Submits a draft again with its own parties, some of its documents and a new one.
-fn submit(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|case| w.is_latest() && case.state() == State::Draft)?;
-    let opening =
-        Arc::new(Opening::new(&case.head().office, &case.head().service, case.applicants().cloned()));
-    let row = |kind: &str, reference: &str| SubmittedDocument {
+pub fn document(kind: &str, reference: &str) -> SubmittedDocument {
+    SubmittedDocument {
         kind: kind.to_owned(),
         form: DocumentForm::Original,
         handling: Default::default(),
@@ -121,10 +142,26 @@ fn submit(w: &mut World) -> Option<()> {
         reference: reference.to_owned(),
         note: String::new(),
         files: Vec::new(),
-    };
+    }
+}
+
+/// Returns the way in which a clerk takes a document.
+fn taken_as(w: &mut World) -> (DocumentForm, DocumentHandling) {
+    (
+        if w.varies() { DocumentForm::Copy } else { DocumentForm::Original },
+        w.maybe(|_| DocumentHandling::Shown),
+    )
+}
+
+/// Submits a draft again with its own parties, some of its documents and a new one.
+fn submit(w: &mut World) -> Option<()> {
+    let case = w.case().filter(|case| w.is_latest() && case.state() == State::Draft)?;
+    let opening =
+        Arc::new(Opening::new(&case.head().office, &case.head().service, case.applicants().cloned()));
     let mut documents =
-        Vec::from_iter(case.documents().skip(w.pick(2)).map(|one| row(&one.kind, &one.reference)));
-    documents.push(row("passport", &w.text()));
+        Vec::from_iter(case.documents().skip(w.pick(2)).map(|one| document(&one.kind, &one.reference)));
+    let (form, handling) = taken_as(w);
+    documents.push(SubmittedDocument { form, handling, ..document("passport", &w.text()) });
     w.give(Command::Submit(Box::new(Submission {
         opening,
         documents,
@@ -147,28 +184,35 @@ fn review(w: &mut World) -> Option<()> {
 
 /// Takes a step towards a ready result.
 fn advance(w: &mut World) -> Option<()> {
-    let (case, none) = (w.case()?, String::new);
+    let case = w.case()?;
     let step = match (case.state(), case.route(), w.pick(8)) {
-        (State::Draft, Route::ResultOnly, _) => Step::RegisterResult { reference: w.text(), note: none() },
+        (State::Draft, Route::ResultOnly, _) => {
+            Step::RegisterResult { reference: w.text(), note: w.maybe(World::text) }
+        }
         (State::Draft, Route::OnTheSpot, 0..4) => {
-            Step::CompleteOnTheSpot { reference: w.text(), received_by: none() }
+            Step::CompleteOnTheSpot { reference: w.text(), received_by: w.maybe(World::text) }
         }
         (State::Draft, ..) => Step::Accept,
         (State::Accepted, Route::Automatic, 1..) => return ask(w),
         (State::Accepted, ..) if case.next_steps().contains(&StepKind::SendToAuthority) => {
-            Step::SendToAuthority { register_number: none() }
+            Step::SendToAuthority { register_number: w.maybe(|_| "7".into()) }
         }
         (State::AtAuthority, _, 5) => Step::ReturnForCorrection { reason: w.text() },
         (State::Accepted | State::AtAuthority, _, 6) => {
             Step::ReceiveRefusal { reason: w.text(), reference: w.text() }
         }
-        (State::Accepted | State::AtAuthority | State::Suspended, _, 7) => {
-            Step::RefuseOnGrounds { grounds: Vec::new(), reason: w.text(), reference: none() }
-        }
+        (State::Accepted | State::AtAuthority | State::Suspended, _, 7) => Step::RefuseOnGrounds {
+            grounds: grounds(&case),
+            reason: w.text(),
+            reference: w.maybe(World::text),
+        },
         (State::Accepted | State::AtAuthority, ..) => {
             Step::ReceiveResult { reference: w.text(), note: w.text() }
         }
         (State::Suspended, ..) => Step::Resume { note: w.text() },
+        (State::ResultReceived | State::Refused, Route::Centre, 0..3) if services::is_ruled(&case) => {
+            return sign(w);
+        }
         (State::ResultReceived | State::Refused, ..) => Step::MakeReady { note: w.text() },
         (State::Interagency, ..) => {
             let request = w.one_of(case.requests().filter(|request| request.answered_ms.is_none()))?.number;
@@ -183,11 +227,11 @@ fn advance(w: &mut World) -> Option<()> {
 /// Hands one party its copy.
 fn hand_out(w: &mut World) -> Option<()> {
     let (case, party) = (w.case().filter(|case| case.has_result())?, w.party()?);
-    let received_by = w.text();
+    let (received_by, paper_copy) = (w.text(), w.maybe(|_| true));
     let own = id_of(w, &case, party).filter(|_| case.route() != Route::IssuedByAuthority);
     let step = match own {
-        Some(party) => Step::HandOut { party, received_by, paper_copy: false },
-        None => Step::Issue { received_by, paper_copy: false },
+        Some(party) => Step::HandOut { party, received_by, paper_copy },
+        None => Step::Issue { received_by, paper_copy },
     };
     w.give(Command::Advance { step })?;
     w.tracked().collectors.insert(party);
@@ -209,7 +253,7 @@ fn archive(w: &mut World) -> Option<()> {
 fn withdraw(w: &mut World) -> Option<()> {
     let reason = w.text();
     match (w.case()?.state(), w.pick(3)) {
-        (State::Draft, 1) => w.step(Step::RefuseAcceptance { grounds: Vec::new(), reason }),
+        (State::Draft, 1) => w.step(Step::RefuseAcceptance { grounds: grounds(&*w.case()?), reason }),
         (State::Draft, 2) => w.step(Step::RefuseApplication { reason }),
         _ => w.step(Step::Withdraw { reason }),
     }
@@ -219,16 +263,26 @@ fn change_parties(
     w: &mut World,
     change: impl FnOnce(&mut World, &mut Vec<Applicant>) -> Option<()>,
 ) -> Option<()> {
-    let mut applicants: Vec<_> = w.case()?.applicants().cloned().collect();
+    let case = w.case()?;
+    let mut applicants: Vec<_> = case.applicants().cloned().collect();
     change(w, &mut applicants)?;
     let people: Vec<_> = applicants.iter().map(Resident::of).collect();
     let applicants = applicants.into_iter().map(Arc::new).collect();
-    w.give(Command::CorrectApplicants {
-        applicants,
-        reason: String::new(),
-        refilled: None,
-        ids: Vec::new(),
-    })?;
+    let ids = w.maybe(|_| {
+        let known = Vec::from_iter(case.applicants().map(Resident::of).zip(case.parties()));
+        Vec::from_iter(
+            people
+                .iter()
+                .map(|one| known.iter().find(|(own, _)| own == one).map_or(0, |(_, party)| party.id)),
+        )
+    });
+    // A replay drops a correction that the cluster has made too, so an offline reason is no marker.
+    let reason = w.maybe(|w| if w.offline { "опечатка".into() } else { w.text() });
+    let refilled = w.maybe(|w| {
+        let replaces = case.answers().filter(|_| !w.offline)?.body.sha256;
+        Some(Box::new(Refilled { replaces, answers: answers(w, &case.head().service, false)? }))
+    });
+    w.give(Command::CorrectApplicants { applicants, reason, refilled, ids })?;
     w.tracked().listeners.retain(|one| people.contains(one));
     w.tracked().people.extend(people);
     Some(())
@@ -261,16 +315,24 @@ fn replace_party(w: &mut World) -> Option<()> {
     })
 }
 
-fn add_document(w: &mut World) -> Option<()> {
+pub fn add_document(w: &mut World) -> Option<()> {
     let (reference, note) = (w.text(), w.text());
-    w.give(Command::AddDocument {
-        kind: "passport".into(),
-        form: DocumentForm::Original,
-        sheets: 1,
-        reference,
-        note,
-        handling: Default::default(),
-    })
+    let (form, handling) = taken_as(w);
+    let document = w.case()?.head().documents_last + 1;
+    w.give(Command::AddDocument { kind: "passport".into(), form, sheets: 1, reference, note, handling })?;
+    if w.varies() { scan(w, document, true) } else { Some(()) }
+}
+
+/// Adds a file to a document, with or without a valid signature.
+fn scan(w: &mut World, document: u32, is_signed: bool) -> Option<()> {
+    let change = |revision, act, check| {
+        Command::Scan(Box::new(scans::Change { document, revision, case_bytes_max: u64::MAX, act, check }))
+    };
+    let (revision, file) =
+        (w.maybe(|w| Some(w.case()?.scan(document).map_or(0, |scan| scan.revision))), w.file(Media::Pdf));
+    let sign = scans::Action::Sign { signs: file.id, signature: w.file(Media::Signature) };
+    w.give(change(revision, scans::Action::Add(vec![file]), Check::Unchecked))?;
+    if is_signed { w.give(change(None, sign, Check::Valid(Box::default()))) } else { Some(()) }
 }
 
 fn change_document(w: &mut World) -> Option<()> {
@@ -280,16 +342,16 @@ fn change_document(w: &mut World) -> Option<()> {
         1 => Action::StrikeDocument { document }.because(w.text()),
         2 => Action::CorrectDocument {
             document,
-            edit: DocumentEdit { note: Some(w.text()), ..Default::default() },
+            edit: DocumentEdit {
+                note: Some(w.text()),
+                kind: w.maybe(|_| Some("application".into())),
+                form: w.maybe(|w| Some(taken_as(w))),
+                sheets: w.maybe(|_| Some(2)),
+                reference: w.maybe(|w| Some(w.text())),
+            },
         }
         .because(w.text()),
-        _ => Command::Scan(Box::new(scans::Change {
-            document,
-            revision: None,
-            case_bytes_max: u64::MAX,
-            act: scans::Action::Add(vec![w.file(Media::Pdf)]),
-            check: Default::default(),
-        })),
+        _ => return scan(w, document, false),
     };
     w.give(command)
 }
@@ -309,19 +371,7 @@ fn download(w: &mut World) -> Option<()> {
             note,
             handling: Default::default(),
         })?;
-        let (document, file) = (case.head().documents_last + 1, w.file(Media::Pdf));
-        let sign = scans::Action::Sign { signs: file.id, signature: w.file(Media::Signature) };
-        for (act, check) in
-            [(scans::Action::Add(vec![file]), Check::Unchecked), (sign, Check::Valid(Box::default()))]
-        {
-            w.give(Command::Scan(Box::new(scans::Change {
-                document,
-                revision: None,
-                case_bytes_max: u64::MAX,
-                act,
-                check,
-            })))?;
-        }
+        scan(w, case.head().documents_last + 1, true)?;
     }
     if case.state() == State::ResultReceived {
         w.give(Command::Advance { step: Step::MakeReady { note: String::new() } })?;
@@ -336,42 +386,61 @@ fn print(w: &mut World) -> Option<()> {
     if let Some(print) = w.case()?.prints().find(|print| print.signed.is_empty()) {
         return w.give(Command::AttachSigned { print: print.number, scan: Box::new(w.file(Media::Pdf)) });
     }
+    let once = w.varies();
     let sheet = Sheet {
         form: "receipt".into(),
-        version: 0,
-        of_service: false,
-        applicants: [0; 32],
+        version: w.maybe(|_| 1),
+        of_service: w.varies(),
+        applicants: w.maybe(|_| [1; 32]),
         file: w.file(Media::Html),
         shows: Vec::new(),
     };
-    w.give(Command::RecordPrint { sheet: Box::new(sheet), once: false })
+    w.give(Command::RecordPrint { sheet: Box::new(sheet), once })
 }
 
 fn sign(w: &mut World) -> Option<()> {
     let subject = Subject::Decision(w.case()?.steps().filter(|record| record.is_decision()).last()?.number);
+    let check = if w.varies() { Check::Unchecked } else { Check::Valid(Box::default()) };
     w.give(Command::SignStatement(Box::new(Signing {
         subject,
         content: w.file(Media::Html),
         signature: w.file(Media::Signature),
-        check: Default::default(),
+        check,
     })))
 }
 
+/// Fills in a service's form.
+pub fn answers(w: &mut World, service: &str, is_urgent: bool) -> Option<FormAnswers> {
+    let form = w.cluster.world().catalogue.service(service)?.details.form.as_ref()?.sha256;
+    let json = Content(format!(r#"{{"purpose":"{}","urgent":{is_urgent}}}"#, w.text()).into_bytes());
+    let facts = Vec::from_iter(is_urgent.then(|| URGENT.to_owned()));
+    Some(FormAnswers { form, json, notes: AnswerNotes { facts, ..AnswerNotes::default() } })
+}
+
 fn put_answers(w: &mut World) -> Option<()> {
-    let form = w.cluster.world().catalogue.service(&w.case()?.head().service)?.details.form.as_ref()?.sha256;
-    let text = w.text();
-    w.give(Command::PutAnswers(Box::new(FormAnswers {
-        notes: Default::default(),
-        form,
-        json: Content(format!(r#"{{"purpose":"{text}"}}"#).into_bytes()),
-    })))?;
+    let (answers, count) = (answers(w, &w.case()?.head().service, false)?, w.tracked().offline_texts.len());
+    w.give(Command::PutAnswers(Box::new(answers)))?;
     // The journal does not hold answers, and later ones replace them.
-    w.tracked().offline_texts.retain(|own| *own != text);
+    w.tracked().offline_texts.truncate(count);
     Some(())
 }
 
+/// Corrects the answer on which the rules depend.
+fn change_facts(w: &mut World) -> Option<()> {
+    let case = w.case().filter(|_| w.is_latest())?;
+    let mut answers =
+        answers(w, &case.head().service, case.answers().is_none_or(|own| own.notes.facts.is_empty()))?;
+    (answers.notes.object, answers.notes.reason) = (w.maybe(|_| "объект".into()), w.text());
+    w.give(Command::PutAnswers(Box::new(answers)))
+}
+
+/// Returns the grounds that the current case's service lists.
+fn grounds(case: &Case) -> Vec<String> {
+    Vec::from_iter(services::is_ruled(case).then(|| GROUND.to_owned()))
+}
+
 fn record_fee(w: &mut World) -> Option<()> {
-    let payer = Resident::of(w.case()?.applicants().next()?);
+    let payer = payer_of(&*w.case()?)?;
     let record = match w.pick(2) {
         0 => FeeRecord { exemption: EXEMPTION.into(), ..FeeRecord::default() },
         _ => {
@@ -380,9 +449,6 @@ fn record_fee(w: &mut World) -> Option<()> {
     };
     w.give_both(Command::RecordFee(Box::new(record.clone())))?;
     w.tracked().exempt.extend(record.reference.is_empty().then_some(payer));
-    if w.cluster.is_cut && !w.offline {
-        w.tracked().online_payment = record.checked.then_some(record.reference);
-    }
     Some(())
 }
 
@@ -402,22 +468,25 @@ fn revoke(w: &mut World) -> Option<()> {
 }
 
 fn correct_result(w: &mut World) -> Option<()> {
-    let command = Action::CorrectResult { reference: Some(w.text()), text: None }.because(w.text());
+    let command = Action::CorrectResult { reference: Some(w.text()), text: w.maybe(|w| Some(w.text())) }
+        .because(w.text());
     w.give(command)
 }
 
 fn request(w: &mut World) -> Option<()> {
     let (authority, subject) = (region::AUTHORITY.to_owned(), w.text());
     let way = Box::new(Correspondence {
-        means: Means::Letter,
+        means: if w.varies() { Means::Email } else { Means::Letter },
         number: "1".into(),
-        person: String::new(),
-        phone: String::new(),
-        on: None,
+        person: w.maybe(|_| "Служащий".into()),
+        phone: w.maybe(|_| "100".into()),
+        on: w.maybe(|w| Some(w.today())),
     });
+    let officer = Addressee::Officer(region::staff(Role::Officer, w.case()?.holding_office()).id);
+    let addressee = if w.varies() { officer } else { Addressee::Head };
     match w.pick(3) {
         0 => w.step(Step::RequestInteragency { authority, subject }),
-        1 => w.step(Step::RequestInternal { addressee: Addressee::Head, subject, term: working(2) }),
+        1 => w.step(Step::RequestInternal { addressee, subject, term: working(2) }),
         _ => w.give(Command::Correspond { step: Step::RequestInteragency { authority, subject }, way }),
     }
 }
@@ -426,7 +495,7 @@ fn request(w: &mut World) -> Option<()> {
 pub fn body(w: &mut World) -> Option<RequestBody> {
     Some(RequestBody {
         subject: w.text(),
-        key: String::new(),
+        key: w.maybe(|_| "key".into()),
         body: Content(w.party()?.snils().into_bytes()),
     })
 }
@@ -435,6 +504,14 @@ fn ask(w: &mut World) -> Option<()> {
     let (code, count) = w.one_of([("extract", 1), ("extract", 1), ("pair", 2)])?;
     let bodies = vec![body(w)?; count];
     w.give(Command::Ask { code: code.into(), bodies })
+}
+
+/// Asks the registry about a party or about somebody else.
+fn ask_about(w: &mut World) -> Option<()> {
+    let (person, order) = (if w.varies() { w.party()? } else { Resident::RELATIVE }, SendOrder::Sequential);
+    let (subject, body) = (format!("{} {}", w.text(), person.snils()), Content(person.snils().into_bytes()));
+    let bodies = vec![RequestBody { subject, key: String::new(), body }];
+    w.give(Command::AskKinds(Box::new(KindsRequest { kinds: vec![RESULT_KIND.into()], bodies, order })))
 }
 
 fn give_up(w: &mut World) -> Option<()> {
@@ -473,7 +550,10 @@ fn join(w: &mut World) -> Option<()> {
     let is_first = snapshot.complex_request(case.id()).expect(IN_MEMORY).len() > 1;
     let after = Vec::from_iter((case.state() == State::Draft).then(|| with.id().to_owned()));
     let membership = case.membership_in(&cases, &after, is_first, w.today()).ok()?;
-    w.give(Command::Complex(complex::Command::Join(Box::new(membership))))
+    w.give(Command::Complex(complex::Command::Join(Box::new(membership))))?;
+    let is_free = case.links().membership.is_some() || !cases.iter().any(Case::is_blocked);
+    w.expect(is_free, Invariant::Blocked, "new work is linked to a blocked case", &"complex request");
+    Some(())
 }
 
 fn stop_waiting(w: &mut World) -> Option<()> {
@@ -487,7 +567,8 @@ fn take_over(w: &mut World) -> Option<()> {
 
 fn assign(w: &mut World) -> Option<()> {
     let officer = region::staff(Role::Officer, w.case()?.holding_office()).id;
-    w.give(Command::Work(Box::new(work::Command::Assign { officer, expected: None, even_if_absent: false })))
+    let (expected, even_if_absent) = (w.maybe(|w| Some(w.case()?.officer_id().to_owned())), w.varies());
+    w.give(Command::Work(Box::new(work::Command::Assign { officer, expected, even_if_absent })))
 }
 
 fn comment(w: &mut World) -> Option<()> {

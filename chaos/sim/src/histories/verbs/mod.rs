@@ -1,5 +1,6 @@
 //! What the people of a history do. No verb knows of another feature than its own.
 
+mod applications;
 mod cases;
 mod paper;
 mod privacy;
@@ -23,6 +24,7 @@ macro_rules! features {
 features! {
     Progress Inbox Parties Documents Fee Term Requests Notices Revocation Cancellation Complex Staff Authority Transfer Offices
     Import Access Block Consent Hold Erasure Registers Complaints Bookings Catalogue Directory Offline Time Upgrade
+    Rules Agreements Batches Reports
 }
 
 impl Feature {
@@ -55,5 +57,7 @@ macro_rules! verbs {
 use verbs;
 
 pub fn all() -> impl Iterator<Item = &'static Verb> {
-    [cases::VERBS, paper::VERBS, privacy::VERBS, records::VERBS, region::VERBS].into_iter().flatten()
+    [applications::VERBS, cases::VERBS, paper::VERBS, privacy::VERBS, records::VERBS, region::VERBS]
+        .into_iter()
+        .flatten()
 }

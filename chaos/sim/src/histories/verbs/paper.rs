@@ -19,7 +19,7 @@ use okno_domain::{
 };
 
 super::verbs! {
-    offline { send_set Authority 2, }
+    offline { send_set Authority 5, }
     online {
         carry Progress 24, list_for_authority Transfer 30, change_register Transfer 2, list_for_office Offices 6,
         choose_issuer Offices 3, decide Authority 10, pause Authority 3,
@@ -83,7 +83,9 @@ fn carry(w: &mut World) -> Option<()> {
         let world = w.cluster.world();
         let serving = |office| world.directory.serving(office).map(|office| &office.code);
         let is_collected_here = register.destination().and_then(serving) == serving(case.issuing_office());
+        let needs_signature = case.service(&world.catalogue)?.details.signed_decision;
         let gets_ready = back.ready
+            && !needs_signature
             && is_collected_here
             && case.state() == case::State::ResultReceived
             && case.route() != Route::IssuedByAuthority
@@ -131,7 +133,11 @@ fn choose_issuer(w: &mut World) -> Option<()> {
 }
 
 fn send_set(w: &mut World) -> Option<()> {
-    let case = w.case()?;
+    let mut case = w.case()?;
+    if case.state() == case::State::Accepted && !w.offline && case.documents().len() == 0 {
+        super::cases::add_document(w)?;
+        case = w.cluster.read::<Case>(case.id())?.into();
+    }
     let documents = case.set(case.service(&w.cluster.world().catalogue)?, Medium::Channel).documents;
     let (bodies, reason) = (vec![super::cases::body(w)?], w.text());
     w.give(case::Command::SendSet(Box::new(Dispatch { code: SET_KIND.into(), reason, documents, bodies })))
@@ -145,7 +151,7 @@ fn decide(w: &mut World) -> Option<()> {
         1 => AuthorityAction::Return { reason: w.text() },
         2 => AuthorityAction::Refusal { reason: w.text(), reference: w.text() },
         _ if w.is_latest() && w.pick(2) == 0 => AuthorityAction::WithFile {
-            reason: None,
+            reason: w.maybe(|w| Some(w.text())),
             reference: w.text(),
             file: super::cases::signed_file(w),
         },

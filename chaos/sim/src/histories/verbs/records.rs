@@ -67,10 +67,24 @@ fn import(w: &mut World) -> Option<()> {
     let (state, route, person) = (w.one_of(State::ALL)?, w.one_of(ROUTES)?, w.one_of(Resident::APPLICANTS)?);
     let deadline = w.one_of([None, Some(-4), Some(14)])?.map(|days| plus_days(w.today(), days));
     let outcome = w.one_of([Outcome::Result, Outcome::Refusal])?;
-    let row = OldCase { deadline, outcome, note: w.text(), ..row(w, person, route.name(), state) };
-    let (id, is_old) = (import_row(w, &row)?, !w.is_latest());
+    let other = w.maybe(|_| Resident::APPLICANTS.into_iter().find(|other| *other != person));
+    let (others, on_portal) = (Vec::from_iter(other.map(Resident::applicant)), w.varies());
+    let officer = w.maybe(|w| w.head_of(HOME).id);
+    let row = OldCase {
+        deadline,
+        outcome,
+        others,
+        on_portal,
+        suspended_in_office: w.varies(),
+        officer,
+        note: w.text(),
+        ..row(w, person, route.name(), state)
+    };
+    let (id, is_old, today) = (import_row(w, &row)?, !w.is_latest(), w.today());
     let tracked = w.tracked();
     (tracked.id, tracked.is_old, tracked.row, tracked.people) = (id, is_old, Some(row), [person].into());
+    tracked.people.extend(other);
+    (tracked.imported_on, tracked.is_untouched) = (Some(today), true);
     Some(())
 }
 

@@ -7,7 +7,10 @@ use crate::histories::{
 };
 use okno_domain::{
     case::{self, Case},
-    catalogue::{self, Catalogue, Load, Service},
+    catalogue::{
+        self, Catalogue, Load, Service,
+        agreement::{Agreement, Contract},
+    },
     directory::{self, Absence, Command, Directory, Office, Role, SpecialDay},
     entity::{EntityRef, Kind},
     time::{DAY_MS, plus_days},
@@ -19,6 +22,7 @@ super::verbs! {
     online {
         publish Catalogue 2, recount Catalogue 2, change_directory Directory 3, close_office Directory 1, count_windows Bookings 2,
         cut Offline 6, sync Offline 2, wait Time 4, delay Time 3, raise Upgrade 1, backfill Upgrade 2,
+        agree Agreements 2, restart_reports Reports 4, miss_term Progress 3,
     }
 }
 
@@ -33,8 +37,36 @@ fn publish(w: &mut World) -> Option<()> {
     let mut service =
         Service { execution: working(w.one_of([3, 7, 12])?), active: w.pick(4) < 3, ..current.clone() };
     service.details.edition = 0;
+    service.details.offices = w.maybe(|_| vec![HOME.into()]);
+    service.details.in_force_from = w.maybe(|w| Some(plus_days(w.today(), w.one_of([0, 2])?)));
     load.add_service(service, &current.details.form.as_ref().map(|_| region::form()).unwrap_or_default());
     w.send::<Catalogue>(&admin(), catalogue::ENTITY_ID, catalogue::Command::Load(load))
+}
+
+/// Makes an agreement with the authority, which may have ended or end soon.
+fn agree(w: &mut World) -> Option<()> {
+    let (case, world, today) = (w.case().filter(|_| w.is_latest())?, w.cluster.world(), w.today());
+    let until = w.one_of([None, None, Some(3), Some(-1)])?.map(|days| plus_days(today, days));
+    let services = w.maybe(|_| vec![case.head().service.clone()]);
+    let agreement = Agreement {
+        contract: Contract { number: "1".into(), from: Some(plus_days(today, -30)), until, services },
+        kinds: w.maybe(|_| vec!["other".into()]),
+        transfer: Some(working(1)),
+        formats: w.maybe(|_| vec!["xml".into()]),
+        file_megabytes: w.maybe(|_| Some(1)),
+        signed_files: w.varies(),
+        file_names: w.maybe(|_| "{number}-{n}".into()),
+    };
+    let mut authority = world.catalogue.authority(region::AUTHORITY)?.clone();
+    authority.agreement = Some(Box::new(agreement));
+    let load = Load { authorities: vec![authority.into()], ..Load::default() };
+    w.send::<Catalogue>(&admin(), catalogue::ENTITY_ID, catalogue::Command::Load(load))?;
+    w.agreed_until = until;
+    Some(())
+}
+
+fn restart_reports(w: &mut World) -> Option<()> {
+    w.case().map(|_| w.reports.restart(&w.cluster.snapshot()))
 }
 
 fn recount(w: &mut World) -> Option<()> {
@@ -112,6 +144,13 @@ fn wait(w: &mut World) -> Option<()> {
         w.settle();
     }
     Some(())
+}
+
+/// Lets days pass while a case has yet to be passed on or answered, until it has its reminders.
+fn miss_term(w: &mut World) -> Option<()> {
+    let case = w.case().filter(|case| w.is_latest() && case.comments().len() < 2)?;
+    let is_asked = case.state() == case::State::Interagency && case.exchanges().next().is_none();
+    (is_asked || case.running_transfer_due().is_some()).then(|| wait(w))?
 }
 
 /// Holds back the messages of the next action until another one has been taken.

@@ -1,0 +1,115 @@
+//! Tries on a copy of a case what its views, its reminders and the manuals say that somebody can do.
+
+use super::Invariant::{NoDeadEnd, Offered, Timers};
+use crate::histories::{
+    region::{self, OFFICES, Resident, admin, principal},
+    world::World,
+};
+use okno_domain::{
+    case::{Case, Command, DocumentForm, RequestBody, Step, amend::Action, kinds::KindsRequest, work::Cause},
+    catalogue::SendOrder,
+    entity::{Context, Entity, EntityRef, Kind, Origin, Principal},
+    erasure::Order,
+    exchange::Content,
+    grant::RECEIPT_PORTAL,
+};
+
+/// The refusals whose cause the centre's own staff can remove: they complete a request, or move the paper on.
+const REMOVABLE: [&str; 3] = ["ASK_UNSATISFIED", "CASE_STEP_IMPOSSIBLE", "PAPER_TRAVELLING"];
+
+impl World {
+    /// Returns the reason for which a case would refuse a command. Nothing is stored.
+    fn tried_by(&self, by: Principal, case: &Case, command: &Command) -> Option<String> {
+        let world = self.cluster.world();
+        let context = Context {
+            this: &EntityRef { kind: Kind::Case, id: case.id().to_owned() },
+            now_ms: self.cluster.now_ms,
+            origin: &Origin { principal: by, workstation: String::new() },
+            request_id: self.cluster.request_id(),
+            catalogue: &world.catalogue,
+            directory: &world.directory,
+            level: self.cluster.level(),
+            fence: Default::default(),
+        };
+        let decision = case.authorise(command, &context).and_then(|()| case.decide(command, &context));
+        decision.err().map(|refusal| refusal.reason)
+    }
+
+    /// Returns the reason that the head with the paper gets, if no head may give a command.
+    pub(super) fn tried(&self, case: &Case, command: &Command) -> Option<String> {
+        let refuses = |office| self.tried_by(region::head(office), case, command).is_some();
+        self.tried_by(self.head_of(case.holding_office()), case, command)
+            .filter(|_| OFFICES.into_iter().all(refuses))
+    }
+
+    pub(super) fn check_offers(&mut self, slot: usize, case: &Case) {
+        let (world, mut refused) = (self.cluster.world(), Vec::new());
+        if case.electronic_result(&world.catalogue).is_ok() {
+            let phones = case.applicants().map(|one| Resident::of(one).phone());
+            for phone in phones.filter(|phone| case.party_by_phone(phone).is_ok()) {
+                let by = principal("portal", RECEIPT_PORTAL);
+                refused.push(("download".to_owned(), self.tried_by(by, case, &Command::Collect { phone })));
+            }
+        }
+        if let Ok(record) = case.revocable() {
+            refused.push((
+                format!("revocation back to {:?}", record.from),
+                self.tried(case, &Action::Revoke { step: record.number }.because("ошибка")),
+            ));
+        }
+        if let Some(owed) = case.service(&world.catalogue).and_then(|own| case.owed_documents(own).pop()) {
+            let (kind, form, (reference, note, handling)) =
+                (owed.code.clone(), DocumentForm::Original, Default::default());
+            let add = Command::AddDocument { kind, form, sheets: 1, reference, note, handling };
+            refused.push(("missing document".into(), self.tried(case, &add)));
+        }
+        for kind in case.awaited_requests(&world.catalogue).into_iter().filter(|_| case.is_open()) {
+            let bodies =
+                vec![RequestBody {
+                    subject: "запрос".into(), key: String::new(), body: Content(vec![1])
+                }];
+            let ask = KindsRequest { kinds: vec![kind], bodies, order: SendOrder::Parallel };
+            refused.push(("awaited request".into(), self.tried(case, &Command::AskKinds(Box::new(ask)))));
+        }
+        for (offer, reason) in refused {
+            self.expect(reason.is_none(), Offered, "an offer is refused", &(offer, &reason));
+        }
+        if self.cases[slot].is_untouched {
+            let reason = self.tried_by(admin(), case, &Command::Erase(Order::take_back(self.today()).into()));
+            let detail = (&reason, case.state());
+            self.expect(reason.is_none(), Offered, "an untouched import cannot be undone", &detail);
+        }
+    }
+
+    /// Checks that a head can take back the hand-out that was just recorded, since it may be a mistake.
+    pub(super) fn check_hand_out(&mut self, before: &Case, case: &Case) {
+        let last = case.all_steps().next_back().filter(|last| last.number > before.head().steps_last);
+        let Some(last) = last.filter(|last| last.step.kind().hands_out()) else { return };
+        let reason = self.tried(case, &Action::Revoke { step: last.number }.because("ошибка"));
+        // A delayed message may have moved the paper since.
+        let holds =
+            reason.is_none() || before.placement() != case.placement() || self.cluster.has_task(case.id());
+        self.expect(holds, NoDeadEnd, "nobody can take a hand-out back", &(&last.stamp.by.kind, reason));
+    }
+
+    /// Checks that the addressee of each new reminder can do what it asks for.
+    pub(super) fn check_reminders(&mut self, before: &Case, case: &Case) {
+        for comment in case.comments().skip(before.comments().len()) {
+            let Some(Cause::Due(procedure) | Cause::Missed(procedure)) = comment.cause else { continue };
+            let step = match procedure.request {
+                0 => Step::SendToAuthority { register_number: String::new() },
+                request => Step::InteragencyAnswered { request, answer: "ответ".into() },
+            };
+            let (name, command) = (step.name(), Command::Advance { step });
+            // The timer may have fired on either side of the last action.
+            let tried = |case| self.tried_by(principal("operator", &comment.addressee), case, &command);
+            let Some(reason) = tried(before).and(tried(case)) else { continue };
+            self.expect(
+                REMOVABLE.contains(&&*reason),
+                Timers,
+                "a timer runs for somebody who cannot act",
+                &(name, &reason),
+            );
+        }
+    }
+}
