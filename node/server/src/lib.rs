@@ -11,6 +11,8 @@ mod metrics;
 mod moves;
 mod node;
 mod pages;
+#[cfg(feature = "test-faults")]
+pub mod probe;
 #[cfg(test)]
 mod published;
 mod quarantine;

@@ -459,7 +459,10 @@ impl Node {
         ));
         // Serve metrics and health until the very end, so that they can report the shutdown.
         let stop = self.stop_peers.clone().cancelled_owned();
-        let served = okno_web::listen(okno_web::Listening::OPERATIONS, router(ops), sockets.ops, stop)?;
+        let routes = router(ops);
+        #[cfg(feature = "test-faults")]
+        let routes = routes.merge(crate::probe::router(backend.shared(), self.cluster.state()));
+        let served = okno_web::listen(okno_web::Listening::OPERATIONS, routes, sockets.ops, stop)?;
         self.tasks.spawn(async move {
             if let Err(error) = served.await {
                 tracing::error!(%error, "metrics and health are not served any more");

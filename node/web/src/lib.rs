@@ -53,3 +53,8 @@ pub use okno_data_kinds::gar::Register as AddressRegister;
 pub use screens::board::voice::{check_voice, recorded_words};
 pub use server::{Remote, Settings, serve};
 pub use tls::TlsFiles;
+
+/// Returns axum's description of the screens' routes, from which tests learn the paths and their methods.
+pub fn describe_routes() -> String {
+    format!("{:?}", screens::routes())
+}

@@ -447,7 +447,9 @@ fn walk<'a>(
     } else {
         iterator.seek_to_first();
     }
+    count_read();
     while let Some((key, value)) = iterator.item() {
+        count_read();
         if visit(key, value).is_break() {
             return Ok(());
         }
@@ -460,8 +462,18 @@ fn walk<'a>(
     iterator.status().map_err(engine_error)
 }
 
+/// The number of lookups, seeks and visited rows in this process. A shipped program does not count them.
+#[cfg(feature = "mutants")]
+pub static READS: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
+
+fn count_read() {
+    #[cfg(feature = "mutants")]
+    READS.fetch_add(1, Ordering::Relaxed);
+}
+
 impl Read for RocksEngine {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
+        count_read();
         let found = self.0.db.get_cf(self.0.family(cf), key).map_err(engine_error)?;
         Ok(found.map(Bytes::from))
     }
@@ -581,6 +593,7 @@ impl RocksView {
 
 impl Read for RocksView {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
+        count_read();
         let found = self.snapshot.get_cf(self.shared.family(cf), key).map_err(engine_error)?;
         Ok(found.map(Bytes::from))
     }

@@ -432,6 +432,11 @@ impl StateReader {
     pub fn request(&self, key: &RequestKey) -> Result<Option<RememberedRequest>, StorageError> {
         apply::lookup_request(&*self.shared.engine, &self.shared.requests, &keys::request(key))
     }
+    /// Returns the undecoded rows, for tests that count or search them.
+    #[cfg(feature = "mutants")]
+    pub fn raw(&self) -> Arc<dyn crate::engine::Read> {
+        self.shared.engine.view()
+    }
     /// Removes deleted and replaced values from the engine's files; see [`Engine::purge`].
     pub fn purge(&self) -> Result<(), StorageError> {
         self.shared.engine.purge()

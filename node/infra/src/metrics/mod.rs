@@ -23,6 +23,10 @@ use std::{
 /// The number of gRPC status codes (0 to 16).
 const CODES: usize = 17;
 
+/// The number of calls of all methods, which tests read without the cost of a scrape.
+#[cfg(feature = "test-faults")]
+pub static CALLS: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
+
 /// A latency histogram and status code counters for each gRPC method. A series is created at its first use, after which
 /// recording a call takes only atomic updates.
 #[derive(Clone)]
@@ -89,6 +93,8 @@ impl MethodMetrics {
         let (seconds, ended) = self.series(&self.methods[index], usize::from(code).min(CODES - 1));
         seconds.observe(elapsed.as_secs_f64());
         ended.inc();
+        #[cfg(feature = "test-faults")]
+        CALLS.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
     }
 }
 

@@ -5,12 +5,35 @@
 //!   (`okno_storage::planted`). An unknown name is a usage error.
 //! - `OKNO_NEXT_RELEASE` makes the process act as the next release. It supports one more feature level, and
 //!   at that level writes data that this release cannot read (`okno_storage::level`).
+//! - It counts its allocations, and answers the questions of `okno_node::probe`.
 
 use okno_storage::mutants::{self, Mutant};
-use std::process::ExitCode;
+use std::{
+    alloc::{GlobalAlloc, Layout},
+    process::ExitCode,
+    sync::atomic::Ordering,
+};
+use tikv_jemallocator::Jemalloc;
 
 #[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+static ALLOCATOR: Counting = Counting;
+
+struct Counting;
+
+// SAFETY: both methods pass their arguments unchanged to jemalloc, which has the same contract.
+#[allow(unsafe_code)]
+unsafe impl GlobalAlloc for Counting {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        okno_node::probe::ALLOCATED.fetch_add(layout.size() as u64, Ordering::Relaxed);
+        // SAFETY: see above.
+        unsafe { Jemalloc.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
+        // SAFETY: see above.
+        unsafe { Jemalloc.dealloc(pointer, layout) }
+    }
+}
 
 /// The environment variable that names the mutant (injected bug) to enable.
 const MUTANT: &str = "OKNO_MUTANT";
