@@ -69,11 +69,16 @@ int adjtimex(struct timex *state) {
     return (int)syscall(SYS_adjtimex, state);
 }
 
+/* Time that passed on both clocks is no fault either. */
+static int64_t passed_seconds(void) {
+    return skew != NULL && skew->offset_ns == skew->uptime_ns ? skew->offset_ns / 1000000000 : 0;
+}
+
 int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until) {
     struct timespec real = *until;
     if (real_timedwait == NULL) begin();
     /* A condition does not reveal its clock. Smaller deadlines are monotonic, and larger ones mean "never". */
-    if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) real.tv_sec -= base_seconds;
+    if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) real.tv_sec -= base_seconds + passed_seconds();
     return real_timedwait(condition, mutex, &real);
 }
 

@@ -51,8 +51,9 @@ struct Scanned {
 
 /// Applies the retention terms whenever this node is the leader. Returns when the node stops.
 pub async fn run(backend: Arc<NodeBackend>) {
-    // The directory version of the last scan, whether the time was on probation, and the time of the next scan.
-    let mut last: Option<((u64, bool), Instant)> = None;
+    // The directory version of the last scan, whether the time was on probation, and the uptime of the next scan.
+    let mut last: Option<((u64, bool), Duration)> = None;
+    let uptime = || Duration::from_millis(okno_infra::uptime::millis().unsigned_abs());
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
@@ -65,13 +66,13 @@ pub async fn run(backend: Arc<NodeBackend>) {
         }
         let world = backend.query.world();
         let version = (world.directory.version(), backend.time.probation(&backend.cluster).is_some());
-        if last.is_some_and(|(seen, next)| seen == version && Instant::now() < next) {
+        if last.is_some_and(|(seen, next)| seen == version && uptime() < next) {
             continue;
         }
         if world.directory.privacy().is_paused(backend.cluster.origin().0) {
             let reason = "the terms are paused after a restore: check the holds, then set a term again";
             backend.alarms.report(DUTY, Outcome::Paused(reason.to_owned()));
-            last = Some((version, Instant::now() + RESCAN.1));
+            last = Some((version, uptime() + RESCAN.1));
             continue;
         }
         let pause = match scan(&backend).await {
@@ -89,7 +90,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
                 RETRY_AFTER
             }
         };
-        last = Some((version, Instant::now() + pause));
+        last = Some((version, uptime() + pause));
     }
 }
 

@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, OnceLock, PoisonError},
-    time::{Duration, Instant},
+    time::{Duration, SystemTime},
 };
 
 /// The cache lifetime of office data, whose waiting times change by the minute. Services and statistics
@@ -38,7 +38,7 @@ pub enum Part {
 /// One cached response of the cluster, with the renderings made from it.
 pub struct Edition {
     pub content: v1::GetPublicationResponse,
-    until: Instant,
+    until: SystemTime,
     /// The data files by name. Pages are short and depend on their query, so they are rendered for each request.
     files: Mutex<BTreeMap<String, Rendering>>,
     index: OnceLock<ServiceIndex>,
@@ -57,9 +57,14 @@ impl Rendering {
     }
 }
 
+/// Entries expire by the wall clock, which also advances while the host is suspended. A clock that was set back ends them.
+fn time_left(until: SystemTime) -> Duration {
+    until.duration_since(SystemTime::now()).ok().filter(|left| *left <= OTHERS_TTL).unwrap_or_default()
+}
+
 impl Edition {
     pub fn fresh_for(&self) -> Duration {
-        self.until.saturating_duration_since(Instant::now())
+        time_left(self.until)
     }
 
     /// Returns the services with their search index, which the first caller builds.
@@ -80,7 +85,7 @@ struct Slot {
     /// The cached response, or `None` if the last query failed.
     edition: Option<Arc<Edition>>,
     /// The time at which the entry expires and the node is queried again.
-    until: Option<Instant>,
+    until: Option<SystemTime>,
 }
 
 #[derive(Default)]
@@ -98,7 +103,7 @@ impl Cache {
             slots.entry(part).or_default().clone()
         };
         let mut slot = slot.lock_owned().await;
-        if slot.until.is_some_and(|until| Instant::now() < until) {
+        if slot.until.is_some_and(|until| !time_left(until).is_zero()) {
             return slot.edition.clone();
         }
         let (api_part, month, ttl) = match part {
@@ -111,7 +116,7 @@ impl Cache {
         let fetch = tokio::spawn(async move {
             let answer = client.call(v1::GetPublicationRequest { part: api_part.into(), month }).await;
             let answer = answer.inspect_err(|error| tracing::warn!(%error, ?part, "nothing to publish")).ok();
-            let until = Instant::now() + if answer.is_some() { ttl } else { FAILURE_TTL };
+            let until = SystemTime::now() + if answer.is_some() { ttl } else { FAILURE_TTL };
             let edition = answer.map(|answer| {
                 Arc::new(Edition {
                     content: answer.response,
