@@ -7,6 +7,7 @@ pub mod accounts;
 pub mod browser;
 pub mod calendars;
 mod faulty;
+pub mod pages;
 pub mod receipts;
 pub mod released;
 pub mod signer;
