@@ -36,7 +36,6 @@ pub mod key {
     pub const DOWN: char = '\u{E015}';
     pub const CTRL_ENTER: &str = "\u{E009}\u{E007}";
     pub const F2: char = '\u{E032}';
-    pub const F4: char = '\u{E034}';
     pub const F7: char = '\u{E037}';
     pub const F8: char = '\u{E038}';
     pub const F9: char = '\u{E039}';
@@ -46,11 +45,7 @@ pub mod key {
 impl Browser {
     /// A fresh browser without cookies, 1280×1024.
     pub async fn open() -> Self {
-        Self::sized(1280, 1024).await
-    }
-
-    pub async fn sized(width: u32, height: u32) -> Self {
-        let (driver, options) = Driver::start(width, height);
+        let (driver, options) = Driver::start(1280, 1024);
         let connector = hyper_util::client::legacy::connect::HttpConnector::new();
         let client = ClientBuilder::new(connector)
             .capabilities(options)
@@ -147,7 +142,7 @@ impl Browser {
         const RUN: &str = "const closed = [...document.querySelectorAll('.tab.closed')];
             const close = (yes) => closed.forEach((tab) => tab.classList.toggle('closed', yes));
             close(false);
-            return axe.run(document, { resultTypes: ['violations'] }).finally(() => close(true)).then((found) =>
+            return axe.run(document, { resultTypes: ['violations'], selectors: false }).finally(() => close(true)).then((found) =>
             found.violations.flatMap((rule) => rule.nodes.map((node) =>
                 `${rule.id} (${rule.help}): ${node.html.slice(0, 200)}: ${node.failureSummary}`)))";
         // A form being submitted is dimmed and its page is about to be replaced, so wait for it.
@@ -155,7 +150,14 @@ impl Browser {
         // `axe-core` stays loaded until the browser navigates to another page.
         let there = self.client.execute("return 'axe' in window", Vec::new()).await;
         if !matches!(there, Ok(Value::Bool(true))) {
-            self.client.execute(axe(), Vec::new()).await.expect("axe-core can be run");
+            // Through DevTools, loading it for each page costs less.
+            let loaded = match is_firefox() {
+                true => self.client.execute(axe(), Vec::new()).await,
+                false => {
+                    self.client.issue_cmd(DevTools("Runtime.evaluate", json!({ "expression": axe() }))).await
+                }
+            };
+            loaded.expect("axe-core can be run");
         }
         let found = self.client.execute(RUN, Vec::new()).await.expect("axe-core looks at every page");
         serde_json::from_value(found).expect("texts")
@@ -164,13 +166,17 @@ impl Browser {
     /// Asserts that [`Browser::violations`] finds nothing. If `OKNO_SHOTS` names a folder, it also saves a
     /// screenshot there for manual review.
     pub async fn is_accessible(&self) {
+        self.is_accessible_as(&self.path().await).await;
+    }
+
+    pub(crate) async fn is_accessible_as(&self, path: &str) {
         let violations = self.violations().await;
         if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
-            let file = PathBuf::from(folder).join(format!("page{}.png", self.path().await.replace('/', "-")));
+            let file = PathBuf::from(folder).join(format!("page{}.png", path.replace('/', "-")));
             std::fs::write(file, self.client.screenshot().await.expect("a picture"))
                 .expect("a folder for pictures");
         }
-        assert!(violations.is_empty(), "{}: {}", self.path().await, violations.join("\n"));
+        assert!(violations.is_empty(), "{path}: {}", violations.join("\n"));
     }
 
     // ---- Interacting with the page ----

@@ -3,6 +3,7 @@
 //! A [`Session`] sends requests, a [`Page`] is a parsed response with its [`Form`]s, and a [`Tab`] has the verbs of
 //! [`crate::browser::Browser`].
 
+mod accessibility;
 mod form;
 mod page;
 mod session;

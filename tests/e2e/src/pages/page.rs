@@ -2,7 +2,7 @@
 
 use super::Form;
 use scraper::{ElementRef, Html, Node, Selector};
-use std::rc::Rc;
+use std::{rc::Rc, time::Duration};
 
 /// The elements that do not start a new line.
 const INLINE: [&str; 13] =
@@ -15,6 +15,8 @@ pub struct Page {
     pub headers: http::HeaderMap,
     pub body: Vec<u8>,
     pub wire_bytes: usize,
+    /// How long the response took to arrive, without the time for parsing it.
+    pub elapsed: Duration,
     /// The method and path of the request and of each redirect.
     pub trail: Vec<(&'static str, String)>,
     pub forms: Vec<Form>,
@@ -77,6 +79,7 @@ impl Page {
             status,
             headers,
             wire_bytes: body.len(),
+            elapsed: Duration::ZERO,
             body,
             trail: Vec::new(),
             forms,

@@ -3,7 +3,7 @@
 use super::Page;
 use crate::{PATIENCE, cluster::Cluster};
 use futures::StreamExt;
-use std::{cell::RefCell, collections::BTreeMap, io::Read, net::SocketAddr};
+use std::{cell::RefCell, collections::BTreeMap, io::Read, net::SocketAddr, time::Instant};
 use tokio::sync::watch;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
@@ -65,6 +65,7 @@ impl Session {
     /// Sends a request, and follows the redirects that stay on this node.
     pub async fn send(&self, mut request: Request) -> Page {
         let (mut url, mut trail) = (self.origin.join(&request.target).expect("a path"), Vec::new());
+        let began = Instant::now();
         while trail.len() < REDIRECTS_MAX {
             trail.push((request.method(), url.path().to_owned()));
             let target = &url[url::Position::BeforePath..url::Position::AfterQuery];
@@ -99,6 +100,7 @@ impl Session {
             return Page {
                 trail,
                 wire_bytes: wire.len(),
+                elapsed: began.elapsed(),
                 ..Page::parse(url, head.status.as_u16(), head.headers, body)
             };
         }

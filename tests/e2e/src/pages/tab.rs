@@ -2,30 +2,43 @@
 
 use super::{
     Control, Form, Page, Request, Session,
+    accessibility::Viewer,
     form::CONTROLS,
-    page::{selector, text_of},
+    page::{ancestry, selector, text_of},
 };
 use crate::{PATIENCE, accounts, cluster::Cluster, eventually};
 use okno_client::v1::AccountKind;
 use scraper::ElementRef;
-use std::{cell::RefCell, rc::Rc};
+use std::{
+    cell::{Cell, RefCell},
+    rc::Rc,
+};
 
 pub struct Tab {
     pub session: Rc<Session>,
     /// The previous page and the current one, with what was typed into them.
     pages: RefCell<Vec<Page>>,
+    /// The index of the previous page's form that led to the current page.
+    sent: Cell<Option<usize>>,
+    pub(super) viewer: Rc<Viewer>,
 }
 
 impl Tab {
     /// Opens a browser without cookies.
     pub fn open(cluster: &Cluster, node: u64) -> Self {
-        Self { session: Session::new(cluster, node).into(), pages: RefCell::default() }
+        Self {
+            session: Session::new(cluster, node).into(),
+            pages: RefCell::default(),
+            sent: Cell::default(),
+            viewer: Viewer::shared(),
+        }
     }
 
     /// Sends a request, and fails on a [`Page::defect`].
     pub async fn send(&self, request: Request) -> Page {
         let page = self.session.send(request).await;
         assert_eq!(page.defect(), None);
+        self.sent.set(None);
         let previous = self.pages.borrow_mut().pop();
         self.pages.replace(previous.into_iter().chain([page.clone()]).collect());
         page
@@ -35,9 +48,33 @@ impl Tab {
         self.send(Request::get(target)).await
     }
 
-    /// Returns to the previous page, as a person without scripts does after a refusal.
+    /// Returns to the previous page, as a person without scripts does after a refusal. Its input stays, and its forms
+    /// get new request ids, because a browser loads the page again.
     pub fn back(&self) {
-        self.pages.borrow_mut().pop();
+        let mut pages = self.pages.borrow_mut();
+        pages.pop();
+        self.sent.set(None);
+        let forms = &mut pages.last_mut().expect("there is a previous page").forms;
+        for id in forms.iter_mut().flat_map(|form| &mut form.controls).filter(|one| one.name == "request") {
+            id.value = crate::desk::request_id().to_string();
+        }
+    }
+
+    /// If the current page is a refusal, returns the previous page and the index of the refused form.
+    pub(super) fn refused_form(&self) -> Option<(Page, usize)> {
+        let sent = self.sent.get().filter(|_| self.page().status >= 400)?;
+        Some((self.pages.borrow()[0].clone(), sent))
+    }
+
+    /// Asserts that the form was refused with this message about one of its fields.
+    #[track_caller]
+    pub fn see_wrong(&self, text: &str) {
+        let Some((previous, sent)) = self.refused_form() else { return self.see("form .wrong", text) };
+        let page = self.page();
+        let note = page.all("#trouble [data-field]").into_iter().find(|note| text_of(*note).contains(text));
+        let field = note.and_then(|note| note.attr("data-field"));
+        let is_known = previous.forms[sent].controls.iter().any(|one| Some(one.name.as_str()) == field);
+        assert!(is_known, "expected {text:?} about a field of the form in {page:?}");
     }
 
     pub fn page(&self) -> Page {
@@ -71,6 +108,13 @@ impl Tab {
         self.page().text(css)
     }
 
+    /// Returns the text of the form that this page prints as soon as it opens.
+    #[track_caller]
+    pub fn printed_text(&self) -> String {
+        self.see("[data-sheet][data-print]", "");
+        self.page().printed_text()
+    }
+
     pub fn value(&self, name: &str) -> String {
         self.control(name, |one| one.name == name, |form, index| form.controls[index].value.clone())
     }
@@ -95,6 +139,15 @@ impl Tab {
         self.control(name, |one| is_named(one, name), |form, index| form.controls[index].value = text.into());
     }
 
+    /// Appends text to the first field that matches a selector.
+    pub fn type_into(&self, css: &str, text: &str) {
+        let page = self.page();
+        let field = page.all(css).first().copied();
+        let place = page.documents[0].select(&selector(CONTROLS)).position(|one| Some(one) == field);
+        let is_meant = |one: &Control| one.usable && Some(one.place) == place;
+        self.control(css, is_meant, |form, index| form.controls[index].value.push_str(text));
+    }
+
     /// Selects an option of the list with this name or `#id`.
     pub fn choose(&self, name: &str, value: &str) {
         let is_meant =
@@ -110,17 +163,18 @@ impl Tab {
         self.control(name, |one| is_named(one, name), |form, index| form.controls[index].files.push(file));
     }
 
-    /// Clicks the first link, button, box or label that matches a selector.
+    /// Clicks the first link, button, box, option or label that matches a selector.
     pub async fn click(&self, css: &str) {
         let page = self.page();
         self.activate(&page, *page.all(css).first().unwrap_or_else(|| panic!("expected {css} in {page:?}")))
             .await;
     }
 
-    /// Clicks the link, button or label that contains this text.
+    /// Clicks the link, button, summary or label that contains this text. [`Tab::menu`] reaches the header's lists.
     pub async fn press(&self, label: &str) {
         let page = self.page();
-        let found = page.all("a, button, label").into_iter().find(|one| text_of(*one).contains(label));
+        let all = page.all(":is(a, button, summary, label):not(header details *)");
+        let found = all.into_iter().find(|one| text_of(*one).contains(label));
         self.activate(&page, found.unwrap_or_else(|| panic!("expected {label:?} in {page:?}"))).await;
     }
 
@@ -131,6 +185,36 @@ impl Tab {
         self.submit(&form, form.controls.iter().find(|one| one.kind == "submit").unwrap_or(&none)).await;
     }
 
+    /// Clicks the button that Ctrl+Enter stands for.
+    pub async fn proceed(&self) {
+        self.click("[data-next]").await;
+    }
+
+    /// Follows the menu's item for this path.
+    pub async fn menu(&self, path: &str) {
+        self.click(&format!("header nav a[href='{path}']")).await;
+    }
+
+    /// From a case's page, opens the confirmation of the step with this label.
+    pub async fn begin_step(&self, label: &str) {
+        let page = self.page();
+        let found = page.all("#steps a").into_iter().find(|one| text_of(*one) == label);
+        self.activate(&page, found.unwrap_or_else(|| panic!("expected {label:?} in {page:?}"))).await;
+        self.see("#confirm", "");
+    }
+
+    /// Confirms the step, which leads to the case's page.
+    pub async fn confirm(&self) {
+        self.click("#confirm").await;
+        self.see("#steps", "");
+    }
+
+    /// Takes a step that needs no input.
+    pub async fn step(&self, label: &str) {
+        self.begin_step(label).await;
+        self.confirm().await;
+    }
+
     async fn activate(&self, page: &Page, element: ElementRef<'_>) {
         if let Some(target) = element.attr("href") {
             if !target.starts_with('#') {
@@ -138,11 +222,16 @@ impl Tab {
             }
             return;
         }
+        // All folded parts count as open.
+        if element.value().name() == "summary" {
+            return;
+        }
         let is_meant = |one: ElementRef<'_>| match (element.value().name(), element.attr("for")) {
             ("label", Some(id)) => one.attr("id") == Some(id),
             ("label", None) => {
                 one.attr("type") != Some("hidden") && one.ancestors().any(|around| around == *element)
             }
+            ("option", _) => ancestry(element).any(|around| around == one),
             _ => one == element,
         };
         let place = page.documents[0].select(&selector(CONTROLS)).position(is_meant);
@@ -150,6 +239,10 @@ impl Tab {
             &element.html(),
             |one| Some(one.place) == place,
             |form, index| {
+                if element.value().name() == "option" {
+                    form.controls[index].value = element.attr("value").expect("an option's value").into();
+                    return None;
+                }
                 if form.controls[index].is_tick() {
                     form.tick(index);
                     return None;
@@ -170,7 +263,10 @@ impl Tab {
 
     async fn submit(&self, form: &Form, button: &Control) {
         assert_eq!(form.missing(button).map(|field| &field.name), None, "a required field is empty");
+        let first = |form: &Form| form.controls.first().map(|one| one.place);
+        let index = self.page().forms.iter().position(|one| first(one) == first(form));
         self.send(form.request(button)).await;
+        self.sent.set(index);
     }
 
     /// Signs in with the password of `accounts`.

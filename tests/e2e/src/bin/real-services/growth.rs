@@ -1,10 +1,10 @@
 //! Measures what a large catalogue costs: a node's memory, and the times of two everyday pages.
 
-use crate::pages::Pages;
+use crate::pages::{Pages, get};
 use okno_application::Form;
 use okno_client::v1;
 use okno_e2e::{cluster::Cluster, office, people};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The size of the catalogue that is measured.
 pub const SERVICES: usize = 1_000;
@@ -45,9 +45,9 @@ impl<'a> Probe<'a> {
         for (name, path) in &self.paths {
             let (mut times, mut size) = (Vec::new(), 0);
             for _ in 0..WARM_UP + REPEATS {
-                let began = Instant::now();
-                size = self.pages.get(&self.pages.officer, path).await.expect("a page").0;
-                times.push(began.elapsed());
+                let page = get(&self.pages.officer, path).await.expect("a page");
+                size = page.wire_bytes;
+                times.push(page.elapsed);
             }
             times[WARM_UP..].sort();
             pages.push((name.clone(), times[WARM_UP + REPEATS / 2], size));
