@@ -1,14 +1,13 @@
 //! Visitors book on a phone without scripts, come to the office, and meet the limits of booking.
 
 use super::{centre, home, officer, site::Walk};
-use crate::support::region::Region;
+use crate::support::region::{Region, message};
 use jiff::{Timestamp, ToSpan, tz::TimeZone};
 use okno_client::v1 as proto;
 use okno_e2e::{
-    PATIENCE,
     browser::{Browser, key},
     cluster::Cluster,
-    eventually, people, queue, receipts,
+    people, queue, receipts,
 };
 use serde_json::json;
 
@@ -173,17 +172,6 @@ async fn a_visitor_goes_from_the_search_to_the_rating_while_a_node_dies() {
     }
     hall.press("Отправить оценку").await;
     hall.see("h1", "Спасибо").await;
-}
-
-/// Waits for a text message to a number that contains `words`, and returns what follows them.
-pub(super) async fn message(region: &Region, number: &str, words: &str) -> String {
-    eventually(words, PATIENCE, async || {
-        let bodies = region.gateway.requests().into_iter().map(|request| request.body);
-        let own: Vec<String> = bodies.filter(|body| body.contains(number)).collect();
-        let rest = own.iter().find_map(|body| Some(body.split_once(words)?.1.to_owned()));
-        rest.ok_or(own)
-    })
-    .await
 }
 
 /// Chooses the third day's first time, and returns the code that the number receives.

@@ -1,9 +1,10 @@
-//! The order of a real desk: a reader fills in, the application is printed before it is accepted, and mistakes leave true records.
+//! The order of a real desk: a reader fills in, and the application is printed before it is accepted.
 
 use super::{
-    at_window, centre, home, officer,
+    centre, home, officer,
     reception::{fill_all, find_service, stored},
 };
+use crate::support::centre::cases;
 use okno_client::v1;
 use okno_e2e::{
     accounts,
@@ -19,21 +20,11 @@ const ZONE: [&str; 2] =
 const ISSUER: &str = "Отделом внутренних дел Образцового района";
 
 /// Saves a screenshot if `OKNO_SHOTS` names a folder.
-pub async fn shot(browser: &Browser, name: &str) {
+async fn shot(browser: &Browser, name: &str) {
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
         let path = std::path::Path::new(&folder).join(format!("reception-{name}.png"));
         std::fs::write(path, browser.client.screenshot().await.expect("a picture")).expect("a folder");
     }
-}
-
-async fn cases(cluster: &Cluster) -> Vec<v1::CaseSummary> {
-    let by = v1::case_filter::By::Office(v1::case_filter::OfficeFilter {
-        office: people::QUIET_OFFICE.into(),
-        state: 0,
-    });
-    let request =
-        v1::ListCasesRequest { filter: Some(v1::CaseFilter { by: Some(by) }), ..Default::default() };
-    cluster.officer().call(request).await.expect("a list").cases.clone()
 }
 
 async fn begin(cluster: &Cluster, clerk: &Browser, words: &str, service: &str) {
@@ -176,258 +167,6 @@ async fn the_commonest_reception_needs_few_keys_and_is_printed_before_it_is_acce
     clerk.fill("issuer_code", "420001").await;
     clerk.see("[name=issued_by].filled", "").await;
     assert_eq!(clerk.value("issued_by").await, ISSUER);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
-    let cluster = centre(1).await;
-    queue::wait_level(&cluster).await;
-    let (clerk, home) = (officer(&cluster, 1, 1).await, home(&cluster, 1));
-    begin(&cluster, &clerk, "поменять паспорт", "mvd.passport").await;
-    clerk.fill("last_name", "Примерова").await;
-    clerk.press("Отложить приём").await;
-    clerk.press("Примерова").await;
-
-    // Two clerks open the parked reception. The slower one is told, and loses nothing.
-    let colleague = at_window(&cluster, 1, 2, people::HEAD).await;
-    colleague.go(&format!("{home}/reception/parked")).await;
-    colleague.press("Примерова").await;
-    colleague.click("[type=checkbox][name=undocumented]").await;
-    fill_all(
-        &colleague,
-        &[("birth_date", "01.02.1990"), ("birth_place", "г. Первоместо"), ("address", "Примерск")],
-    )
-    .await;
-    colleague.keys(key::CTRL_ENTER).await;
-    colleague.see("#application", "").await;
-    clerk.fill("first_name", "Вера").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("#trouble", "изменил коллега").await;
-    assert_eq!(clerk.value("first_name").await, "Вера");
-    drop(clerk);
-
-    let clerk = colleague;
-    clerk.count_prints().await;
-    clerk.choose("a.reason", "lost").await;
-    clerk.fill("a.loss", "Уронила в реку").await;
-    clerk.press("Дальше: документы").await;
-    clerk.see("#paying legend", "500,00").await;
-    clerk.see_not("[name='doc.passport.form']").await;
-    clerk.click("[type=checkbox][name='doc.photo.taken']").await;
-    fill_all(&clerk, &[("fee_reference", "777"), ("fee_paid", "2000")]).await;
-    clerk.press("Дальше: проверка").await;
-    clerk.press("Напечатать заявление и согласие").await;
-    clerk.has_printed(1).await;
-
-    // The applicant finds a mistake while reading.
-    clerk.click("#answers .change").await;
-    clerk.fill("a.birth_place", "г. Второместо").await;
-    to_check(&clerk).await;
-    clerk.see("#serious", "После печати данные изменились").await;
-    clerk.is_accessible().await;
-    shot(&clerk, "warnings").await;
-    clerk.press("Напечатать заявление и согласие").await;
-    clerk.has_printed(2).await;
-    clerk.see_not("#serious").await;
-    clerk.click("#accept button").await;
-    let (case, answers) = stored(&cluster, &clerk).await;
-    assert_eq!((answers["birth_place"].as_str(), cases(&cluster).await.len()), (Some("г. Второместо"), 1));
-    let owed = case.obligations.clone().expect("obligations");
-    assert_eq!(
-        (case.fee.as_ref().map(|fee| fee.kopecks), owed.refundable_kopecks, owed.in_person),
-        (Some(150_000), 50_000, true)
-    );
-    let due =
-        owed.documents_due.parse::<jiff::civil::Date>().expect("a date").strftime("%d.%m.%Y").to_string();
-    clerk.has_printed(3).await;
-    let receipt = clerk.printed_text().await.replace('\u{a0}', " ");
-    for part in ["Нужно донести: Фотографии.", &due, "уплачено 2 000,00"] {
-        assert!(receipt.contains(part), "{part}: {receipt}");
-    }
-    clerk.go(&format!("{home}/cases")).await;
-    clerk.see("td", &format!("донести до {due}")).await;
-
-    // Another mistake is found after the acceptance.
-    clerk.go(&format!("{home}/cases/{}/application", case.case_id)).await;
-    fill_all(&clerk, &[("a.birth_place", "г. Третьеместо"), ("reason", "Опечатка в месте рождения")]).await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("h1 .state", "Принято").await;
-    clerk.go(&format!("{home}/cases/{}/applicants", case.case_id)).await;
-    let mut applicants = case.applicants.clone();
-    let Some(v1::applicant::Kind::Person(person)) = &mut applicants[0].kind else { panic!("{case:?}") };
-    person.contact.get_or_insert_default().phone = "9000000046".into();
-    let meanwhile =
-        v1::CorrectApplicantsRequest { case_id: case.case_id.clone(), applicants, ..Default::default() };
-    cluster.officer().call(meanwhile).await.expect("a correction");
-    clerk.fill("applicants[0].name.middle_name", "Ильинична").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("#trouble", "эти сведения изменили").await;
-    clerk.go(&format!("{home}/cases/{}", case.case_id)).await;
-    clerk.tab("Пошлина").await;
-    clerk.press("Добавить ещё один платёж").await;
-    fill_all(&clerk, &[("further_reference", "778"), ("further_paid", "100")]).await;
-    clerk.click("#further-payment button").await;
-    clerk.see("#fee dd", "777, 778").await;
-    let request = v1::GetCaseHistoryRequest { case_id: case.case_id.clone(), ..Default::default() };
-    assert!(
-        format!("{:?}", cluster.officer().call(request).await.expect("a history"))
-            .contains("corrected: Опечатка в месте рождения")
-    );
-    clerk.count_prints().await;
-    clerk.tab("Пошлина").await;
-    clerk.press("Заявление о возврате").await;
-    clerk.has_printed(1).await;
-    let refund = clerk.printed_text().await;
-    shot(&clerk, "refund").await;
-    assert!(refund.contains("Прошу вернуть 600,00") && refund.contains("Примерова"), "{refund}");
-
-    // Nothing is refunded while another case has the same sum of the same payment.
-    let other =
-        cluster.officer().call(desk::open(people::QUIET_OFFICE, 1)).await.expect("a case").case_id.clone();
-    let record = |case_id: &str, paid_kopecks| v1::RecordFeeRequest {
-        case_id: case_id.into(),
-        reference: "777".into(),
-        paid_kopecks,
-        ..Default::default()
-    };
-    for id in [&case.case_id, &other] {
-        cluster.officer().call(record(id, 500_000)).await.expect("a payment");
-    }
-    clerk.go(&format!("{home}/cases/{}", case.case_id)).await;
-    clerk.tab("Пошлина").await;
-    clerk.press("Заявление о возврате").await;
-    clerk.see("#trouble", "зачтён в другом деле").await;
-
-    clerk.go(&format!("{home}/status")).await;
-    fill_all(&clerk, &[("number", &case.number), ("code", &case.receipt_code)]).await;
-    clerk.keys(key::ENTER).await;
-    clerk.see(".next", &format!("до {due}: Фотографии")).await;
-    assert!(!clerk.text("main").await.contains("ничего не требуется"));
-
-    // An attorney does not get the passport.
-    make_ready(&cluster, &case.case_id).await;
-    clerk.go(&format!("{home}/handing-out/{}", case.case_id)).await;
-    clerk.click("#other").await;
-    let yesterday = okno_e2e::calendars::day(-2).strftime("%d.%m.%Y").to_string();
-    fill_all(
-        &clerk,
-        &[
-            ("name", "Заменов Иван"),
-            ("authority", "5"),
-            ("issued_on", &yesterday),
-            ("document", "0000 000777"),
-        ],
-    )
-    .await;
-    clerk.click("[name=entitled]").await;
-    clerk.click("[name=checked]").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("#trouble", "По доверенности его получить нельзя").await;
-    assert!(cases(&cluster).await.iter().any(|case| case.state() == v1::CaseState::ReadyForIssue));
-}
-
-async fn make_ready(cluster: &Cluster, id: &str) {
-    use v1::advance_case_request::Step;
-    for step in [
-        Step::SendToAuthority(Default::default()),
-        Step::ReceiveResult(Default::default()),
-        Step::MakeReady(Default::default()),
-    ] {
-        cluster
-            .officer()
-            .call(v1::AdvanceCaseRequest { meta: None, case_id: id.to_owned(), step: Some(step) })
-            .await
-            .expect("a step");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn thirty_extracts_have_one_receipt_and_one_hand_out_and_a_wrong_service_is_moved() {
-    let cluster = centre(1).await;
-    queue::wait_level(&cluster).await;
-    let (clerk, home) = (at_window(&cluster, 1, 1, people::HEAD).await, home(&cluster, 1));
-    let page = cluster.scratch().join("page.png");
-    std::fs::write(&page, clerk.client.screenshot().await.expect("a picture")).expect("a file");
-
-    // The first reception takes the wrong service.
-    begin(&cluster, &clerk, "регистрация прав", people::SERVICE).await;
-    clerk.choose("kind", "legal_entity").await;
-    fill_all(
-        &clerk,
-        &[("inn", "9900000017"), ("organisation", "ООО «Учебный пример»"), ("last_name", "Примеров")],
-    )
-    .await;
-    clerk.keys(key::CTRL_ENTER).await;
-    super::reception::fill_application(&clerk).await;
-    let input =
-        clerk.client.find(fantoccini::Locator::Css("[id='add-doc.title.']")).await.expect("the file's input");
-    input.send_keys(page.to_str().expect("a path")).await.expect("a file");
-    clerk.see("[id='scan-doc.title.'] a", "").await;
-    clerk.fill("fee_reference", "777").await;
-    clerk.press("Дальше: проверка").await;
-    clerk.click("#accept button").await;
-    let (wrong, _) = stored(&cluster, &clerk).await;
-    clerk.go(&format!("{home}/cases/{}/corrections/annul", wrong.case_id)).await;
-    clerk.fill("reason", "Не та услуга").await;
-    clerk.click("main form.panel button").await;
-    clerk.see("h1 .state", "Аннулировано").await;
-    clerk.press("Перенести участников").await;
-    clerk.fill("q", "выписка егрн").await;
-    clerk.click("[name=service][value='rosreestr.extract']").await;
-
-    // A pasted list with a repeated line is refused by that line, and stays on the page.
-    let mut objects = Vec::from_iter((1..=30).map(|n| format!("42:00:0000001:{n}")));
-    clerk.choose("a.extract", "main").await;
-    let paste = "document.querySelector('#objects').value = arguments[0]; return true";
-    clerk.until("the list", paste, vec![format!("{}\n{}", objects.join("\n"), objects[3]).into()]).await;
-    clerk.press("Дальше: документы").await;
-    clerk.see("#application .wrong", "Строка 31").await;
-    clerk.until("the list", paste, vec![objects.join("\n").into()]).await;
-    to_check(&clerk).await;
-    clerk.click("#accept button").await;
-    let (first, _) = stored(&cluster, &clerk).await;
-    clerk.count_prints().await;
-    clerk.keys(key::F9).await;
-    clerk.has_printed(1).await;
-    let receipt = clerk.printed_text().await;
-    shot(&clerk, "batch").await;
-    clerk.go(&format!("{home}/cases/{}/applicants", first.case_id)).await;
-    clerk.fill("applicants[0].name", "ООО «Учебный образец»").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("h1 .state", "Принято").await;
-
-    let batch = Vec::from_iter(cases(&cluster).await.into_iter().filter(|case| !case.annulled));
-    let mut found = Vec::from_iter(batch.iter().map(|case| case.object.clone()));
-    found.sort();
-    objects.sort();
-    assert_eq!(found, objects);
-    for case in &batch {
-        assert!(receipt.replace([' ', '\u{a0}'], "").contains(&case.number), "{}: {receipt}", case.number);
-        let scans = cluster
-            .officer()
-            .call(v1::ListScansRequest { case_id: case.case_id.clone(), ..Default::default() })
-            .await
-            .expect("scans");
-        assert_eq!(
-            (case.applicant.as_str(), scans.scans.len()),
-            ("ООО «Учебный образец»", 1),
-            "the scan has moved, and the correction has reached every case"
-        );
-        make_ready(&cluster, &case.case_id).await;
-    }
-    clerk.go(&format!("{home}/handing-out/{}", first.case_id)).await;
-    clerk.count_prints().await;
-    clerk.click("[name=comer]").await;
-    clerk.fill("document", "паспорт 0000 000002").await;
-    clerk.click("[name=checked]").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.has_printed(1).await;
-    let issued = clerk.printed_text().await;
-    assert!(
-        objects.iter().all(|object| issued.contains(object)) && issued.contains("Возвращены оригиналы"),
-        "{issued}"
-    );
-    assert_eq!(cases(&cluster).await.iter().filter(|case| case.state() == v1::CaseState::Issued).count(), 30);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

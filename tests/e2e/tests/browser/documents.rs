@@ -71,33 +71,3 @@ async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
     clerk.has_printed(1).await;
     assert_eq!(clerk.printed_text().await, receipt);
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_visitor_turned_away_gets_a_written_refusal() {
-    let cluster = centre(1).await;
-    queue::wait_level(&cluster).await;
-    let clerk = officer(&cluster, 1, 1).await;
-    to_the_documents(&clerk, &home(&cluster, 1)).await;
-    clerk.press("Дальше: проверка").await;
-    clerk.press("Отказать в приёме").await;
-    clerk.press("Да, отказать").await;
-    clerk.see("#turn-away .wrong", "Отметьте основание").await;
-    clerk.is_accessible().await;
-    clerk.press("Личность заявителя не установлена").await;
-    clerk.fill("ground", "Паспорт <b>недействителен</b>").await;
-    clerk.press("Да, отказать").await;
-    clerk.see(".after", "В приёме отказано").await;
-    clerk.count_prints().await;
-    clerk.keys(key::F9).await;
-    clerk.has_printed(1).await;
-    let notice = clerk.printed_text().await;
-    assert!(
-        notice.contains("в приёме документов") && notice.contains("Паспорт <b>недействителен</b>"),
-        "{notice}"
-    );
-    assert!(notice.contains("Личность заявителя не установлена"), "{notice}");
-    clerk.press("Открыть дело").await;
-    clerk.see("h1 .state", "Отказано в приёме").await;
-    clerk.tab("Бланки").await;
-    clerk.see("#prints table", "Уведомление об отказе").await;
-}

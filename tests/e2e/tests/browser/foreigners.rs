@@ -1,9 +1,10 @@
 //! People are recorded as their documents name them, by the same rules on the command line and at the reception.
 
-use super::{centre, home, officer, reception::fill_application};
+use super::centre;
+use crate::pages::{fill_application, find_service, officer};
 use okno_client::v1::{self as proto, applicant::Kind};
 use okno_e2e::{
-    browser::key,
+    browser::Browser,
     cluster::{Cluster, bare, sibling},
     people, queue,
 };
@@ -62,13 +63,10 @@ async fn foreigners_are_recorded_as_their_passports_name_them() {
     files_are_taken_as_they_are(&cluster).await;
 
     let clerk = officer(&cluster, 1, 1).await;
-    let choose = async |name: &str, value: &str| {
-        clerk.click(&format!("[name='{name}'] option[value='{value}']")).await
-    };
-    clerk.go(&format!("{}/reception", home(&cluster, 1))).await;
-    super::reception::find_service(&clerk, "Государственная регистрация прав", people::SERVICE).await;
-    choose("kind", "foreign_person").await;
-    choose("document_kind", "foreign_passport").await;
+    clerk.go("/reception").await;
+    find_service(&clerk, "Государственная регистрация прав", people::SERVICE).await;
+    clerk.choose("kind", "foreign_person");
+    clerk.choose("document_kind", "foreign_passport");
     for (name, text) in [
         ("document", "C0000000L"),
         ("last_name", "Ghj,jd"),
@@ -79,30 +77,31 @@ async fn foreigners_are_recorded_as_their_passports_name_them() {
         ("issued_on", "01.01.1975"),
         ("phone", "+84 912 000 000"),
     ] {
-        clerk.fill(name, text).await;
+        clerk.fill(name, text);
     }
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see(".wrong", "раньше даты рождения").await;
-    clerk.fill("issued_on", "01.03.2020").await;
-    clerk.keys(key::CTRL_ENTER).await;
+    clerk.proceed().await;
+    clerk.see_wrong("раньше даты рождения");
+    clerk.back();
+    clerk.fill("issued_on", "01.03.2020");
+    clerk.proceed().await;
     fill_application(&clerk).await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see(".doubt", "«Пробов»").await;
-    clerk.see(".brought", "C0000000L от 01.03.2020").await;
+    clerk.proceed().await;
+    clerk.see(".doubt", "«Пробов»");
+    clerk.see(".brought", "C0000000L от 01.03.2020");
     clerk.is_accessible().await;
 
     // The clerk corrects the name and the passport, and the list of documents follows.
     clerk.click(".doubt a").await;
-    clerk.fill("last_name", "Пробин-Примеров").await;
-    clerk.fill("document", "C0000001L").await;
-    clerk.keys(key::CTRL_ENTER).await;
+    clerk.fill("last_name", "Пробин-Примеров");
+    clerk.fill("document", "C0000001L");
+    clerk.proceed().await;
     fill_application(&clerk).await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see(".brought", "C0000001L от 01.03.2020").await;
-    clerk.see_not(".doubt").await;
+    clerk.proceed().await;
+    clerk.see(".brought", "C0000001L от 01.03.2020");
+    clerk.see_not(".doubt");
     clerk.click("#accept button").await;
-    clerk.see("#case-number", "").await;
-    let (number, path) = (clerk.text("#case-number").await, clerk.path().await);
+    clerk.reload_until("#case-number", "").await;
+    let (number, path) = (clerk.text("#case-number"), clerk.path());
     let case = path.split('/').nth(2).expect("the path of a receipt");
     let person = foreigner(&cluster, case).await;
     assert_eq!(parts(&person), ["Пробин-Примеров", "Али", "Пример угли"]);
@@ -117,13 +116,18 @@ async fn foreigners_are_recorded_as_their_passports_name_them() {
     for n in 0..35 {
         desk.add(case, &format!("Справка {n}")).await.expect("a document");
     }
-    clerk.go(&format!("{}/cases/{case}/applicants", home(&cluster, 1))).await;
-    clerk.fill("applicants[0].identity.number", "C0000002L").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("#applicants", "C0000002L").await;
-    clerk.go(&format!("{}{path}", home(&cluster, 1))).await;
-    clerk.see("article.receipt td", "C0000002L от 01.03.2020").await;
-    clerk.see(".okno-label", &format!("Дело № {number}, лист 1 из ")).await;
-    clerk.see(".okno-sheet + .okno-sheet .okno-label", &format!("Дело № {number}, лист 2 из ")).await;
-    clerk.see(".okno-sheet + .okno-sheet .signatures", "Документы сдал(а)").await;
+    clerk.go(&format!("/cases/{case}/applicants")).await;
+    clerk.fill("applicants[0].identity.number", "C0000002L");
+    clerk.proceed().await;
+    clerk.see("#applicants", "C0000002L");
+    clerk.go(&path).await;
+    clerk.see("article.receipt td", "C0000002L от 01.03.2020");
+
+    // Only a browser can divide this receipt into sheets.
+    let (browser, home) = (Browser::open().await, &cluster.entry(1).pages);
+    browser.sign_in(home, people::OFFICER).await;
+    browser.go(&format!("{home}{path}")).await;
+    browser.see(".okno-label", &format!("Дело № {number}, лист 1 из ")).await;
+    browser.see(".okno-sheet + .okno-sheet .okno-label", &format!("Дело № {number}, лист 2 из ")).await;
+    browser.see(".okno-sheet + .okno-sheet .signatures", "Документы сдал(а)").await;
 }

@@ -1,17 +1,16 @@
-//! A clerk with a barcode scanner hands cases to an authority and checks off what comes back; and answers the inbox.
+//! A clerk with a barcode scanner hands cases to an authority and checks off what comes back.
 
-use super::{centre, home, officer, scans};
+use super::{centre, officer, scans};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
     PATIENCE,
     browser::{Browser, key},
-    channel,
     desk::{self, Desk},
-    eventually, people,
+    eventually,
 };
 
 /// Types a number and Enter into the page's own field, as a scanner does.
-pub async fn scan(browser: &Browser, number: &str) {
+async fn scan(browser: &Browser, number: &str) {
     let script = "return document.activeElement.name === 'case' && document.activeElement.value === ''";
     browser.until("the empty field for a number, with the focus", script, Vec::new()).await;
     browser.keys(format!("{number}{}", key::ENTER)).await;
@@ -95,7 +94,7 @@ async fn accepted(desk: &Desk, visitor: u32, kinds: &[&str]) -> (String, String)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbox_is_answered() {
+async fn a_register_is_scanned_together_handed_over_and_checked_off() {
     let cluster = centre(1).await;
     okno_e2e::queue::wait_level(&cluster).await;
     let desk = cluster.officer();
@@ -183,45 +182,4 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.see("#history", "Реестр № 2: результат возвращён в ведомство").await;
     clerk.see("#history", "По реестру № 1").await;
     check_page(&clerk, "case-returned").await;
-
-    let module =
-        channel::module(&channel::Policy::default()).replace("kind = \"note\"", "kind = \"document-set\"");
-    cluster.admin().call(channel::install(&module)).await.expect("a channel for sets");
-    let portal = cluster.desk("portal", "region");
-    let (fixed, refused) = (portal.open(5).await.expect("a case"), portal.open(6).await.expect("a case"));
-    let link = |list: &str, case: &str| format!("{list} [href='/cases/{case}']");
-    clerk.press("Входящие").await;
-    clerk.click(&link("#due", &fixed)).await;
-    clerk.press("Запросить документы").await;
-    clerk.fill("what", "Договор дарения").await;
-    clerk.fill("until", "1.1.2020").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("#application .wrong", "от сегодняшнего").await;
-    check_page(&clerk, "application").await;
-    let until = okno_e2e::calendars::day(10);
-    clerk.fill("until", &until.strftime("%d.%m.%Y").to_string()).await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("#awaited", "ждём до").await;
-    check_page(&clerk, "inbox").await;
-    clerk.click(&link("#due", &refused)).await;
-    clerk.press("Отказать в приёме").await;
-    clerk.fill("ground", "Заявление не подписано").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.see("h1", "Отказано в приёме").await;
-    check_page(&clerk, "application-refused").await;
-    assert_eq!(portal.case(&refused).await.expect("the case").reason, "Заявление не подписано");
-    add(&portal, &fixed, "title").await;
-    clerk.go(&format!("{}/inbox", home(&cluster, 1))).await;
-    clerk.see("#due", "документы пришли").await;
-    clerk.click(&link("#due", &fixed)).await;
-    clerk.step("Принять документы").await;
-    clerk.tab("Передача").await;
-    clerk.see("#set .lacking", "Заявление").await;
-    clerk.press("Отправить в электронном виде").await;
-    clerk.fill("excuse", "Заполнено на портале").await;
-    check_page(&clerk, "set").await;
-    clerk.keys(key::ENTER).await;
-    clerk.see("#set", "ждём подтверждения").await;
-    let case = portal.case(&fixed).await.expect("the case");
-    assert_eq!((case.state(), case.office.as_str()), (proto::CaseState::Accepted, people::QUIET_OFFICE));
 }

@@ -1,6 +1,7 @@
 //! Receptions of services with forms, parties, fees and routes, from the clerk's side.
 
 use super::{at_window, centre, centre_with, home, officer};
+use crate::support::centre::case_of_receipt;
 use okno_client::v1 as proto;
 use okno_e2e::{
     browser::{Browser, key},
@@ -61,13 +62,7 @@ fn address_register() -> tempfile::TempDir {
 /// Returns the case whose receipt the browser shows, and its answers.
 pub async fn stored(cluster: &Cluster, clerk: &Browser) -> (proto::Case, Value) {
     clerk.see("#case-number", "").await;
-    let case_id = clerk.path().await.split('/').nth(2).expect("the path of a receipt").to_owned();
-    let desk = cluster.officer();
-    let request = proto::GetAnswersRequest { case_id: case_id.clone(), read: None };
-    let answers = desk.call(request).await.expect("the answers").answers_json.clone();
-    let request = proto::GetCaseRequest { case_id, ..Default::default() };
-    let case = desk.call(request).await.expect("the case").case.clone().expect("a case");
-    (case, serde_json::from_str(&answers).expect("JSON"))
+    case_of_receipt(cluster, &clerk.path().await).await
 }
 
 /// Publishes an edition of the sale that has bank details and no field for the area.

@@ -39,11 +39,11 @@ static FAULTS: AtomicUsize = AtomicUsize::new(0);
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_files() {
     // A second factor would be in the way.
-    let cluster = centre_with(3, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    let cluster = centre_with(1, |cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
     accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let today = okno_e2e::calendars::day(0);
     work(&cluster, today).await;
-    let (browser, home) = (Browser::open().await, home(&cluster, 2));
+    let (browser, home) = (Browser::open().await, home(&cluster, 1));
     browser.sign_in(&home, people::HEAD).await;
     browser.press("Показатели").await;
     browser.press("Отчёты").await;

@@ -1,6 +1,6 @@
 //! Requests to authorities in a browser: proposed, confirmed, followed, read, and paid by a printed QR code.
 
-use super::{home, officer, reception::find_service};
+use super::{home, officer};
 use okno_client::v1;
 use okno_e2e::{
     accounts,
@@ -38,7 +38,7 @@ async fn send(browser: &Browser, button: &str, shown: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_officer_requests_reads_and_prints_a_payment_document() {
-    let (cluster, rig) = Rig::start(3).await;
+    let (cluster, rig) = Rig::start(1).await;
     accounts::open(&cluster, people::OFFICER).await;
     let (desk, home) = (cluster.officer(), home(&cluster, 1));
     let company = v1::LegalEntity {
@@ -148,122 +148,13 @@ async fn an_officer_requests_reads_and_prints_a_payment_document() {
     clerk.tab("Бланки").await;
     clerk.see("#prints td", "Платёжный документ").await;
 
-    // The tax service finds an ИНН by the passport in the case, and the officer enters it.
-    let case = channel::accepted_case(&desk, 2).await.expect("a case");
-    clerk.go(&format!("{home}/cases/{case}/ask/inn.by-document/1")).await;
-    send(&clerk, "Отправить запрос", "Посетителев").await;
-    clerk.see("#summary", "ИНН 9900").await;
-    clerk.click("#fill").await;
-    clerk.see("#from-answer td", "пусто, заполнить").await;
-    clerk.is_accessible().await;
-    clerk.click("#confirm").await;
-    clerk.see_not("#from-answer").await;
-    clerk.go(&format!("{home}/cases/{case}/answers/1/fill")).await;
-    clerk.see("#from-answer td", "совпадает").await;
-
-    // An answer for another passport is not entered.
-    clerk.go(&format!("{home}/cases/{case}/ask/inn.by-document/1")).await;
-    clerk.fill("f.number", "000777").await;
-    send(&clerk, "Отправить запрос", "000777").await;
-    clerk.click("#fill").await;
-    clerk.see("h1", "Внести сведения нельзя").await;
-    clerk.see("#back", "К делу").await;
-
-    // ЕСИА rejects a document for a person's account, and the officer corrects it. Then the channel is
-    // paused.
-    let case = channel::accepted_case(&desk, 9999).await.expect("a case");
-    let form = format!("{home}/cases/{case}/ask/esia.register/1");
-    clerk.go(&form).await;
-    clerk.see("#ask .lacking", "записывает администратор").await;
+    // A correct value is confirmed during typing as well.
     let (person_id, snils) = (people::OFFICER.into(), "12345678964".into());
     cluster.admin().call(v1::PutSignatoryRequest { meta: None, person_id, snils }).await.expect("a СНИЛС");
-    clerk.go(&form).await;
-    assert_eq!(clerk.value("f.birth_date").await, "29.02.1980");
-    clerk.click("[name='f.gender'] [value=M]").await;
+    let case = channel::accepted_case(&desk, 2).await.expect("a case");
+    clerk.go(&format!("{home}/cases/{case}/ask/esia.register/1")).await;
     clerk.fill("f.phone", "8 900 000-00-01").await;
-    clerk.see("#ask dd", "12345678964").await;
     clerk.see("[data-holds=phone] .right", "формат верный").await;
     clerk.is_accessible().await;
     screenshot(&cluster, &clerk, "account").await;
-    send(&clerk, "Отправить запрос", "Посетителев").await;
-    clerk.see("#summary", "Документ не прошёл проверку").await;
-    screenshot(&cluster, &clerk, "refused").await;
-    clerk.press("Изменить и отправить").await;
-    clerk.fill("f.number", "009998").await;
-    send(&clerk, "Отправить запрос", "009998").await;
-    clerk.see("#summary", "Учётная запись зарегистрирована").await;
-    let pause = v1::PauseChannelRequest { meta: None, channel: "smev".into(), reason: "работы".into() };
-    cluster.admin().call(pause).await.expect("a pause");
-    send(&clerk, "Повторить запрос", "009998").await;
-    clerk.see("#advice", "Администратор приостановил обмен").await;
-    send(&clerk, "Запросить заново", "009998").await;
-    clerk.see("#question", "Запрос № 4").await;
-    clerk.press("Не ждать ответа").await;
-    clerk.see("#ask-3", "отменён").await;
-    clerk.see("#ask-4", "отменён").await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_missing_snils_is_requested_during_the_reception() {
-    let (cluster, _rig) = Rig::start(1).await;
-    accounts::open(&cluster, people::OFFICER).await;
-    let clerk = officer(&cluster, 1, 1).await;
-    let reception = format!("{}/reception", home(&cluster, 1));
-    clerk.go(&reception).await;
-    find_service(&clerk, "внесудебное банкротство", "mfc.bankruptcy").await;
-    for (name, text) in [
-        ("document", "0000 000001"),
-        ("last_name", "Образцова"),
-        ("first_name", "Анна"),
-        ("middle_name", "Пробовна"),
-        ("birth_date", "02.01.1990"),
-        ("issued_on", "01.03.2010"),
-        ("issued_by", "Учебным отделом"),
-    ] {
-        clerk.fill(name, text).await;
-    }
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.fill("a.birth_place", "с. Вымышленное").await;
-    clerk.press("Запросить СНИЛС или ИНН").await;
-
-    clerk.click("#needed a[href*='/snils.by-passport/']").await;
-    clerk.click("[name='f.sex'] [value=Female]").await;
-    send(&clerk, "Отправить запрос", "Образцова").await;
-    clerk.see("#summary", "Найден СНИЛС").await;
-    let summary = clerk.text("#summary").await;
-    clerk.click("#fill").await;
-    clerk.see("#from-answer td", "пусто, заполнить").await;
-    clerk.click("#confirm").await;
-    clerk.see_not("#from-answer").await;
-
-    clerk.go(&reception).await;
-    clerk.see("#application", "").await;
-    let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
-    assert_eq!(digits(&clerk.value("a.snils").await), digits(&summary));
-    assert_eq!(clerk.value("a.birth_place").await, "с. Вымышленное");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_companys_details_are_requested_by_its_inn_during_the_reception() {
-    let (cluster, _rig) = Rig::start(1).await;
-    accounts::open(&cluster, people::OFFICER).await;
-    let (clerk, reception) = (officer(&cluster, 1, 1).await, format!("{}/reception", home(&cluster, 1)));
-    clerk.go(&reception).await;
-    find_service(&clerk, "выписка из ЕГРН", people::SERVICE).await;
-    clerk.click("[name=kind] [value=legal_entity]").await;
-    clerk.fill("organisation", "ООО «Пример»").await;
-    clerk.fill("inn", "9900000024").await;
-    clerk.keys(key::CTRL_ENTER).await;
-    clerk.press("Запросить сведения по ИНН").await;
-    clerk.click("#asks a[href*='/fns.egrul/']").await;
-    send(&clerk, "Отправить запрос", "9900000024").await;
-    clerk.click("#fill").await;
-    clerk.click("#confirm").await;
-    clerk.see_not("#from-answer").await;
-    clerk.go(&reception).await;
-    clerk.see("#application", "").await;
-    clerk.press("Назад").await;
-    clerk.see("#applicant", "").await;
-    assert_eq!([clerk.value("ogrn").await, clerk.value("kpp").await], ["1159900000028", "990001001"]);
-    assert_ne!(clerk.value("address").await, "");
 }

@@ -1,6 +1,8 @@
 //! Tests scans in the browser: from reception to the officer's certification, with invalid files, a slow link
 //! and no JavaScript.
 
+pub use crate::support::sample;
+
 use super::{centre, centre_with, home, officer, reception::fill_application};
 use fantoccini::Locator;
 use okno_client::v1 as proto;
@@ -23,11 +25,6 @@ use tokio::{
     net::{TcpListener, TcpStream},
     sync::Mutex,
 };
-
-/// A file of `tests/e2e/samples/`.
-pub fn sample(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("samples").join(name)
-}
 
 fn bytes(name: &str) -> Vec<u8> {
     std::fs::read(sample(name)).expect("a sample")

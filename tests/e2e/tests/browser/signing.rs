@@ -110,7 +110,7 @@ async fn answer(browser: &Browser, rig: &Rig) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
-    let mut cluster = Cluster::prepare(3);
+    let mut cluster = Cluster::prepare(1);
     cluster.set("web", "second_factor", Vec::<String>::new());
     let mut rig = Rig::prepare(&cluster, &[]).await;
     cluster.start_all();

@@ -1,39 +1,59 @@
 //! Receptions through the pages: a month of them, the move of a blocked case, and the slip for the rest of a fee.
 
 use super::migration::oknoctl;
-use crate::support::{
-    clerk::{Clerk, Page},
-    sale,
-};
+use crate::support::sale;
 use okno_client::v1::{self, CaseState, advance_case_request::Step};
 use okno_e2e::{
-    channel,
+    accounts, channel,
     cluster::Cluster,
     desk,
+    pages::{Control, Page, Request, Tab},
     people::{self, QUIET_OFFICE as OFFICE},
     queue,
 };
 
 const SERVICE: &str = "test.plain";
 
-async fn centre() -> (Cluster, Clerk) {
+async fn centre() -> (Cluster, Tab) {
     let cluster = Cluster::start(1).await;
     queue::wait_level(&cluster).await;
     let admin = cluster.admin();
     sale::publish(&admin, sale::plain(&admin, SERVICE, v1::Route::Authority).await, String::new()).await;
-    let clerk = Clerk::sign_in(&cluster).await;
+    accounts::open(&cluster, people::OFFICER).await;
+    let clerk = Tab::open(&cluster, 1);
+    clerk.sign_in(people::OFFICER).await;
+    clerk.enrol(&cluster, "workstation", "ws-tikhaya-1").await;
     (cluster, clerk)
 }
 
-async fn press(clerk: &Clerk, button: &str, ticket: &str) -> Page {
+/// Submits the page's form for this path, with its required boxes ticked. `typed` replaces or adds fields.
+async fn submit(clerk: &Tab, page: &Page, path: &str, typed: &[(&str, &str)]) -> Page {
+    let form = page.forms.iter().find(|form| form.action.path() == path);
+    let mut form = form.unwrap_or_else(|| panic!("no form {path}: {page:?}")).clone();
+    form.controls.retain(|one| !one.is_button() && typed.iter().all(|(name, _)| *name != one.name));
+    for one in &mut form.controls {
+        one.checked |= one.kind == "checkbox" && one.has("required");
+    }
+    for &(name, value) in typed {
+        let mut field = Control::default();
+        (field.name, field.value) = (name.into(), value.into());
+        form.controls.push(field);
+    }
+    clerk.send(form.request(&Control::default())).await
+}
+
+async fn press(clerk: &Tab, button: &str, ticket: &str) -> Page {
     let page = clerk
-        .post(&format!("/desk/{button}"), &[("request", &desk::request_id().to_string()), ("ticket", ticket)])
+        .send(Request::post(
+            &format!("/desk/{button}"),
+            &[("request", &desk::request_id().to_string()), ("ticket", ticket)],
+        ))
         .await;
     assert_eq!(page.status, 200, "{button} {ticket}: {page:?}");
     page
 }
 
-async fn enter_visitor(clerk: &Clerk, page: &Page, n: u32) -> Page {
+async fn enter_visitor(clerk: &Tab, page: &Page, n: u32) -> Page {
     let passport = format!("0000 {n:06}");
     let person = [
         ("last_name", "Образцова"),
@@ -43,7 +63,7 @@ async fn enter_visitor(clerk: &Clerk, page: &Page, n: u32) -> Page {
         ("issued_on", "10.03.2026"),
         ("issued_by", "Вымышленным отделом"),
     ];
-    clerk.submit(page, "/reception/applicant", &person).await
+    submit(clerk, page, "/reception/applicant", &person).await
 }
 
 /// `OKNO_RECEPTIONS` of the month's 600 receptions go through the pages. The others are stored as the released pages left them.
@@ -75,10 +95,10 @@ async fn only_unfinished_receptions_count_towards_a_clerks_quota() {
         let page = press(&clerk, "begin", &ticket).await;
         if n > 0 {
             let page = enter_visitor(&clerk, &page, n).await;
-            let page = clerk.submit(&page, "/reception/documents", &[]).await;
-            let page = clerk.submit(&page, "/reception/check", &[]).await;
-            assert!(page.html.contains("Документы приняты"), "reception {n}: {page:?}");
-            let case = officer.case(page.path.split('/').nth(2).unwrap()).await.unwrap();
+            let page = submit(&clerk, &page, "/reception/documents", &[]).await;
+            let page = submit(&clerk, &page, "/reception/check", &[]).await;
+            assert!(page.source().contains("Документы приняты"), "reception {n}: {page:?}");
+            let case = officer.case(page.url.path().split('/').nth(2).unwrap()).await.unwrap();
             assert_eq!(case.state(), CaseState::Accepted);
         }
         press(&clerk, "finish", &ticket).await;
@@ -108,7 +128,7 @@ async fn a_blocked_case_is_not_moved_whenever_the_block_comes() {
         let added =
             oknoctl(cluster, &format!("privacy request add block --person {person} --reference 1"), 0);
         let refused = post().await;
-        assert!(refused.status == 422 && refused.html.contains("после снятия блокировки"), "{refused:?}");
+        assert!(refused.status == 422 && refused.source().contains("после снятия блокировки"), "{refused:?}");
         let request = added["request"]["id"].as_str().unwrap().into();
         let close =
             v1::ClosePrivacyRequestRequest {
@@ -118,16 +138,16 @@ async fn a_blocked_case_is_not_moved_whenever_the_block_comes() {
         post().await
     }
     let page = step(&cluster, &person, async || {
-        clerk.post("/reception/again", &[("case", &case_id), ("moving", "true")]).await
+        clerk.send(Request::post("/reception/again", &[("case", &case_id), ("moving", "true")])).await
     })
     .await;
     let page = step(&cluster, &person, async || {
-        clerk.submit(&page, "/reception/service", &[("service", SERVICE)]).await
+        submit(&clerk, &page, "/reception/service", &[("service", SERVICE)]).await
     })
     .await;
-    let page = clerk.submit(&page, "/reception/documents", &[]).await;
-    let page = step(&cluster, &person, async || clerk.submit(&page, "/reception/check", &[]).await).await;
-    assert!(page.html.contains("Документы приняты"), "{page:?}");
+    let page = submit(&clerk, &page, "/reception/documents", &[]).await;
+    let page = step(&cluster, &person, async || submit(&clerk, &page, "/reception/check", &[]).await).await;
+    assert!(page.source().contains("Документы приняты"), "{page:?}");
 }
 
 #[tokio::test]
@@ -205,14 +225,14 @@ async fn a_reception_prints_no_slip_that_ignores_a_typed_payment() {
         ..Default::default()
     };
     sale::publish(&admin, v1::Service { fee: Some(fee), ..plain }, String::new()).await;
-    let page = clerk.post("/reception/service", &[("base", "0"), ("service", SERVICE)]).await;
+    let page = clerk.send(Request::post("/reception/service", &[("base", "0"), ("service", SERVICE)])).await;
     enter_visitor(&clerk, &page, 1).await;
     for (reference, paid, status, words) in
         [("7", "300", 422, "Квитанция не напечатана"), ("", "", 200, "К оплате")]
     {
         let typed = [("base", "0"), ("go", "print"), ("fee_reference", reference), ("fee_paid", paid)];
-        let page = clerk.post("/reception/fee", &typed).await;
-        assert!(page.status == status && page.html.contains(words), "{page:?}");
+        let page = clerk.send(Request::post("/reception/fee", &typed)).await;
+        assert!(page.status == status && page.source().contains(words), "{page:?}");
     }
 }
 

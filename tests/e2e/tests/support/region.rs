@@ -2,8 +2,9 @@
 
 use super::servers::{Exim, Gateway, PASSWORD};
 use okno_e2e::{
-    channel,
+    PATIENCE, channel,
     cluster::{Cluster, sibling},
+    eventually,
     members::{CtlOutput, oknoctl},
 };
 use std::{fs, path::PathBuf};
@@ -37,7 +38,12 @@ impl Region {
         let smtp = format!("host = '127.0.0.1'\nport = {}\nca = {:?}", exim.starttls, exim.certificate());
         connector(&cluster, 1, "mail", ("host = \"smtp.example\"", &smtp));
         let url = format!("url = 'http://127.0.0.1:{}/v1/send'\nplain_http = true\n{REPORT}", gateway.port);
-        connector(&cluster, 2, "sms", ("url = \"https://sms.example/v1/send\"", &url));
+        connector(
+            &cluster,
+            cluster.file.nodes.len().min(2) as u64,
+            "sms",
+            ("url = \"https://sms.example/v1/send\"", &url),
+        );
         cluster.start_all();
         cluster.wait_ready().await;
         cluster.fill().await;
@@ -63,6 +69,17 @@ impl Region {
         fs::write(&file, rules).expect("written");
         oknoctl(&self.cluster, &[&["notify", "load", &file], options].concat()).await
     }
+}
+
+/// Waits for a text message to a number that contains `words`, and returns what follows them.
+pub async fn message(region: &Region, number: &str, words: &str) -> String {
+    eventually(words, PATIENCE, async || {
+        let bodies = region.gateway.requests().into_iter().map(|request| request.body);
+        let own: Vec<String> = bodies.filter(|body| body.contains(number)).collect();
+        let rest = own.iter().find_map(|body| Some(body.split_once(words)?.1.to_owned()));
+        rest.ok_or(own)
+    })
+    .await
 }
 
 /// Writes a connector's file with its certificate and secret, and names it in a node's settings.

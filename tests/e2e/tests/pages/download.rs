@@ -1,12 +1,11 @@
 //! An applicant downloads a signed result instead of coming to the office.
 
-use super::{booking::message, home};
-use crate::support::region::Region;
+use crate::support::region::{Region, message};
 use okno_client::v1::{self, advance_case_request::Step};
 use okno_e2e::{
-    browser::Browser,
     cluster::Cluster,
     desk,
+    pages::Tab,
     people::{QUIET_OFFICE, SERVICE},
     receipts,
     rig::Rig,
@@ -18,7 +17,7 @@ const PHONE: &str = "9000000007";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signed_result_goes_only_to_the_applicants_own_number_and_counts_as_handed_out() {
-    let cluster = Cluster::prepare(3);
+    let cluster = Cluster::prepare(1);
     let rig = Rig::prepare(&cluster, &[]).await;
     let region = Region::start_on(cluster).await;
     let (cluster, admin) = (&region.cluster, region.cluster.admin());
@@ -77,28 +76,28 @@ async fn a_signed_result_goes_only_to_the_applicants_own_number_and_counts_as_ha
     assert_eq!(pages.call(send).await.unwrap_err().reason(), "RESULT_NOT_ELECTRONIC");
     let (case, send) = ready(2, &signature).await;
 
-    let (phone, receipt) = (Browser::open().await, send.receipt.clone().unwrap());
-    phone.go(&format!("{}/status", home(cluster, 1))).await;
-    phone.fill("number", &receipt.number).await;
-    phone.fill("code", &receipt.code).await;
+    let (phone, receipt) = (Tab::open(cluster, 1), send.receipt.clone().unwrap());
+    phone.go("/status").await;
+    phone.fill("number", &receipt.number);
+    phone.fill("code", &receipt.code);
     phone.click("form.panel button").await;
-    phone.fill("phone", "9000000008").await;
+    phone.fill("phone", "9000000008");
     phone.click("#download button").await;
-    phone.see("main", "который записан в заявлении").await;
-    phone.fill("phone", &format!("8 {PHONE}")).await;
+    phone.see("main", "который записан в заявлении");
+    phone.back();
+    phone.fill("phone", &format!("8 {PHONE}"));
     phone.click("#download button").await;
     let code: String = message(&region, PHONE, "код подтверждения ").await.chars().take(6).collect();
-    phone.fill("sms", if code == "000000" { "000001" } else { "000000" }).await;
+    phone.fill("sms", if code == "000000" { "000001" } else { "000000" });
     phone.is_accessible().await;
     phone.click("#result button").await;
-    phone.see("main", "Код не под").await;
+    phone.see("main", "Код не под");
+    phone.back();
     assert_eq!(officer.case(&case.case_id).await.unwrap().state(), v1::CaseState::ReadyForIssue);
 
-    let post = "const body = new URLSearchParams(new FormData(document.querySelector('#result')));
-        return fetch('/status/result', { method: 'POST', body }).then((one) => one.arrayBuffer()).then((bytes) => [...new Uint8Array(bytes)])";
-    phone.fill("sms", &code).await;
-    let archive: Vec<u8> =
-        serde_json::from_value(phone.client.execute(post, Vec::new()).await.unwrap()).unwrap();
+    phone.fill("sms", &code);
+    phone.click("#result button").await;
+    let archive = phone.page().body;
     let mut zip = zip::ZipArchive::new(std::io::Cursor::new(archive)).unwrap();
     for (name, content) in [("решение.xml", xml), ("решение.xml.sig", &signature)] {
         let mut bytes = Vec::new();

@@ -1,28 +1,25 @@
 //! A clerk takes back two stray steps, corrects a result and a document row, and extends the term.
 //! A head hands out the copies of two parties, annuls a case, and takes over from a closed office.
 
-use super::{at_window, centre, home, officer};
+use super::{at_window, centre, numbered, officer};
 use okno_client::v1::{self as proto, CaseState, advance_case_request::Step};
-use okno_e2e::{
-    browser::{Browser, key},
-    desk, people, receipts,
-};
+use okno_e2e::{desk, pages::Tab, people, receipts};
 
 /// Opens a correction's page from the case page.
-async fn begin(clerk: &Browser, page: &str, title: &str) {
-    clerk.tab("Исправления").await;
+async fn begin(clerk: &Tab, page: &str, title: &str) {
+    clerk.see("[data-tabs] a", "Исправления");
     clerk.click(&format!("#corrections [href$='/{page}']")).await;
-    clerk.see("h1", title).await;
+    clerk.see("h1", title);
     clerk.is_accessible().await;
 }
 
-/// Fills in and submits the form, and waits for its line in the history.
-async fn finish(clerk: &Browser, fields: &[(&str, &str)], line: &str) {
+/// Fills in and submits the form, and checks its line in the history.
+async fn finish(clerk: &Tab, fields: &[(&str, &str)], line: &str) {
     for (name, text) in fields {
-        clerk.fill(name, text).await;
+        clerk.fill(name, text);
     }
     clerk.click("#confirm").await;
-    clerk.see("#history", line).await;
+    clerk.see("#history", line);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -40,8 +37,8 @@ async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
     ] {
         desk.step(&id, step).await.expect("a step");
     }
-    let (clerk, home) = (officer(&cluster, 1, 1).await, home(&cluster, 1));
-    clerk.go(&format!("{home}/cases/{id}")).await;
+    let clerk = officer(&cluster, 1, 1).await;
+    clerk.go(&format!("/cases/{id}")).await;
 
     begin(&clerk, "result", "Исправить результат").await;
     finish(&clerk, &[("reference", "18"), ("reason", "Опечатка")], "«17» → «18»").await;
@@ -50,16 +47,16 @@ async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
         let line = format!("Отменён шаг «{step}». Причина: <b>не то дело</b>");
         finish(&clerk, &[("reason", "<b>не то дело</b>")], &line).await;
     }
-    clerk.tab("Исправления").await;
-    clerk.see("#corrections", "Приём документов отменить нельзя").await;
+    clerk.see("[data-tabs] a", "Исправления");
+    clerk.see("#corrections", "Приём документов отменить нельзя");
 
     begin(&clerk, "term", "Продлить срок").await;
     finish(&clerk, &[("days", " 10 "), ("ground", "Письмо № 5")], "Основание: Письмо № 5").await;
 
     let open_row = async || {
-        clerk.tab("Документы").await;
+        clerk.see("[data-tabs] a", "Документы");
         clerk.click("#documents [href$='/corrections/documents/1']").await;
-        clerk.see("h1", "Исправить документ № 1").await;
+        clerk.see("h1", "Исправить документ № 1");
     };
     open_row().await;
     clerk.is_accessible().await;
@@ -67,19 +64,20 @@ async fn stray_steps_are_revoked_and_mistakes_are_corrected() {
         .await;
     open_row().await;
     clerk.click("#strike summary").await;
-    clerk.click("#strike-reason").await;
-    clerk.keys(format!("Из другого дела{}", key::ENTER)).await;
-    clerk.see("#history", "Вычеркнут документ № 1").await;
+    clerk.fill("#strike-reason", "Из другого дела");
+    clerk.enter("#strike-reason").await;
+    clerk.see("#history", "Вычеркнут документ № 1");
     clerk.is_accessible().await;
 
-    let case = desk.case(&id).await.expect("the case");
+    let case = numbered(&cluster, &id).await;
     assert_eq!((case.state(), case.documents.len()), (CaseState::Accepted, 0));
     let due: jiff::civil::Date = case.deadline.expect("a deadline").date.parse().expect("a date");
-    clerk.go(&format!("{home}/status")).await;
-    clerk.fill("number", &case.number).await;
-    clerk.fill("code", &format!("{}{}", case.receipt_code, key::ENTER)).await;
-    clerk.see("#due", &due.strftime("%d.%m.%Y").to_string()).await;
-    clerk.see("main", "Документы у нас").await;
+    clerk.go("/status").await;
+    clerk.fill("number", &case.number);
+    clerk.fill("code", &case.receipt_code);
+    clerk.enter("code").await;
+    clerk.see("#due", &due.strftime("%d.%m.%Y").to_string());
+    clerk.see("main", "Документы у нас");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -93,27 +91,27 @@ async fn a_head_serves_two_parties_annuls_a_case_and_inherits_a_register() {
     };
     let id = desk.call(open).await.expect("a case").case_id;
     desk.step(&id, Step::Accept(Default::default())).await.expect("accepted");
-    let case = desk.case(&id).await.expect("the case");
+    let case = numbered(&cluster, &id).await;
     receipts::make_ready(&desk, &case).await;
-    let (head, home) = (at_window(&cluster, 1, 1, people::HEAD).await, home(&cluster, 1));
+    let head = at_window(&cluster, 1, 1, people::HEAD).await;
     for (comer, state) in [(1, CaseState::ReadyForIssue), (0, CaseState::Issued)] {
-        head.go(&format!("{home}/handing-out/{id}")).await;
-        head.count_prints().await;
+        head.go(&format!("/handing-out/{id}")).await;
         head.click(&format!("[name=comer][value='{comer}']")).await;
         head.press("Личность проверена").await;
         if comer == 1 {
-            head.choose("party", &case.parties[0].party_id.to_string()).await;
+            head.choose("party", &case.parties[0].party_id.to_string());
             head.click("form.issue button[data-next]").await;
-            head.see("main", "Чужой экземпляр выдают представителю").await;
-            head.choose("party", "").await;
+            head.see("main", "Чужой экземпляр выдают представителю");
+            head.back();
+            head.choose("party", "");
         }
         head.click("form.issue button[data-next]").await;
-        head.see("article.receipt", &case.parties[comer].name).await;
+        head.see("article.receipt", &case.parties[comer].name);
         assert_eq!(desk.case(&id).await.expect("the case").state(), state);
     }
 
     let id = crate::documents::registers::accepted(&desk, 3).await;
-    head.go(&format!("{home}/cases/{id}")).await;
+    head.go(&format!("/cases/{id}")).await;
     begin(&head, "annul", "Аннулировать дело").await;
     finish(&head, &[("reason", "Не та услуга")], "Аннулировано").await;
 
@@ -139,7 +137,7 @@ async fn a_head_serves_two_parties_annuls_a_case_and_inherits_a_register() {
         })
         .await
         .expect("closed");
-    head.go(&format!("{home}/transfers")).await;
-    head.see("#unfinished [href='/transfers/old:1']", "1").await;
-    head.see_not("option[value=old]").await;
+    head.go("/transfers").await;
+    head.see("#unfinished [href='/transfers/old:1']", "1");
+    head.see_not("option[value=old]");
 }

@@ -1,10 +1,10 @@
-//! A service editor imports a list in the browser, and `oknoctl` then finds nothing to change.
+//! A service editor imports a list on the pages, and `oknoctl` then finds nothing to change.
 
-use super::{centre, home, scans::choose};
+use super::{attach, centre};
 use okno_e2e::{
     accounts,
-    browser::Browser,
     cluster::{bare, sibling},
+    pages::Tab,
     queue,
 };
 use serde_json::{Value, json};
@@ -30,23 +30,24 @@ async fn an_editor_imports_a_list_after_reading_the_report() {
         (output.status.code(), serde_json::from_slice::<Value>(&output.stdout).unwrap_or_default())
     };
 
-    let (browser, home) = (Browser::open().await, home(&cluster, 1));
-    browser.sign_in(&home, "metodist").await;
-    browser.go(&format!("{home}/services/import")).await;
-    browser.is_accessible().await;
-    choose(&browser, "#source", std::slice::from_ref(&list)).await;
-    browser.fill("term", "скоро").await;
-    browser.click("#import button").await;
-    browser.see("#import", "нужен один срок").await;
-    browser.fill("term", "10 рабочих").await;
-    browser.click("#import button").await;
-    browser.see("#summary", "Услуг новых: 2").await;
-    browser.see("#not_taken", "services.csv, строка 5").await;
-    browser.is_accessible().await;
+    let tab = Tab::open(&cluster, 1);
+    tab.sign_in("metodist").await;
+    tab.go("/services/import").await;
+    tab.is_accessible().await;
+    attach(&tab, "#source", &list);
+    tab.fill("term", "скоро");
+    tab.click("#import button").await;
+    tab.see_wrong("нужен один срок");
+    tab.back();
+    tab.fill("term", "10 рабочих");
+    tab.click("#import button").await;
+    tab.see("#summary", "Услуг новых: 2");
+    tab.see("#not_taken", "services.csv, строка 5");
+    tab.is_accessible().await;
     assert_eq!(oknoctl(&["show", "town.permit"]).0, Some(1), "the check writes nothing");
 
-    browser.click("#confirm").await;
-    browser.see("h1", "Импорт выполнен").await;
+    tab.click("#confirm").await;
+    tab.see("h1", "Импорт выполнен");
     let (_, shown) = oknoctl(&["show", "town.permit"]);
     assert_eq!(shown["service"]["execution"]["days"], 10);
     assert_eq!(shown["service"]["term_verified"], false);

@@ -1,8 +1,8 @@
 //! A colleague falls ill: the substitute sees her work, and the head reassigns it. Every page passes `axe-core`.
 
-use super::{centre, home, officer};
+use super::{centre, officer};
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use okno_e2e::{accounts, browser::Browser, people, queue};
+use okno_e2e::{accounts, pages::Tab, people, queue};
 
 const SICK: &str = "prostudina";
 
@@ -33,31 +33,32 @@ async fn a_sick_colleagues_work_reaches_her_substitute() {
     };
     second_head.call(absence).await.expect("an absence");
 
-    let (home, head) = (home(&cluster, 1), Browser::open().await);
-    head.sign_in(&home, people::HEAD).await;
-    head.see("#loads th", "отсутствует по").await;
-    head.go(&format!("{home}/cases/{}", cases[0])).await;
-    head.tab("Комментарии").await;
-    head.fill("comment_text", "<b>Позвоните</b> заявителю").await;
-    head.choose("comment_to", SICK).await;
+    let head = Tab::open(&cluster, 1);
+    head.sign_in(people::HEAD).await;
+    head.see("#loads th", "отсутствует по");
+    head.go(&format!("/cases/{}", cases[0])).await;
+    head.see("[data-tabs] a", "Комментарии");
+    head.fill("comment_text", "<b>Позвоните</b> заявителю");
+    head.choose("comment_to", SICK);
     head.press("Добавить комментарий").await;
-    head.see("#comments li", "не прочитано").await;
-    head.choose("assignee", SICK).await;
+    head.see("#comments li", "не прочитано");
+    head.choose("assignee", SICK);
     head.click("#assign button").await;
-    head.see("#trouble", "отсутствует по").await;
+    head.see("#trouble", "отсутствует по");
     head.is_accessible().await;
+    head.back();
 
     let clerk = officer(&cluster, 1, 1).await;
     clerk.press("Вам написали: 1").await;
-    clerk.see("#unread", "<b>Позвоните</b> заявителю").await;
-    clerk.see("#accepted td", "Простудина").await;
+    clerk.see("#unread", "<b>Позвоните</b> заявителю");
+    clerk.see("#accepted td", "Простудина");
     clerk.is_accessible().await;
     clerk.press("Отметить прочитанным").await;
-    clerk.see_not("#unread").await;
+    clerk.see_not("#unread");
 
     head.press("Сегодня").await;
     head.click(&format!("#loads a[href*={SICK}]")).await;
-    head.see("#list h2", "Найдено дел: 4").await;
+    head.see("#list h2", "Найдено дел: 4");
     head.is_accessible().await;
     for case in &cases[..2] {
         head.click(&format!("[name=case][value^='{case}']")).await;
@@ -68,20 +69,20 @@ async fn a_sick_colleagues_work_reaches_her_substitute() {
         ..Default::default()
     };
     second_head.call(meanwhile).await.expect("assigned");
-    head.choose("assignee", people::OFFICER).await;
+    head.choose("assignee", people::OFFICER);
     head.press("Поручить отмеченные").await;
-    head.see("main .note", "1 из 2").await;
-    head.see("#refused td", "его ведёт Соснин").await;
+    head.see("main .note", "1 из 2");
+    head.see("#refused td", "его ведёт Соснин");
     head.is_accessible().await;
     head.press("Вернуться к списку").await;
-    head.see("#list h2", "Найдено дел: 2").await;
-    head.choose("assignee", people::OFFICER).await;
+    head.see("#list h2", "Найдено дел: 2");
+    head.choose("assignee", people::OFFICER);
     head.press("Поручить все найденные").await;
-    head.see("main .note.good", "2 из 2").await;
+    head.see("main .note.good", "2 из 2");
 
     clerk.press("Дела").await;
-    clerk.see("#list h2", "Найдено дел: 4").await;
-    clerk.choose("officer", people::OFFICER).await;
+    clerk.see("#list h2", "Найдено дел: 4");
+    clerk.choose("officer", people::OFFICER);
     clerk.press("Показать").await;
-    clerk.see("#list h2", "Найдено дел: 3").await;
+    clerk.see("#list h2", "Найдено дел: 3");
 }

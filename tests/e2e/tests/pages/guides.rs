@@ -1,8 +1,7 @@
 //! The shipped guides reach the call centre, and only their articles for applicants reach the public (R-C15).
 
-use super::home;
 use okno_client::v1;
-use okno_e2e::{accounts, browser::Browser, cluster::Cluster, queue};
+use okno_e2e::{accounts, cluster::Cluster, pages::Tab, queue};
 
 #[tokio::test]
 async fn applicants_and_the_call_centre_read_the_shipped_guides() {
@@ -20,12 +19,12 @@ async fn applicants_and_the_call_centre_read_the_shipped_guides() {
         };
         cluster.admin().call(put).await.unwrap();
     }
-    let (b, home) = (Browser::open().await, home(&cluster, 1));
-    b.go(&format!("{home}/public/services/mvd.passport")).await;
-    let shown = b.text("#answers").await;
+    let tab = Tab::open(&cluster, 1);
+    tab.go("/public/services/mvd.passport").await;
+    let shown = tab.text("#answers");
     assert!(shown.contains("Когда меняют паспорт?") && shown.contains("Что взять с собой?"), "{shown}");
     assert!(!shown.contains("Звонят") && !shown.contains("При приёме"), "{shown}");
-    b.is_accessible().await;
+    tab.is_accessible().await;
 
     let person = v1::OfficePerson {
         person_id: "calls".into(),
@@ -35,14 +34,14 @@ async fn applicants_and_the_call_centre_read_the_shipped_guides() {
     };
     cluster.admin().call(v1::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
     accounts::open(&cluster, "calls").await;
-    b.sign_in(&home, "calls").await;
-    b.menu("/guides").await;
-    b.see("main", "Звонят узнать о чужом деле").await;
+    tab.sign_in("calls").await;
+    tab.menu("/guides").await;
+    tab.see("main", "Звонят узнать о чужом деле");
 
-    let kiosk = Browser::open().await;
-    kiosk.enrol(&cluster, &home, "kiosk", "hall-tikhaya").await;
+    let kiosk = Tab::open(&cluster, 1);
+    kiosk.enrol(&cluster, "kiosk", "hall-tikhaya").await;
     kiosk.click("a[href='/kiosk/questions']").await;
     kiosk.click("#answers summary").await;
-    kiosk.see("#answers", "Паспорт и документы из списка услуги").await;
-    assert!(!kiosk.text("main").await.contains("Звонят"));
+    kiosk.see("#answers", "Паспорт и документы из списка услуги");
+    assert!(!kiosk.text("main").contains("Звонят"));
 }

@@ -1,8 +1,8 @@
 //! A security officer finds who opened a case and whose data that employee reached. Every page passes `axe-core`.
 
-use super::{centre_with, home};
+use super::{centre_with, numbered};
 use okno_client::v1::{self as proto, advance_case_request::Step};
-use okno_e2e::{PATIENCE, accounts, browser::Browser, eventually, people, queue};
+use okno_e2e::{PATIENCE, accounts, eventually, pages::Tab, people, queue};
 
 const SECURITY: &str = "dubov";
 
@@ -15,14 +15,14 @@ async fn a_security_officer_finds_who_opened_a_case() {
     let desk = cluster.officer();
     let case = desk.open(1).await.expect("a case");
     desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
-    let number = desk.case(&case).await.expect("the case").number;
+    let number = numbered(&cluster, &case).await.number;
 
-    let (home, browser) = (home(&cluster, 1), Browser::open().await);
-    browser.sign_in(&home, "lyubopytov").await;
-    browser.go(&format!("{home}/cases/{case}")).await;
-    browser.see("main", "Посетителев").await;
-    browser.go(&format!("{home}/audit")).await;
-    browser.see("main", "не для вашей роли").await;
+    let tab = Tab::open(&cluster, 1);
+    tab.sign_in("lyubopytov").await;
+    tab.go(&format!("/cases/{case}")).await;
+    tab.see("main", "Посетителев");
+    tab.go("/audit").await;
+    tab.see("main", "не для вашей роли");
     let request =
         proto::ListAuditRecordsRequest { case, principal: "lyubopytov".into(), ..Default::default() };
     let auditor = cluster.desk_at(1, "auditor", "revizor");
@@ -32,34 +32,34 @@ async fn a_security_officer_finds_who_opened_a_case() {
     })
     .await;
 
-    browser.sign_in(&home, SECURITY).await;
-    browser.see("#inquiry", "Номер дела").await;
-    browser.fill("case", "123").await;
-    browser.click("#inquiry button").await;
-    browser.see("main .note", "в номере дела ошибка").await;
-    browser.fill("case", &number).await;
-    browser.click("#inquiry button").await;
-    browser.see("#records", "Любопытов Пример Примерович").await;
-    browser.see("#records", "Просмотр дела").await;
-    browser.is_accessible().await;
+    tab.sign_in(SECURITY).await;
+    tab.see("#inquiry", "Номер дела");
+    tab.fill("case", "123");
+    tab.click("#inquiry button").await;
+    tab.see("main .note", "в номере дела ошибка");
+    tab.fill("case", &number);
+    tab.click("#inquiry button").await;
+    tab.see("#records", "Любопытов Пример Примерович");
+    tab.see("#records", "Просмотр дела");
+    tab.is_accessible().await;
 
-    browser.go(&format!("{home}/audit")).await;
-    browser.fill("person", &people::snils(1)).await;
-    browser.fill("principal", "Любопытов").await;
-    browser.click("#inquiry button").await;
-    browser.press("Чьи данные затронуты").await;
-    browser.see("#affected", "Посетителев Пример").await;
-    browser.see("#affected", "дело открыто").await;
-    browser.is_accessible().await;
+    tab.go("/audit").await;
+    tab.fill("person", &people::snils(1));
+    tab.fill("principal", "Любопытов");
+    tab.click("#inquiry button").await;
+    tab.press("Чьи данные затронуты").await;
+    tab.see("#affected", "Посетителев Пример");
+    tab.see("#affected", "дело открыто");
+    tab.is_accessible().await;
 
-    for (tab, text) in [
+    for (title, text) in [
         ("Необычные действия", "Ничего необычного"),
         ("Неиспользуемые входы", "Таких учётных записей нет"),
         ("Права", "Дубов Олег Примерович"),
         ("Целостность журнала", "Заверено до номера"),
     ] {
-        browser.press(tab).await;
-        browser.see("main", text).await;
-        browser.is_accessible().await;
+        tab.press(title).await;
+        tab.see("main", text);
+        tab.is_accessible().await;
     }
 }

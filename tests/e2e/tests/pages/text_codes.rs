@@ -1,13 +1,13 @@
 //! An officer signs in with a code that comes by text message (R-S2).
 
-use super::{booking::message, home};
-use crate::support::region::Region;
+use crate::support::region::{Region, message};
 use okno_client::v1;
 use okno_e2e::{
     PATIENCE,
     accounts::{self, PASSWORD},
-    browser::Browser,
+    cluster::Cluster,
     eventually,
+    pages::Tab,
     people::OFFICER,
 };
 
@@ -15,20 +15,21 @@ const PHONE: &str = "9000000011";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_code_by_text_message_is_needed_and_works_once() {
-    let region = Region::start().await;
-    let (b, home) = (Browser::open().await, home(&region.cluster, 1));
+    let region = Region::start_on(Cluster::prepare(1)).await;
+    let tab = Tab::open(&region.cluster, 1);
     accounts::open(&region.cluster, OFFICER).await;
-    b.sign_in(&home, OFFICER).await;
-    b.go(&format!("{home}/account/second-factor")).await;
-    b.fill("phone", &format!("8 {PHONE}")).await;
-    b.fill("password", PASSWORD).await;
-    b.click("main form[action$=second-factor] button").await;
-    b.see("main", "Введите код из СМС").await;
+    tab.sign_in(OFFICER).await;
+    tab.go("/account/second-factor").await;
+    tab.fill("phone", &format!("8 {PHONE}"));
+    tab.fill("password", PASSWORD);
+    tab.click("main form[action$=second-factor] button").await;
+    tab.see("main", "Введите код из СМС");
+    tab.back();
     let first: String = message(&region, PHONE, "код подтверждения ").await.chars().take(6).collect();
-    b.fill("code", &first).await;
-    b.fill("password", PASSWORD).await;
-    b.click("main form[action$=second-factor] button").await;
-    b.see("main", "при входе нужен код").await;
+    tab.fill("code", &first);
+    tab.fill("password", PASSWORD);
+    tab.click("main form[action$=second-factor] button").await;
+    tab.see("main", "при входе нужен код");
 
     let pages = region.cluster.desk("web", "pages");
     let sign_in = async |password: &str, code: &str| {
