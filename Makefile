@@ -198,6 +198,15 @@ test-extended: chromium firefox check-bucket check-ceph check-vips check-asteris
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
 
+.PHONY: walks year
+WALKS ?= 100
+walks: setup-test build ## walk through the pages at random, under checks: make walks SEED=<first> WALKS=<count>
+	$(BIN)/life walk $(SEED) $(WALKS)
+
+# The year runs at the priority of the node's backups, which it would otherwise starve.
+year: setup-test build ## run one office for 13 simulated months, report what grew, and restore it
+	nice -n 10 $(BIN)/life year
+
 chromium: setup-test build $(NEXTEST) $(AXE) ## the browser tests in the whole Chromium instead of its headless shell
 	OKNO_BROWSER=chromium $(E2E) $(WORKSPACE) --test e2e -E 'test(/^browser::/)'
 

@@ -1,6 +1,7 @@
 //! Checks of the repository itself. They need no cluster and are part of `make check`.
 
 mod alarms;
+mod caps;
 mod layers;
 mod requirements;
 mod rules;

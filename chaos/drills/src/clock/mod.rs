@@ -13,9 +13,10 @@ use std::path::{Path, PathBuf};
 
 /// The library's source. It is compiled where the drill runs, to match that host's C library.
 const SOURCE: &str = include_str!("skew.c");
-/// The size of the control file: three 8-byte numbers. They are the wall clock's offset in nanoseconds, the count
-/// of its altered readings, and the uptime's offset.
-const FILE_BYTES: u64 = 24;
+/// The size of the control file: four 8-byte numbers and a ring of pairs. The numbers are the wall clock's offset in
+/// nanoseconds, the count of its altered readings, the uptime's offset and the count of pairs.
+const FILE_BYTES: u64 = 32 + 16 * JUMPS;
+const JUMPS: u64 = 1_024;
 
 /// The environment variable that names the library. A test removes it for pip and npm, which need the real date to
 /// check a registry's certificate.
@@ -101,6 +102,20 @@ impl Clock {
     pub fn advance(&self, by_ms: i64) {
         self.set_uptime(self.number_at(16) / 1_000_000 + by_ms);
         self.set(self.offset_ms() + by_ms);
+    }
+
+    /// Advances this process's [own](Self::own) clock. The dates of later files and the ends of timed waits follow it.
+    pub fn advance_own(seconds: i64) {
+        let clock = Self::own().expect("this process was started with a clock of its own");
+        let (count, offset_ms) = (clock.number_at(24).unsigned_abs(), clock.offset_ms());
+        let jump = [jiff::Timestamp::now().as_millisecond() - offset_ms, offset_ms / 1_000 + seconds]
+            .map(i64::to_ne_bytes);
+        for (bytes, place) in
+            [(jump.as_flattened(), 32 + 16 * (count % JUMPS)), (&(count + 1).to_ne_bytes(), 24)]
+        {
+            clock.file.write_all_at(bytes, place).expect("the file has room for the numbers");
+        }
+        clock.advance(seconds * 1_000);
     }
 
     /// Returns the clock's offset in milliseconds. A negative offset means that the clock is behind.

@@ -17,11 +17,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#define JUMPS 1024
+
 /* The offset, and how often a wall clock was read while it was not zero: the drill's proof that it was. */
 struct skew {
     _Atomic int64_t offset_ns;
     _Atomic int64_t readings;
     _Atomic int64_t uptime_ns;
+    /* A ring of the moments at which a test let time pass, each with the new offset. They date the files. */
+    _Atomic int64_t jumps;
+    struct { int64_t at_ms, offset_seconds; } jump[JUMPS];
 };
 
 static struct skew *skew;
@@ -69,16 +74,20 @@ int adjtimex(struct timex *state) {
     return (int)syscall(SYS_adjtimex, state);
 }
 
-/* Time that passed on both clocks is no fault either. */
-static int64_t passed_seconds(void) {
-    return skew != NULL && skew->offset_ns == skew->uptime_ns ? skew->offset_ns / 1000000000 : 0;
+/* Returns the seconds that had passed when the real clock showed this time. */
+static int64_t passed_at(int64_t seconds, int64_t nanoseconds) {
+    int64_t count = skew != NULL ? skew->jumps : 0, ms = (seconds + base_seconds) * 1000 + nanoseconds / 1000000;
+    for (int64_t n = count - 1; n >= 0 && n >= count - JUMPS; n--) {
+        if (skew->jump[n % JUMPS].at_ms <= ms) return skew->jump[n % JUMPS].offset_seconds;
+    }
+    return 0;
 }
 
 int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until) {
     struct timespec real = *until;
     if (real_timedwait == NULL) begin();
     /* A condition does not reveal its clock. Smaller deadlines are monotonic, and larger ones mean "never". */
-    if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) real.tv_sec -= base_seconds + passed_seconds();
+    if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) real.tv_sec -= base_seconds + passed_at(UINT32_MAX, 0);
     return real_timedwait(condition, mutex, &real);
 }
 
@@ -93,14 +102,14 @@ int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict unt
 int statx(int folder, const char *path, int flags, unsigned mask, struct statx *out) {
     int status = (int)syscall(SYS_statx, folder, path, flags, mask, out);
     if (status != 0) return status;
-    out->stx_mtime.tv_sec += base_seconds;
-    out->stx_ctime.tv_sec += base_seconds;
+    out->stx_mtime.tv_sec += base_seconds + passed_at(out->stx_mtime.tv_sec, out->stx_mtime.tv_nsec);
+    out->stx_ctime.tv_sec += base_seconds + passed_at(out->stx_ctime.tv_sec, out->stx_ctime.tv_nsec);
     return status;
 }
 
 int futimens(int file, const struct timespec times[2]) {
     if (times == NULL) return (int)syscall(SYS_utimensat, file, NULL, NULL, 0);
-    struct timespec real[2] = {times[0], {times[1].tv_sec - base_seconds, times[1].tv_nsec}};
+    struct timespec real[2] = {times[0], {times[1].tv_sec - base_seconds - passed_at(UINT32_MAX, 0), times[1].tv_nsec}};
     return (int)syscall(SYS_utimensat, file, NULL, real, 0);
 }
 

@@ -1,0 +1,136 @@
+//! Runs walks, shrinks their new failures, and holds them against the list of known faults.
+
+use crate::{
+    centre::Centre,
+    script::{self, Step},
+    walk::Walk,
+    walker,
+};
+use okno_checks::shrink::shrink;
+use serde::Deserialize;
+use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Instant};
+
+/// An entry of `tests/known-faults.toml`.
+#[derive(Deserialize)]
+pub struct Fault {
+    pub finding: String,
+    found_by: String,
+    pub says: String,
+    #[serde(default)]
+    pub script: String,
+}
+
+pub fn known_faults(found_by: &str) -> Vec<Fault> {
+    let text = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../known-faults.toml"))
+        .expect("the list of known faults");
+    let list: BTreeMap<String, Vec<Fault>> = toml::from_str(&text).expect("the list of known faults");
+    list.into_values().flatten().filter(|fault| fault.found_by == found_by).collect()
+}
+
+/// Returns the failures of a walk that are not on the list.
+pub fn new_failures(walk: &Walk) -> Vec<String> {
+    let known = known_faults("walker");
+    walk.failures
+        .keys()
+        .filter(|failure| !known.iter().any(|fault| failure.contains(&fault.says)))
+        .cloned()
+        .collect()
+}
+
+/// Saves a walk's script and its responses, and returns the script's path.
+pub fn save(walk: &Walk, name: &str) -> PathBuf {
+    let folder = std::env::var_os("TEST_LOGS").map_or_else(std::env::temp_dir, PathBuf::from).join("walks");
+    let path = folder.join(format!("{name}.txt"));
+    std::fs::create_dir_all(&folder).expect("a folder for walks");
+    std::fs::write(&path, script::text(&walk.steps)).expect("the script is saved");
+    std::fs::write(path.with_extension("log"), walk.transcript.join("\n")).expect("the responses are saved");
+    path
+}
+
+pub async fn replay(centre: &mut Centre, steps: &[Step]) -> Walk {
+    centre.reset().await;
+    let mut walk = Walk::default();
+    for step in steps {
+        walk.take(centre, step).await;
+    }
+    walk
+}
+
+pub async fn walks(centre: &mut Centre, seeds: Range<u64>) -> bool {
+    let (began, mut steps, mut holds) = (Instant::now(), 0, true);
+    let mut met = BTreeMap::<String, Vec<u64>>::new();
+    for seed in seeds {
+        centre.reset().await;
+        let walk = walker::walk(centre, seed).await;
+        steps += walk.steps.len();
+        let path = save(&walk, &seed.to_string());
+        for failure in new_failures(&walk).into_iter().filter(|failure| !met.contains_key(failure)) {
+            println!("{}:{}: {failure}", path.display(), walk.failures[&failure]);
+            holds = false;
+        }
+        walk.failures.into_keys().for_each(|failure| met.entry(failure).or_default().push(seed));
+    }
+    centre.kill().await;
+    centre.coverage.print();
+    for fault in known_faults("walker") {
+        let seeds = Vec::from_iter(
+            met.iter().filter(|(failure, _)| failure.contains(&fault.says)).flat_map(|(_, seeds)| seeds),
+        );
+        if !seeds.is_empty() {
+            println!("Known fault {} in seeds {seeds:?}: {}", fault.finding, fault.says);
+        }
+    }
+    println!("{steps} steps took {} s.", began.elapsed().as_secs());
+    if !holds {
+        println!("The walks FAILED. `life shrink FILE 'WORDS OF THE FAILURE'` shortens a script.");
+    }
+    holds
+}
+
+/// Prints a short script that still fails with these words. It drops whole errands first, and then single steps.
+pub async fn shorten(centre: &mut Centre, steps: &[Step], words: &str) -> bool {
+    let mut failing = |steps: &[Step]| {
+        let walk =
+            tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(replay(centre, steps)));
+        walk.failures
+            .iter()
+            .find(|(failure, _)| failure.contains(words))
+            .map(|(_, length)| walk.steps[..*length].to_vec())
+    };
+    let Some(steps) = failing(steps) else {
+        println!("The script does not fail with these words.");
+        return false;
+    };
+    let errands = Vec::from_iter(steps.chunk_by(|_, next| ["press", "copy"].contains(&next.verb.as_str())));
+    let mut verdicts = BTreeMap::new();
+    let mut fails = |shorter: &[Step]| {
+        shorter.last() == steps.last()
+            && *verdicts.entry(script::text(shorter)).or_insert_with(|| failing(shorter).is_some())
+    };
+    let errands = shrink(errands, |errands| fails(&errands.concat()));
+    print!("{}", script::text(&shrink(errands.concat(), fails)));
+    true
+}
+
+/// Checks that each listed script still fails as the list says, and in no unlisted way.
+pub async fn known(centre: &mut Centre) -> bool {
+    let (mut holds, mut walks) = (true, BTreeMap::new());
+    for (number, fault) in known_faults("walker").into_iter().enumerate() {
+        if !walks.contains_key(&fault.script) {
+            walks.insert(fault.script.clone(), replay(centre, &script::parse(&fault.script)).await);
+        }
+        let walk = &walks[&fault.script];
+        let mut problems = new_failures(walk);
+        if !walk.failures.keys().any(|failure| failure.contains(&fault.says)) {
+            problems.push(format!(
+                "the script no longer fails with {:?}; make it a journey, and remove the entry",
+                fault.says
+            ));
+        }
+        for problem in problems {
+            println!("{} ({}): {problem}", fault.finding, save(walk, &format!("known-{number}")).display());
+            holds = false;
+        }
+    }
+    holds
+}

@@ -1,0 +1,241 @@
+//! Each person and file has a marker. It reaches only those entitled, the privacy search finds it, and an erasure removes it.
+
+use crate::{centre::Centre, walk::Walk};
+use okno_client::v1;
+use okno_e2e::{members::oknoctl, pages::Form, people};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A surname has this stem after its capital, and then its number in these letters.
+const STEM: &str = "еткин";
+const DIGITS: [char; 10] = ['а', 'б', 'в', 'г', 'д', 'ж', 'з', 'к', 'л', 'м'];
+const WIDTH: usize = 5;
+
+#[derive(Default)]
+pub struct Markers {
+    pub people: BTreeSet<u32>,
+    /// The people whose СНИЛС Okno was given.
+    pub searchable: BTreeSet<u32>,
+    /// The people who were ever a party to each case, or who collected its result.
+    named: BTreeMap<String, BTreeSet<u32>>,
+    /// Each file's name, with the case and the number of the step that brought it, if one did.
+    files: BTreeMap<String, Option<(String, u32)>>,
+}
+
+pub fn surname(person: u32) -> String {
+    let letters: String =
+        format!("{person:0WIDTH$}").bytes().map(|digit| DIGITS[usize::from(digit - b'0')]).collect();
+    format!("М{STEM}{letters}")
+}
+
+pub fn phone(person: u32) -> String {
+    format!("900{person:07}")
+}
+
+pub fn applicant(number: u32) -> v1::Applicant {
+    let mut person = people::person(number);
+    person.name.get_or_insert_default().last_name = surname(number);
+    person.contact.get_or_insert_default().phone = phone(number);
+    v1::Applicant { kind: Some(v1::applicant::Kind::Person(person)), ..Default::default() }
+}
+
+pub fn people_in(text: &str) -> BTreeSet<u32> {
+    let digit = |letter| (0..).zip(DIGITS).find(|(_, own)| *own == letter).map(|(digit, _)| digit);
+    text.split(STEM)
+        .skip(1)
+        .filter_map(|rest| {
+            rest.chars().take(WIDTH).try_fold(0, |number, letter| Some(10 * number + digit(letter)?))
+        })
+        .collect()
+}
+
+pub fn parties(case: &v1::Case) -> BTreeSet<u32> {
+    people_in(&format!("{:?}", case.applicants))
+}
+
+/// Finds a party who has another person's numbers, or whose copy went to another party without a power to collect it.
+pub fn mixed_up(case: &v1::Case) -> Vec<String> {
+    let mut broken = Vec::new();
+    for (applicant, party) in case.applicants.iter().zip(&case.parties) {
+        let others = &parties(case) - &people_in(&format!("{applicant:?}"));
+        if !people_in(&party.received_by).is_disjoint(&others) && !party.received_by.contains("доверенн")
+        {
+            broken.push("a party's copy is given to another party".into());
+        }
+        if let (Some(v1::applicant::Kind::Person(person)), Some(own)) =
+            (&applicant.kind, people_in(&party.name).first())
+        {
+            let passport = person.identity.as_ref().and_then(|passport| passport.number.parse::<u32>().ok());
+            if passport.is_some_and(|number| number != *own) {
+                broken.push("a party has another person's passport".into());
+            }
+        }
+    }
+    broken
+}
+
+impl Markers {
+    pub fn note_case(&mut self, case: &v1::Case) {
+        let named = people_in(&format!("{:?} {:?} {}", case.applicants, case.parties, case.received_by));
+        self.named.entry(case.case_id.clone()).or_default().extend(named);
+    }
+
+    /// Notes whose СНИЛС a form sent, and with which step its files came.
+    pub fn note_upload(&mut self, form: &Form, before: &[v1::Case], cases: &[v1::Case]) {
+        let is_sent =
+            |person: &&u32| form.controls.iter().any(|field| field.value == people::snils(**person));
+        self.searchable.extend(self.people.iter().filter(is_sent));
+        let advanced = cases
+            .iter()
+            .zip(before)
+            .find_map(|(case, old)| Some((case.case_id.clone(), case.steps.get(old.steps.len())?.number)));
+        for (name, _) in form.controls.iter().flat_map(|field| &field.files) {
+            self.files.insert(name.clone(), advanced.clone());
+        }
+    }
+}
+
+impl Walk {
+    pub fn new_person(&mut self, centre: &mut Centre) -> u32 {
+        centre.serial += 1;
+        self.markers.people.insert(centre.serial);
+        centre.serial
+    }
+
+    /// Returns the name and the content of a new scan.
+    pub fn new_file(&mut self, centre: &mut Centre) -> (String, Vec<u8>) {
+        centre.serial += 1;
+        let picture = image::GrayImage::from_fn(32, 45, |x, _| {
+            [if centre.serial >> x & 1 == 1 { 0 } else { 255 }].into()
+        });
+        let mut content = std::io::Cursor::new(Vec::new());
+        picture.write_to(&mut content, image::ImageFormat::Png).expect("a picture");
+        (format!("marked-{:0WIDTH$}.png", centre.serial), content.into_inner())
+    }
+
+    /// Finds the markers in a view of `case` to which its reader is not entitled.
+    pub fn disclosed(&self, role: &str, route: &str, view: &str, case: Option<&v1::Case>) -> Vec<String> {
+        let is_open_to = |one: &&v1::Case| match role {
+            "authority" => one.service.starts_with("rosreestr") && one.state() != v1::CaseState::Draft,
+            "portal" => {
+                one.opened_by.as_ref().is_some_and(|actor| actor.kind == "portal") && Some(*one) == case
+            }
+            "notice" => Some(*one) == case,
+            _ => false,
+        };
+        let is_outside =
+            ["authority", "portal", "notice", "applicant", "kiosk", "board", "courier"].contains(&role);
+        let open = Vec::from_iter(
+            self.cases.iter().filter(is_open_to).filter_map(|one| self.markers.named.get(&one.case_id)),
+        );
+        let mut broken = Vec::new();
+        let seen = &people_in(view) & &self.markers.people;
+        // The authority gets the application with everybody whom its answers name.
+        let is_addressee = role == "authority" && !open.is_empty();
+        if is_outside
+            && !is_addressee
+            && seen.iter().any(|person| !open.iter().any(|named| named.contains(person)))
+        {
+            broken.push(format!("the {role} sees a third person"));
+        }
+        for (_, source) in self.markers.files.iter().filter(|(name, _)| view.contains(*name)) {
+            let is_revoked = |(id, step): &(String, u32)| {
+                self.cases
+                    .iter()
+                    .any(|one| one.case_id == *id && one.revoked_steps.iter().any(|own| own.number == *step))
+            };
+            let is_for_applicant = route.contains("/handing-out") || ["portal", "applicant"].contains(&role);
+            if is_for_applicant && source.as_ref().is_some_and(is_revoked) {
+                broken.push("the applicant is offered a file of a revoked step".into());
+            }
+            if is_outside
+                && case.is_some_and(|case| {
+                    self.cases.iter().any(|one| one.blocked && parties(one) == parties(case))
+                })
+            {
+                broken.push(format!("the {role} sees a file of a blocked person"));
+            }
+        }
+        broken
+    }
+
+    pub async fn read_notices(&mut self, centre: &mut Centre) {
+        for notice in centre.notices().await {
+            let text = String::from_utf8_lossy(&notice.body);
+            if let Some((_, rest)) = text.split_once("код подтверждения ") {
+                self.code = rest.chars().take_while(char::is_ascii_digit).collect();
+            }
+            *centre.coverage.comparisons.entry("notices").or_default() += 1;
+            let case = self.cases.iter().find(|case| notice.case.contains(&case.case_id));
+            self.disclosed("notice", "", &text, case).into_iter().for_each(|broken| self.fail(broken));
+        }
+    }
+
+    /// Returns the kinds of the stored rows that contain a marker.
+    pub async fn holders(centre: &Centre, marker: &str) -> Vec<String> {
+        centre.rows(marker.trim_start_matches('М')).await.into_keys().collect()
+    }
+
+    /// Blocks the first party of the current case, or erases everybody who can ask for that.
+    pub async fn privacy_request(&mut self, centre: &mut Centre, verb: &str) -> Option<()> {
+        let add = async |kind: &str, person: u32| {
+            oknoctl(
+                &centre.cluster,
+                &[
+                    "--yes",
+                    "privacy",
+                    "request",
+                    "add",
+                    kind,
+                    "--person",
+                    &people::snils(person),
+                    "--reference",
+                    "1",
+                ],
+            )
+            .await
+        };
+        if verb == "block" {
+            return add("block", *parties(self.focus()?).first()?).await.result().ok().map(drop);
+        }
+        let (mut found, mut is_kept) = (Vec::new(), false);
+        for person in self.markers.searchable.clone() {
+            let search = v1::FindPersonRecordsRequest { read: None, person: people::snils(person) };
+            let records = centre.admin().call(search).await.expect("a search");
+            is_kept |= records.copies.iter().any(|copy| copy.kept);
+            if records.records.len() + records.copies.len() > 0 {
+                found.push(person);
+            } else if let Some(kind) = Self::holders(centre, &surname(person))
+                .await
+                .iter()
+                .find(|kind| !["journal", "request"].contains(&kind.as_str()))
+            {
+                self.fail(format!("the privacy search misses a person in: {kind}"));
+            }
+        }
+        for person in &found {
+            let added = add("erasure", *person).await.done();
+            let erase =
+                ["privacy", "request", "erase", added["request"]["id"].as_str()?, "--yes", "--despite-hold"];
+            if let Err(error) = oknoctl(&centre.cluster, &erase).await.result() {
+                self.refused("privacy request erase", &error);
+            }
+        }
+        centre.settle().await;
+        self.read_cases(centre).await;
+        // A file has no owner of its own, so it must go once everybody has.
+        let is_everybody = found.len() == self.markers.people.len()
+            && !is_kept
+            && self.cases.iter().all(|case| case.service.is_empty());
+        let files = self.markers.files.keys().filter(|_| is_everybody).map(|name| ("file", name.clone()));
+        for (what, marker) in Vec::from_iter(
+            found.into_iter().filter(|_| !is_kept).map(|person| ("person", surname(person))).chain(files),
+        ) {
+            *centre.coverage.comparisons.entry("erased markers").or_default() += 1;
+            let kinds = Self::holders(centre, &marker).await;
+            if !kinds.is_empty() {
+                self.fail(format!("an erased {what} stays in: {}", kinds.join(", ")));
+            }
+        }
+        Some(())
+    }
+}
