@@ -29,3 +29,29 @@ fn the_script_of_each_known_fault_still_fails() {
 fn requests_cost_the_same_in_a_tenfold_region() {
     life(&["work"]);
 }
+
+#[test]
+fn a_mistyped_script_does_not_hold() {
+    let folder = tempfile::tempdir().unwrap();
+    let scripts = [
+        ("right", "clerk open /reception\nclerk press «Найти» | q=паспорт"),
+        ("field", "clerk open /reception\nclerk press «Найти» | qq=паспорт"),
+        ("option", "clerk open /reception\nclerk press «Найти» | topic=absent"),
+        ("path", "clerk open /casez"),
+    ];
+    scripts.iter().for_each(|(name, text)| std::fs::write(folder.path().join(name), text).unwrap());
+    let output = Command::new(sibling("life"))
+        .arg("replay")
+        .args(scripts.map(|(name, _)| name))
+        .current_dir(&folder)
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    let verdicts =
+        Vec::from_iter(text.lines().filter(|line| line.ends_with(" held") || line.ends_with(" FAILED")));
+    assert_eq!(
+        (output.status.code(), verdicts),
+        (Some(1), vec!["right held", "field FAILED", "option FAILED", "path FAILED"]),
+        "{output:?}"
+    );
+}

@@ -13,4 +13,3 @@ use std::path::{Path, PathBuf};
 pub fn sample(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("samples").join(name)
 }
-

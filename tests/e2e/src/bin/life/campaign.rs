@@ -3,7 +3,7 @@
 use crate::{
     centre::Centre,
     script::{self, Step},
-    walk::Walk,
+    walk::{Outcome, Walk},
     walker,
 };
 use okno_checks::shrink::shrink;
@@ -47,13 +47,40 @@ pub fn save(walk: &Walk, name: &str) -> PathBuf {
     path
 }
 
-pub async fn replay(centre: &mut Centre, steps: &[Step]) -> Walk {
+async fn replay(centre: &mut Centre, steps: &[Step]) -> Walk {
     centre.reset().await;
     let mut walk = Walk::default();
     for step in steps {
         walk.take(centre, step).await;
     }
     walk
+}
+
+/// Runs named scripts. One holds if it has steps, all of them succeed, and no oracle objects.
+pub async fn scripts(centre: &mut Centre, scripts: &[(&str, Vec<Step>)]) -> bool {
+    let mut verdicts = Vec::new();
+    for (name, steps) in scripts {
+        centre.reset().await;
+        let (mut walk, mut problems) =
+            (Walk::default(), Vec::from_iter(steps.is_empty().then(|| "it has no step".to_owned())));
+        for step in steps {
+            let outcome = walk.take(centre, step).await;
+            problems.extend((outcome != Outcome::Done).then(|| format!("`{step}` was {outcome:?}")));
+        }
+        println!("==== {name}\n{}\n", walk.transcript.join("\n"));
+        let new = new_failures(&walk);
+        problems.extend(
+            walk.failures
+                .into_keys()
+                .map(|failure| if new.contains(&failure) { failure } else { failure + " (known)" }),
+        );
+        verdicts.push((name, problems));
+    }
+    for (name, problems) in &verdicts {
+        println!("{name} {}", if problems.is_empty() { "held" } else { "FAILED" });
+        problems.iter().for_each(|problem| println!("  {problem}"));
+    }
+    verdicts.iter().all(|(_, problems)| problems.is_empty())
 }
 
 pub async fn walks(centre: &mut Centre, seeds: Range<u64>) -> bool {

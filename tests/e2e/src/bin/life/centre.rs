@@ -1,6 +1,10 @@
 //! One real node with default limits, the emulator of the state's systems, and a clock that they share with this process.
 
-use crate::{catalogue, coverage::Coverage, work::Work};
+use crate::{
+    catalogue,
+    coverage::{Coverage, is_served},
+    work::Work,
+};
 use jiff::{SignedDuration, Timestamp};
 use okno_client::v1;
 use okno_drills::{clock::Clock, tools};
@@ -244,7 +248,7 @@ impl Centre {
         }
         let session = self.browser(role).await.session.clone();
         let name = format!("{} as {role}", self.coverage.route(request.method(), &request.target));
-        let page = self.metered(name, session.send(request), |page| (page.status < 400).then_some(0)).await;
+        let page = self.metered(name, session.send(request), |page| is_served(page).then_some(0)).await;
         self.coverage.note_page(&page);
         page
     }

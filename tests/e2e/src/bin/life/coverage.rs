@@ -30,6 +30,11 @@ pub fn calls(metrics: &str) -> impl Iterator<Item = (&str, &str, u64)> {
     })
 }
 
+/// Tells whether a request was neither refused nor sent to sign in.
+pub fn is_served(page: &Page) -> bool {
+    page.status < 400 && !(page.trail.len() > 1 && ["/sign-in", "/device"].contains(&page.url.path()))
+}
+
 impl Coverage {
     /// Reads the debug output of axum's router, which has no other way to list its routes.
     pub fn of(router: &str) -> Self {
@@ -71,7 +76,7 @@ impl Coverage {
     }
 
     pub fn note_page(&mut self, page: &Page) {
-        for (method, path) in &page.trail[..page.trail.len() - usize::from(page.status >= 400)] {
+        for (method, path) in page.trail.iter().filter(|_| is_served(page)) {
             self.routes.entry(self.route(method, path)).and_modify(|succeeded| *succeeded = true);
         }
     }

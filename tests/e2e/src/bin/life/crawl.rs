@@ -49,8 +49,7 @@ pub async fn routes(centre: &mut Centre, walk: &Walk) -> Found {
                 continue;
             }
             let page = centre.send(role, request.clone()).await;
-            let is_turned_away = page.trail.len() > 1 && ["/sign-in", "/device"].contains(&page.url.path());
-            if page.status >= 400 || is_turned_away {
+            if !coverage::is_served(&page) {
                 continue;
             }
             let menu = walk

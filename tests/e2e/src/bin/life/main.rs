@@ -43,14 +43,8 @@ async fn main() -> ExitCode {
             campaign::walks(&mut open().await, first..first + count).await
         }
         ["replay", ref files @ ..] if !files.is_empty() => {
-            let (scripts, mut centre, mut holds) =
-                (Vec::from_iter(files.iter().copied().map(read)), open().await, true);
-            for steps in scripts {
-                let walk = campaign::replay(&mut centre, &steps).await;
-                println!("{}", walk.transcript.join("\n"));
-                holds &= walk.failures.is_empty() && walk.steps == steps;
-            }
-            holds
+            let scripts = Vec::from_iter(files.iter().map(|file| (*file, read(file))));
+            campaign::scripts(&mut open().await, &scripts).await
         }
         ["shrink", file, words] => campaign::shorten(&mut open().await, &read(file), words).await,
         ["work"] => work::compare(&mut open().await).await,

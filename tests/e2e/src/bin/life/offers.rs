@@ -1,6 +1,6 @@
 //! The links and buttons of a page, under names that stay the same in a replay.
 
-use crate::walk::Walk;
+use crate::{typing::ANY, walk::Walk};
 use okno_e2e::pages::{Control, Form, Page, Request};
 use regex_lite::Regex;
 use std::sync::LazyLock;
@@ -17,6 +17,23 @@ pub struct Offer {
     /// The request without any input.
     pub request: Request,
     pub form: Option<(Form, Control)>,
+}
+
+impl Offer {
+    /// Tells whether the form has this field, and the field this option.
+    pub fn allows(&self, name: &str, choice: &str) -> bool {
+        self.form
+            .iter()
+            .flat_map(|(form, _)| &form.controls)
+            .filter(|field| field.name == name && field.usable)
+            .any(|field| {
+                let is_free = field.options.is_empty() && !field.is_tick();
+                is_free
+                    || choice == ANY
+                    || choice == field.value
+                    || field.options.iter().any(|option| option == choice)
+            })
+    }
 }
 
 impl Walk {

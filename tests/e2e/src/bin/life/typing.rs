@@ -110,8 +110,14 @@ impl Typist<'_> {
     fn set(&mut self, index: usize, choice: &str) -> Result<(), String> {
         let control = self.form.controls[index].clone();
         let value = match control.kind.as_str() {
-            "checkbox" | "radio" => return Ok(self.form.tick(index)),
-            "file" => return Ok(self.form.controls[index].files.push(self.walk.new_file(self.centre))),
+            "checkbox" | "radio" => {
+                self.form.tick(index);
+                return Ok(());
+            }
+            "file" => {
+                self.form.controls[index].files.push(self.walk.new_file(self.centre));
+                return Ok(());
+            }
             "select" if choice == ANY => control.options.iter().find(|option| !option.is_empty()).cloned(),
             "select" => Some(
                 control.options.iter().find(|option| *option == choice).unwrap_or(&control.value).clone(),

@@ -121,6 +121,7 @@ impl Walk {
                 let exact = offers.iter().find(|offer| offer.name == step.argument);
                 let offer =
                     exact.or_else(|| offers.iter().find(|offer| offer.name.contains(&step.argument)))?;
+                step.choices.iter().all(|(name, choice)| offer.allows(name, choice)).then_some(())?;
                 return Some(self.press(centre, step, offer, *loaded == self.changes).await);
             }
             ("portal", verb) => outcome = self.portal(centre, verb, &argument).await?,
