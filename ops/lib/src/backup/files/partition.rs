@@ -8,6 +8,7 @@
 //!     index             one line per file: id, log entry, state[, stored size and SHA-256];
 //!                       the last line is the SHA-256 of all the others
 //!     lock              held while the index, and the files it describes, are changed
+//! files/<recipients>/ab.used   the partition has an index, so a missing one is a loss
 //! ```
 //!
 //! Invariant: a file is added to the index before it is moved into place, so pruning knows about every stored
@@ -18,9 +19,15 @@ use crate::backup::{
 };
 use okno_storage::files::Id;
 use sha2::{Digest, Sha256};
-use std::{collections::BTreeMap, fmt::Write as _, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write as _,
+    path::PathBuf,
+};
 
 const INDEX: &str = "index";
+const USED: &str = "used";
+const USED_TEXT: &[u8] = b"This partition has an index.\n";
 /// For more files than this, one listing of the partition is cheaper than asking for each.
 const ASKED_SINGLY_MAX: usize = 32;
 
@@ -62,11 +69,12 @@ pub fn recipient_sets(folder: &Folder) -> Result<Vec<String>, BackupError> {
     Ok(all)
 }
 
-/// Returns every existing partition of every recipient set.
+/// Returns every existing or lost partition of every recipient set.
 pub fn all(folder: &Folder) -> Result<Vec<Partition>, BackupError> {
     let mut all = Vec::new();
     for set in recipient_sets(folder)? {
-        for name in folder.medium().names(&folder.files().join(&set))? {
+        let names = folder.medium().names(&folder.files().join(&set))?;
+        for name in BTreeSet::from_iter(names.iter().map(|name| name.trim_end_matches(&format!(".{USED}")))) {
             if let Ok([first]) = hex::decode(name).as_deref() {
                 all.push(Partition::of(folder, &set, *first));
             }
@@ -110,13 +118,20 @@ impl Partition {
         self.path.join(format!("{}{}", hex::encode(id), if self.encrypted { ".age" } else { "" }))
     }
 
-    /// Reads the partition's index. A missing index counts as empty. It grows with the files, so no size means damage.
+    /// Reads the partition's index. It is empty if there never was one. It grows with the files, so no size means damage.
     pub fn index(&self) -> Result<Index, BackupError> {
         let path = self.path.join(INDEX);
         let damaged = || BackupError::damaged(path.display().to_string(), "does not match its SHA-256");
-        self.medium
-            .read(&path, u64::MAX)?
-            .map_or(Ok(Index::new()), |bytes| decode(&bytes).ok_or_else(damaged))
+        let bytes = match self.medium.read(&path, u64::MAX)? {
+            Some(bytes) => bytes,
+            None if self.medium.stat(&self.path.with_extension(USED))?.is_none() => return Ok(Index::new()),
+            // Another writer may have created both since the first read.
+            None => self
+                .medium
+                .read(&path, u64::MAX)?
+                .ok_or_else(|| BackupError::damaged(path.display().to_string(), "is missing"))?,
+        };
+        decode(&bytes).ok_or_else(damaged)
     }
 
     /// Updates the index while holding the partition's lock. `change` must be quick, because other writers
@@ -142,6 +157,10 @@ impl Partition {
         if before.as_ref() != Some(&index) {
             held.confirm()?;
             self.medium.write(&self.path.join(INDEX), encode(&index).as_bytes())?;
+        }
+        let mark = self.path.with_extension(USED);
+        if !index.is_empty() && self.medium.read(&mark, u64::MAX)?.as_deref() != Some(USED_TEXT) {
+            self.medium.write(&mark, USED_TEXT)?;
         }
         Ok(changed)
     }

@@ -240,3 +240,18 @@ fn files_in_the_bucket_are_not_copied_and_keep_the_copies_they_have() {
         [Some("copied".into()), None, Some("local".into())]
     );
 }
+
+#[test]
+fn a_partition_that_vanishes_with_its_index_is_damage_until_the_next_backup() {
+    let mut fixture = Fixture::new(true);
+    fixture.node.upload("early");
+    let backup = fixture.take();
+    let late = fixture.node.upload("late");
+    fixture.follow(&mut FileArchiver::default(), 1);
+    std::fs::remove_dir_all(fixture.place(&late).unwrap().parent().unwrap()).unwrap();
+    assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, 1);
+    assert!(fixture.verify(&backup.id).unwrap_err().to_string().contains("is missing"));
+    fixture.take();
+    assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, 0);
+    assert_eq!(fixture.text(&late).as_deref(), Some("late"));
+}
