@@ -770,7 +770,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-upkeep.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-upkeep.md
       - alert: OknoHistoryForked
-        expr: 'okno_alarm{kind=~"HISTORY_FORKED|NODE_CLONED"} == 1'
+        expr: 'okno_alarm{kind=~"HISTORY_FORKED|NODE_CLONED|REHEARSAL"} == 1'
         labels: {severity: critical}
         annotations:
           summary: The nodes were reverted or cloned

@@ -90,6 +90,7 @@ kinds! {
     BACKUP_UPKEEP: Warning, false, "backup-upkeep", "Резервные копии требуют внимания";
     BACKUP_TARGET_SILENT: Warning, false, "backup-overdue", "Место для резервных копий не отвечает";
     HISTORY_FORKED: Alarm, true, "history-forked", "Сервер закрыт: его данные откатили к прежнему состоянию";
+    REHEARSAL: Alarm, true, "history-forked", "Это пробная копия системы: не принимайте здесь посетителей, введённое не сохранится";
     BACKUP_ABSENT: Warning, false, "backup-overdue", "На сервере не настроено резервное копирование";
     BACKUP_FAILED: Warning, false, "backup-overdue", "Резервное копирование не удалось";
     BACKUP_TARGET: Warning, false, "backup-overdue", "Место для резервных копий недоступно или лежит на том же диске";

@@ -83,6 +83,8 @@ impl Node {
     /// Starts the tasks that raise alarms about the host, the calendars, the signer and the connectors.
     pub(super) fn start_checks(&self, backend: &Arc<NodeBackend>, clients: &Arc<MiddlewareState>) {
         let (alarms, stop) = (&self.alarms, &self.stop);
+        let trial = "this cluster was restored for a rehearsal, and must never do real work";
+        alarms.set(kinds::REHEARSAL, self.is_rehearsal.then(|| trial.to_owned()));
         let absent = match self.is_rehearsal {
             true => "this node is a REHEARSAL, and takes backups only on a target of its own",
             false => "neither backup.target nor backup.bucket is set, so this node takes no backups",

@@ -77,6 +77,8 @@ async fn an_accepted_false_time_erases_nothing_and_a_restore_undoes_it() {
     start(&mut cluster).await;
     assert_eq!(oknoctl(&cluster, &["backup", "now"]).await.code, 1);
     assert!(cluster.wait_for_alarm(1, "BACKUP_ABSENT", PATIENCE).await.contains("REHEARSAL"));
+    let doctor = oknoctl(&cluster, &["doctor"]).await;
+    assert!(doctor.code != 0 && doctor.answer.to_string().contains("must never do real work"), "{doctor:?}");
     let added =
         oknoctl(&cluster, &["member", "add", "2", "--address", &cluster.entry(1).health.to_string()]).await;
     assert_eq!(added.refused(), "FIELD_INVALID", "a new member would lack the mark");
