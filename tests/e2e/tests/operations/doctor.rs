@@ -208,3 +208,25 @@ async fn signers(cluster: &Cluster, rig: &mut Rig) {
     let found = finds(cluster, &[], "signers", &["SIGNER_KEY_INVALID", "SIGNER_NEEDS_RENEWAL"], 3).await;
     assert!(found.contains("key `officer`: revoked") && found.contains("outdated"), "{found}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_restart_gate_does_not_count_a_node_that_cannot_store_files() {
+    let mut cluster = Cluster::start(3).await;
+    let scan = cluster.test_file(1, 1_000).await;
+    eventually("the scan", okno_e2e::PATIENCE, async || {
+        cluster.has_replica(3, &scan).then_some(()).ok_or(())
+    })
+    .await;
+    cluster.kill(3);
+    std::fs::remove_file(cluster.entry(3).data.with_file_name("files.key")).unwrap();
+    cluster.start_node(3);
+    cluster.wait_for_alarm(3, "FILES_CLOSED", okno_e2e::PATIENCE).await;
+    let gate = async |node| okno_e2e::members::oknoctl(&cluster, &["health", "--without", node]).await;
+    eventually("the gate's reason", okno_e2e::PATIENCE, async || {
+        let refused = gate("1").await;
+        assert_eq!(refused.code, 1, "{refused:?}");
+        if refused.error.contains("node 3 cannot store files") { Ok(()) } else { Err(refused) }
+    })
+    .await;
+    eventually("the gate opens for that node", okno_e2e::PATIENCE, async || gate("3").await.result()).await;
+}

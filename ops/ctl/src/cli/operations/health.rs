@@ -79,8 +79,12 @@ fn may_stop(survey: &Survey, node: u64) -> Result<(), Failure> {
             };
             let mut cut = other.status.members.iter().filter(|member| !member.connected);
             let is_cut = cut.any(|member| others().any(|id| id == member.node_id));
-            let faults =
-                [(!other.is_ready(), "is not ready"), (other.is_slow(), "is slow"), (is_cut, "lacks a link")];
+            let faults = [
+                (!other.is_ready(), "is not ready"),
+                (other.is_slow(), "is slow"),
+                (is_cut, "lacks a link"),
+                (!other.stores_files(), "cannot store files"),
+            ];
             faults.into_iter().find_map(|(applies, text)| applies.then_some(text))
         };
         let faults = String::from_iter(others().filter_map(|id| Some(format!("; node {id} {}", fault(id)?))));

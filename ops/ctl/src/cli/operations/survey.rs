@@ -29,8 +29,16 @@ impl Node {
 
     /// Returns true if the node may be too slow to take part in an election.
     pub fn is_slow(&self) -> bool {
-        let mut own = self.alarms.alarms.iter().filter(|alarm| alarm.node_id == self.status.node_id);
-        own.any(|alarm| ["MEMBER_SLOW", "DISK_SLOW"].contains(&alarm.kind.as_str()))
+        self.has_alarm("MEMBER_SLOW") || self.has_alarm("DISK_SLOW")
+    }
+
+    /// Returns true if the node counts towards the quorum of disks that an upload needs.
+    pub fn stores_files(&self) -> bool {
+        !self.has_alarm("FILES_CLOSED")
+    }
+
+    fn has_alarm(&self, kind: &str) -> bool {
+        self.alarms.alarms.iter().any(|alarm| alarm.node_id == self.status.node_id && alarm.kind == kind)
     }
 
     /// Describes the health checks that fail.
@@ -159,7 +167,8 @@ impl Survey {
         let able = self.voters().filter(|id| Some(*id) != stopped).filter_map(|id| {
             let node = self.of(id)?.answer.as_ref().ok()?;
             let reached = node.status.members.iter().filter(|member| member.connected);
-            (node.is_ready() && !node.is_slow()).then(|| (id, reached.map(|member| member.node_id).collect()))
+            (node.is_ready() && !node.is_slow() && node.stores_files())
+                .then(|| (id, reached.map(|member| member.node_id).collect()))
         });
         okno_cluster::core::health::failures_tolerated(self.voters().count(), able.collect())
     }

@@ -129,7 +129,7 @@ impl<'a> Facts<'a> {
             .zip(self.most("okno_backup_rehearsal_duration_seconds"))
         {
             Some((age, took)) => format!("restored {} ago in {}", span(age), span(took)),
-            None => "never restored".to_owned(),
+            None => "no successful rehearsal is known".to_owned(),
         };
         format!("{period}the newest is {} old; {checked}, {restored}", span(age))
     }
