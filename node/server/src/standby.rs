@@ -38,6 +38,8 @@ use tokio_util::sync::CancellationToken;
 /// The interval between checks of the certificates and the other files that the promoted node will need. A
 /// promotion watches the members for longer, so it sees a fresh result.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// One in so many checks compares the recipients, which reads a manifest from the target.
+const RECIPIENTS_CHECK_TURNS: u32 = 15;
 
 /// Checks `[standby]` against the other sections.
 pub fn check_settings(settings: &Settings) -> Result<(), InvalidSetting> {
@@ -141,7 +143,11 @@ fn start_helpers(standby: &Arc<Standby>, settings: &Settings, alarms: Arc<Alarms
         TURN
     })?;
     let (own, checked) = (standby.clone(), settings.clone());
+    let (mut turns, mut recipients) = ((0..RECIPIENTS_CHECK_TURNS).cycle(), Ok(None));
     repeat("standby-check", move || {
+        if turns.next() == Some(0) || recipients.is_err() {
+            recipients = own.wider_recipients(&checked.backup.recipients).map_err(|error| error.to_string());
+        }
         own.check_host(
             crate::node::check_files(&checked)
                 .into_iter()
@@ -149,6 +155,7 @@ fn start_helpers(standby: &Arc<Standby>, settings: &Settings, alarms: Arc<Alarms
                 .map(|found| (found.fault, found.text))
                 .into_iter()
                 .chain(taken_address(&checked).map(|text| (true, text)))
+                .chain(recipients.clone().unwrap_or_else(Some).map(|text| (false, text)))
                 .min_by_key(|(fault, _)| !fault),
         );
         CHECK_INTERVAL

@@ -260,6 +260,9 @@ pub fn begin(
     if fence.standby != standby {
         return refuse(format!("standby {} is promoted already, so standby {standby} is not", fence.standby));
     }
+    if consent.switchover {
+        site.mark_planned(standby)?;
+    }
     if consent.accept_loss {
         site.accept_loss(standby)?;
     }

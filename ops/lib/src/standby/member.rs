@@ -162,6 +162,19 @@ impl Standby {
         self.shared().reader.clone()
     }
 
+    /// Says how this host's `backup.recipients` would open its backups to more readers than the primary's newest backup has.
+    pub fn wider_recipients(&self, own: &[String]) -> Result<Option<String>, BackupError> {
+        let Some(newest) = self.folder()?.newest()? else { return Ok(None) };
+        let foreign = own
+            .iter()
+            .find(|key| !newest.recipients.iter().any(|used| used.eq_ignore_ascii_case(key.trim())));
+        let reader = foreign
+            .map(String::as_str)
+            .or(own.is_empty().then_some("anybody"))
+            .filter(|_| newest.encrypted());
+        Ok(reader.map(|reader| format!("its backup.recipients differs from the primary's: after a promotion, {reader} could read the backups")))
+    }
+
     /// Reports the worst finding about the host, with true if it is a fault. Also tests the writes that a promotion needs.
     pub fn check_host(&self, finding: Option<(bool, String)>) {
         let refused = self.folder().ok().and_then(|folder| generation::test_writes(&folder).err());

@@ -7,6 +7,7 @@
 //! site/cut-<standby>               the entry from which that standby continues, or that it never will
 //! site/loss-<standby>              the operator accepts that the standby continues before a gap
 //! site/force-<standby>             the operator vouches that the primary is switched off
+//! site/planned-<standby>           the promotion is a switchover, so a loss is a failure
 //! site/seat-<standby>_<node>       the data directory that became this node
 //! site/restored-<cluster>          the heartbeats as they were when that cluster was restored
 //! ```
@@ -150,6 +151,7 @@ pub struct Sites {
     pub cuts: BTreeMap<Uuid, Cut>,
     pub loss_accepted: BTreeSet<Uuid>,
     pub forced: BTreeSet<Uuid>,
+    pub planned: BTreeSet<Uuid>,
     /// The damaged files, whose content the lists above lack.
     pub unreadable: Vec<PathBuf>,
     last_fence: Option<Fence>,
@@ -285,6 +287,7 @@ impl Site {
                     .extend(self.load::<Cut>(name, &mut sites.unreadable)?.map(|cut| (standby, cut))),
                 ("loss", Some(standby)) => sites.loss_accepted.extend([standby]),
                 ("force", Some(standby)) => sites.forced.extend([standby]),
+                ("planned", Some(standby)) => sites.planned.extend([standby]),
                 ("primary", _) => {
                     sites.heartbeats.extend(self.load::<Heartbeat>(name, &mut sites.unreadable)?)
                 }
@@ -336,6 +339,10 @@ impl Site {
 
     pub fn accept_loss(&self, standby: Uuid) -> Result<(), BackupError> {
         self.decide(&format!("loss-{standby}"), now_ms()).map(drop)
+    }
+
+    pub fn mark_planned(&self, standby: Uuid) -> Result<(), BackupError> {
+        self.decide(&format!("planned-{standby}"), now_ms()).map(drop)
     }
 
     pub fn force(&self, standby: Uuid) -> Result<(), BackupError> {

@@ -121,6 +121,11 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     };
     assert_eq!(ended.reason(), "NODE_CLOSED");
     assert_eq!(promote_twice(&cluster, &second).await["lossless"], false);
+    // Once a promotion was called a switchover, each command that waits for it fails until the loss is accepted.
+    for (flags, code) in [(&["--switchover"][..], 1), (&[], 1), (&["--accept-loss"], 0)] {
+        let waited = cluster.standby(&[&["promote", "--of", &first.id.to_string()], flags].concat()).await;
+        assert_eq!(waited.code, code, "{flags:?}: {waited:?}");
+    }
     let old_site = cluster.desk_at(1, "operator", people::OFFICER);
     let closed = old_site.once(okno_e2e::desk::document(&kept, "too late")).await.unwrap_err();
     assert_eq!(closed.reason(), "NODE_CLOSED");

@@ -320,7 +320,7 @@ fn promote(args: &PromoteArgs, format: Format, yes: bool) -> Result<(), Failure>
         ]);
         format!("{facts}\ncheck the service with `oknoctl doctor`, and the scans with `oknoctl file status`")
     });
-    if args.switchover && !has_trail && !sites.loss_accepted.contains(&standby) {
+    if sites.planned.contains(&standby) && !has_trail && !sites.loss_accepted.contains(&standby) {
         return Err(Failure::Broken(format!("the standby serves, but the switchover may have lost {lost}")));
     }
     Ok(())

@@ -153,3 +153,13 @@ fn a_switchover_needs_the_word_and_the_chain_of_every_node() {
     fs::write(fixture.folder().path().join("trail.json"), "{").unwrap();
     assert!(hosts[0].settle() == Turn::Continue && hosts[0].problem().contains("trail.json"));
 }
+
+#[test]
+fn a_standby_names_a_backup_key_that_the_primary_does_not_use() {
+    let fixture = backed_up(Fixture::new(true));
+    let (host, used) = (fixture.host(STANDBY, 11), fixture.folder().newest().unwrap().unwrap().recipients);
+    let problem = |own: &[String]| host.standby.wider_recipients(own).unwrap().unwrap_or_default();
+    assert_eq!(problem(&used), "");
+    assert!(problem(&[used[0].clone(), "age1former".into()]).contains("age1former could read"));
+    assert!(problem(&[]).contains("anybody could read"));
+}
