@@ -53,7 +53,8 @@ impl Growth {
         self.0.push((people::today(), counts));
     }
 
-    /// Compares the end with the middle. A count has grown if it is a tenth above its share of the cases kept.
+    /// Compares the end with the middle. A count has grown if it exceeds its share of the cases kept by a tenth, or by one
+    /// for every four cases received.
     pub fn print(&self) {
         let (Some((middle, before)), Some((end, after))) = (self.0.get(self.0.len() / 2), self.0.last())
         else {
@@ -66,8 +67,9 @@ impl Growth {
                 before.get(name).unwrap_or(&0),
                 self.0.iter().filter_map(|(_, counts)| counts.get(name)).max().unwrap_or(last),
             );
-            let has_grown = 10 * last * before[KEPT] > 11 * (first + 2) * after[KEPT].max(before[KEPT])
-                && name != RECEIVED;
+            let expected = first * after[KEPT].max(before[KEPT]) / before[KEPT].max(1);
+            let has_grown =
+                *last > expected.max(*first) + 2 + (first / 10).min(cases / 4) && name != RECEIVED;
             let remark = if has_grown {
                 format!("  GREW by {:.1} a case", (last - first) as f64 / cases as f64)
             } else {
