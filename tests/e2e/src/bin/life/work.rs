@@ -28,6 +28,7 @@ const GROWTH_MAX: u64 = 150;
 const NOISE: [(u64, u64, u64); 2] = [(40, 150_000, 0), (600, 1_500_000, 4)];
 /// How often a request that seems to cost too much is measured in all.
 const ROUNDS: usize = 6;
+const REGIONS_MAX: usize = 3;
 const JOURNEYS: [&str; 7] =
     ["start paid", "start issued", "start ready", "start sent", "start order", "at the window", "side lines"];
 const CALLERS: [&str; 5] =
@@ -248,7 +249,12 @@ pub async fn compare(centre: &mut Centre) -> bool {
     let small = measure(centre, 1, &Counts::new(), Counts::new()).await;
     let mut large = measure(centre, 10, &small, Counts::new()).await;
     // A write can be repeated only in a new region.
-    if suspects(&small, &large).iter().any(|name| !small[name].is_repeatable) {
+    for _ in 1..REGIONS_MAX {
+        let again = suspects(&small, &large);
+        if again.iter().all(|name| small[name].is_repeatable) {
+            break;
+        }
+        println!("Another region is built to measure {again:?} again.");
         large = measure(centre, 10, &small, large).await;
     }
     let mut failures = Vec::from_iter(
