@@ -17,7 +17,7 @@ fn scripts() -> impl Iterator<Item = &'static str> {
 
 #[test]
 fn a_minute_of_histories_holds_and_covers_every_command_pair_and_field() {
-    let campaign = Campaign::run(1..1_001, 2, &KNOWN);
+    let campaign = Campaign::run(1..1_201, 2, &KNOWN);
     assert!(campaign.failures.is_empty(), "{:#?}", campaign.failures);
     assert_eq!(campaign.gaps(), [""; 0]);
 }
