@@ -93,6 +93,7 @@ impl Copier<'_> {
                 }
                 stored.extend(named.iter().map(|(id, _)| *id).find(|id| !lacking.contains(id)));
             }
+            self.partition(first).mark_complete()?;
         }
         Ok(stored)
     }

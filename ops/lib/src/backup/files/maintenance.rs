@@ -86,6 +86,7 @@ pub fn scrub(folder: &Folder, progress: &mut Progress<'_>) -> Result<(u64, Vec<S
             }
             other => other?,
         };
+        damaged.extend(partition.loss()?.map(|loss| loss.to_string()));
         for (id, entry) in index {
             let (FileState::Intact(form) | FileState::Damaged(form)) = &entry.state else { continue };
             (count, progress.total) = (count + 1, progress.total + form.0);
@@ -157,6 +158,10 @@ pub(in crate::backup) fn pull(
             }
             Ok(())
         })?;
+        match from.loss()? {
+            Some(loss) => puller.problem(loss.to_string()),
+            None => to.mark_complete()?,
+        }
     }
     if reached > follow::resume_at(copy)? { follow::set_reached(copy, reached) } else { Ok(()) }
 }
@@ -243,7 +248,9 @@ pub fn verify(
         let mut ids: BTreeSet<Id> = local.into_iter().collect();
         let mut wanted = BTreeSet::new();
         for set in &sets {
-            for (id, entry) in Partition::of(folder, set, first).index()? {
+            let partition = Partition::of(folder, set, first);
+            partition.loss()?.map_or(Ok(()), Err)?;
+            for (id, entry) in partition.index()? {
                 if entry.state == FileState::Wanted {
                     wanted.insert(id);
                 } else if *set == manifest.recipients_name

@@ -8,7 +8,7 @@
 //!     index             one line per file: id, log entry, state[, stored size and SHA-256];
 //!                       the last line is the SHA-256 of all the others
 //!     lock              held while the index, and the files it describes, are changed
-//! files/<recipients>/ab.used   the partition has an index, so a missing one is a loss
+//! files/<recipients>/ab.used   the partition has an index, so a missing one is a loss; it also records such a loss
 //! ```
 //!
 //! Invariant: a file is added to the index before it is moved into place, so pruning knows about every stored
@@ -28,6 +28,7 @@ use std::{
 const INDEX: &str = "index";
 const USED: &str = "used";
 const USED_TEXT: &[u8] = b"This partition has an index.\n";
+const LOST_TEXT: &[u8] = b"This partition lost its index, and the new one is incomplete.\n";
 /// For more files than this, one listing of the partition is cheaper than asking for each.
 const ASKED_SINGLY_MAX: usize = 32;
 
@@ -134,20 +135,35 @@ impl Partition {
         decode(&bytes).ok_or_else(damaged)
     }
 
+    /// Describes the loss of an earlier index, until [`Self::mark_complete`] is called.
+    pub fn loss(&self) -> Result<Option<BackupError>, BackupError> {
+        let is_lost =
+            self.medium.read(&self.path.with_extension(USED), u64::MAX)?.as_deref() == Some(LOST_TEXT);
+        let path = self.path.join(INDEX).display().to_string();
+        Ok(is_lost.then(|| BackupError::damaged(path, "is missing entries since a loss; take a backup")))
+    }
+
+    /// Records that the index lists every needed file again.
+    pub fn mark_complete(&self) -> Result<(), BackupError> {
+        self.loss()?.map_or(Ok(()), |_| self.medium.write(&self.path.with_extension(USED), USED_TEXT))
+    }
+
     /// Updates the index while holding the partition's lock. `change` must be quick, because other writers
     /// wait for it, and it must confirm the lock before it changes a file.
     ///
-    /// A damaged index is replaced by an empty one. The next backup then rewrites the files that are still
-    /// referenced; the others are never pruned.
+    /// A damaged index is replaced by an empty one, and the loss is recorded. The next backup then rewrites the files
+    /// that are still referenced; the others are never pruned.
     pub fn change<T>(
         &self,
         change: impl FnOnce(&mut Index, &Held) -> Result<T, BackupError>,
     ) -> Result<T, BackupError> {
         self.medium.make_folder(&self.path)?;
         let held = Held::wait_for(&self.medium, &self.path.join("lock"))?;
+        let mark = self.path.with_extension(USED);
         let before = match self.index() {
             Err(error @ BackupError::Damaged { .. }) => {
                 tracing::warn!(%error, "the index of a shelf of files is begun anew");
+                self.medium.write(&mark, LOST_TEXT)?;
                 None
             }
             other => Some(other?),
@@ -158,8 +174,9 @@ impl Partition {
             held.confirm()?;
             self.medium.write(&self.path.join(INDEX), encode(&index).as_bytes())?;
         }
-        let mark = self.path.with_extension(USED);
-        if !index.is_empty() && self.medium.read(&mark, u64::MAX)?.as_deref() != Some(USED_TEXT) {
+        if !index.is_empty()
+            && !matches!(self.medium.read(&mark, u64::MAX)?.as_deref(), Some(USED_TEXT | LOST_TEXT))
+        {
             self.medium.write(&mark, USED_TEXT)?;
         }
         Ok(changed)

@@ -251,6 +251,14 @@ fn a_partition_that_vanishes_with_its_index_is_damage_until_the_next_backup() {
     std::fs::remove_dir_all(fixture.place(&late).unwrap().parent().unwrap()).unwrap();
     assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, 1);
     assert!(fixture.verify(&backup.id).unwrap_err().to_string().contains("is missing"));
+    // The next file of the partition starts a new index, which lacks the lost one.
+    let mut texts = (0..).map(|number| format!("later {number}"));
+    let neighbour = texts.find(|text| <sha2::Sha256 as sha2::Digest>::digest(text)[0] == late[0]).unwrap();
+    let later = fixture.node.upload(&neighbour);
+    fixture.follow(&mut FileArchiver::default(), 1);
+    assert_eq!((fixture.text(&later), fixture.text(&late)), (Some(neighbour), None));
+    assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, 1);
+    assert!(fixture.verify(&backup.id).unwrap_err().to_string().contains("is missing"));
     fixture.take();
     assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, 0);
     assert_eq!(fixture.text(&late).as_deref(), Some("late"));
