@@ -38,6 +38,13 @@ fn a_mistyped_script_does_not_hold() {
         ("field", "clerk open /reception\nclerk press «Найти» | qq=паспорт"),
         ("option", "clerk open /reception\nclerk press «Найти» | topic=absent"),
         ("path", "clerk open /casez"),
+        (
+            "empty",
+            "clerk open /reception/service?q=ЕГРН\nclerk press «Выписка из ЕГРН\nclerk press Дальше: | last_name=",
+        ),
+        ("text", "clerk open /cases\nclerk see Этого нет"),
+        ("try", "clerk open /reception\nclerk try «Найти» | q=паспорт"),
+        ("status", "use paid\nuse views\napplicant see Результат будет готов"),
     ];
     scripts.iter().for_each(|(name, text)| std::fs::write(folder.path().join(name), text).unwrap());
     let output = Command::new(sibling("life"))
@@ -51,7 +58,19 @@ fn a_mistyped_script_does_not_hold() {
         Vec::from_iter(text.lines().filter(|line| line.ends_with(" held") || line.ends_with(" FAILED")));
     assert_eq!(
         (output.status.code(), verdicts),
-        (Some(1), vec!["right held", "field FAILED", "option FAILED", "path FAILED"]),
+        (
+            Some(1),
+            vec![
+                "right held",
+                "field FAILED",
+                "option FAILED",
+                "path FAILED",
+                "empty FAILED",
+                "text FAILED",
+                "try FAILED",
+                "status held"
+            ]
+        ),
         "{output:?}"
     );
 }

@@ -30,6 +30,7 @@ impl Offer {
                 let is_free = field.options.is_empty() && !field.is_tick();
                 is_free
                     || choice == ANY
+                    || choice.is_empty() && field.is_tick()
                     || choice == field.value
                     || field.options.iter().any(|option| option == choice)
             })

@@ -107,6 +107,17 @@ impl Typist<'_> {
         Ok(())
     }
 
+    /// Empties or unticks a field, even a required one.
+    pub fn clear(&mut self, name: &str) {
+        for field in self.form.controls.iter_mut().filter(|field| field.name == name && field.usable) {
+            if field.is_tick() {
+                field.checked = false;
+            } else {
+                field.value.clear();
+            }
+        }
+    }
+
     fn set(&mut self, index: usize, choice: &str) -> Result<(), String> {
         let control = self.form.controls[index].clone();
         let value = match control.kind.as_str() {

@@ -41,6 +41,8 @@ pub struct Walk {
     pub order: Option<v1::SubmitApplicationRequest>,
     /// The last code that came in a text message.
     pub code: String,
+    /// The text of the last response, with its printouts.
+    pub last_text: String,
     /// The steps that were not skipped.
     pub steps: Vec<Step>,
     /// Each failure, with the number of steps that lead to it.
@@ -81,7 +83,7 @@ impl Walk {
         if outcome == Outcome::Skipped {
             self.steps.pop();
             self.transcript.push("  skipped".into());
-            let page = self.tabs.get(&step.tab).filter(|_| step.verb == "press");
+            let page = self.tabs.get(&step.tab).filter(|_| ["press", "try"].contains(&&*step.verb));
             self.transcript.extend(page.map(|(page, _)| self.describe_offers(page)).unwrap_or_default());
         }
         outcome
@@ -115,14 +117,27 @@ impl Walk {
                 let page = centre.strip(role, &argument).await;
                 return Some(self.show(centre, &step.tab, page));
             }
-            (_, "press") => {
+            (_, verb @ ("see" | "miss")) if !argument.is_empty() => {
+                if self.last_text.contains(&argument) != (verb == "see") {
+                    self.fail(format!("the last response contradicts `{step}`"));
+                }
+                return Some(outcome);
+            }
+            (_, verb @ ("press" | "try")) if !argument.is_empty() => {
                 let (page, loaded) = self.tabs.get(&step.tab)?;
                 let offers = self.offers(page, "a, img");
-                let exact = offers.iter().find(|offer| offer.name == step.argument);
+                let exact = offers.iter().find(|offer| {
+                    offer.name == step.argument && (offer.form.is_some() || step.choices.is_empty())
+                });
                 let offer =
                     exact.or_else(|| offers.iter().find(|offer| offer.name.contains(&step.argument)))?;
                 step.choices.iter().all(|(name, choice)| offer.allows(name, choice)).then_some(())?;
-                return Some(self.press(centre, step, offer, *loaded == self.changes).await);
+                let pressed =
+                    self.press(centre, step, offer, verb == "press" && *loaded == self.changes).await;
+                if verb == "try" && pressed == Outcome::Done {
+                    self.fail(format!("`{step}` is not refused"));
+                }
+                return Some(if verb == "try" { outcome } else { pressed });
             }
             ("portal", verb) => outcome = self.portal(centre, verb, &argument).await?,
             ("security", verb) => self.privacy_request(centre, verb).await?,
@@ -140,7 +155,7 @@ impl Walk {
             }
             ("auditor", "verify") => self.verify_reports(centre).await,
             ("auditor", "compare") => self.compare_views(centre).await?,
-            _ => panic!("{step}: the verb is unknown"),
+            _ => panic!("{step}: the verb is unknown, or lacks its argument"),
         }
         self.after_change(centre, &format!("{} {}", step.role(), step.verb), None).await;
         Some(outcome)
@@ -162,11 +177,15 @@ impl Walk {
                         self.fail(format!("the walker knows no text for {field} of {route}"));
                         return Outcome::Refused;
                     }
+                    for (name, _) in step.choices.iter().filter(|(_, choice)| choice.is_empty()) {
+                        typist.clear(name);
+                    }
                     let page = typist
                         .centre
                         .send(step.role(), Request { stops: true, ..typist.form.request(button) })
                         .await;
                     choices = empty_fields(&page, typist.form);
+                    choices.retain(|(name, _)| step.choices.iter().all(|(own, _)| own != name));
                     if choices.is_empty() || corrections.next().is_none() {
                         break page;
                     }
@@ -206,6 +225,9 @@ impl Walk {
     pub fn show(&mut self, centre: &mut Centre, tab: &str, page: Page) -> Outcome {
         if !self.hurried || page.status >= 400 {
             self.transcript.push(self.without_ids(&format!("  {page:?} {}", page.printed_text())));
+        }
+        if !self.hurried {
+            self.last_text = format!("{} {}", page.text("html"), page.printed_text()).replace('\u{a0}', " ");
         }
         self.check_page(centre, tab.trim_end_matches("/2"), &page);
         if page.status >= 400 {
