@@ -522,7 +522,7 @@ addEventListener('keydown', (event) => {
 function tell(place, html) {
   const form = place.closest('form');
   const told = () => [...place.querySelectorAll('[data-fill]')].map((one) => [form.elements[one.dataset.fill], one.value, one.dataset]);
-  const fill = (field, value) => { field.value = value; field.classList.toggle('filled', value !== ''); };
+  const fill = (field, value) => { field.value = value; if (field.selectedIndex < 0) field.selectedIndex = 0; field.classList.toggle('filled', value !== ''); };
   const bare = (text) => text.replace(/[\s-]/g, '');
   const differs = (name) => told().some(([field, value]) => field?.name === name && bare(field.value) !== bare(value));
   const reads = html.includes('data-over');

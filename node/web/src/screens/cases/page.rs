@@ -70,6 +70,10 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     let offset =
         if editable { offset(&signed, &case.office) } else { names::region_offset(&signed.visit).await? };
     let panels = match editable {
+        true if case.blocked => Panels {
+            next: steps::section(&signed, &case, &catalogue, &html! {}),
+            ..reading_panels(&signed, &case, &catalogue, &people, offset).await
+        },
         true => Box::pin(working_panels(&signed, &case, &catalogue, &people, offset)).await?,
         false => reading_panels(&signed, &case, &catalogue, &people, offset).await,
     };
@@ -89,7 +93,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
                     (panels.next)
                     section #facts.panel {
                         (facts(l, &case, &catalogue, &people, offset))
-                        @if editable { (take_over(&signed, &case)) }
+                        @if editable && !case.blocked { (take_over(&signed, &case)) }
                     }
                 }
                 (parties::summary(l, &case, &catalogue, time::today(offset), editable))
@@ -241,7 +245,7 @@ fn receipts(l: Language, case: &v1::Case) -> Markup {
     let id = &case.case_id;
     html! {
         nav.panel.links.unprinted aria-label=(l.t("Расписки и подписи", "Receipts and signatures")) {
-            @if !case.number.is_empty() { a href=(format!("/cases/{id}/receipt")) { (l.t("Расписка о приёме", "Receipt")) } }
+            @if !case.number.is_empty() && !case.annulled { a href=(format!("/cases/{id}/receipt")) { (l.t("Расписка о приёме", "Receipt")) } }
             @if super::issued::has_hand_out(case) && case.route() != Route::IssuedByAuthority { a href=(format!("/cases/{id}/issued")) { (l.t("Расписка о выдаче", "Receipt of the result")) } }
             a href=(signing::path(id)) { (l.t("Подписи", "Signatures")) }
         }
@@ -260,7 +264,7 @@ fn warnings(l: Language, case: &v1::Case, offset: i32) -> Markup {
         @if case.storage_over { (note(l, false, l.t("Срок хранения результата истёк", "The result was kept for its term"))) }
         @if !missing.is_empty() { (note(l, false, &format!("{} {}", l.t("Не хватает документов:", "Documents are missing:"), missing.join(", ")))) }
         @if !owed.documents_due.is_empty() { p { (l.t("Донести до ", "To bring by ")) strong { (time::day(&owed.documents_due)) } } }
-        @if !owed.awaited_requests.is_empty() {
+        @if !owed.awaited_requests.is_empty() && !case.blocked {
             p.note { (l.t("Нужен ответ на запрос: ", "A request must be answered: ")) @for kind in &owed.awaited_requests { a href={ "/cases/" (case.case_id) "/ask/" (kind) "/0" } { (kind) } " " } }
         }
         @if case.annulled && !case.blocked {

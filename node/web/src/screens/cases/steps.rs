@@ -68,6 +68,7 @@ const INTERNAL: &str = "request-internal";
 /// Returns the steps that the route allows and that make sense for this case, the usual one first.
 fn offered(case: &v1::Case, service: &v1::Service) -> Vec<&'static str> {
     let useful = |step: &&str| match *step {
+        step if case.blocked => step == "withdraw",
         "interagency-answered" => case.interagency_requests.iter().any(|one| one.answered_at.is_none()),
         "suspend" => !service.suspension_reasons.is_empty(),
         "mark-unclaimed" => case.storage_over || case.keep_until.is_empty(),
@@ -133,7 +134,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: 
                     (more)
                 }
             }
-            @if case.revocable_step != 0 && !signed.visit.is_offline() {
+            @if case.revocable_step != 0 && !case.blocked && !signed.visit.is_offline() {
                 a href=(format!("/cases/{}/corrections/revoke", case.case_id)) { (l.t("Отменить последний шаг", "Revoke the last step")) }
             }
         }

@@ -95,20 +95,20 @@ pub async fn list(signed: &SignedIn, case: &str) -> PageResult<Vec<v1::CasePrint
 fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
     let has_step = |name: &str| case.steps.iter().any(|step| step.step == name);
     let accepted = has_step("accept") || !case.old_number.is_empty();
-    let registered = accepted || has_step("register_result");
+    let registered = accepted || has_step("register-result");
     let refused = !registered
         || case.steps.iter().any(|step| step.to() == CaseState::Refused)
         || case.outcome() == v1::CaseOutcome::Refusal;
     let issued = !case.received_by.is_empty() || has_step("hand-out");
-    let unpaid = case.fee.as_ref().is_some_and(|fee| fee.status() == v1::FeeStatus::Due);
+    let unpaid = case.obligations.as_ref().is_some_and(|owed| owed.unpaid_kopecks > 0);
     let all = [
         ("application", true),
         ("consent", true),
-        ("fee", unpaid && !case.acceptance_refused),
+        ("fee", unpaid),
         ("refund", case.obligations.as_ref().is_some_and(|owed| owed.refundable_kopecks > 0)),
-        ("receipt", accepted),
+        ("receipt", accepted && !case.annulled),
         ("issue", issued),
-        ("refusal", refused),
+        ("refusal", refused && !case.annulled),
     ];
     all.into_iter().filter(|(_, due)| *due).map(|(form, _)| form)
 }
@@ -194,7 +194,7 @@ pub fn section(
                     }
                 }
             }
-            @if !case.number.is_empty() {
+            @if !case.number.is_empty() && !case.annulled {
                 p.further { a href=(format!("{page}/copy")) { (l.t("Бумажный экземпляр электронного документа", "Paper copy of an electronic document")) } }
             }
         }

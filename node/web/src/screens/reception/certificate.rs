@@ -187,6 +187,22 @@ pub async fn read(form: UploadForm) -> PageResult {
             ),
         ));
     }
+    for prefix in ["", REPRESENTATIVE] {
+        let (typed, signed) = (present.within(prefix), fields.within(prefix));
+        let agrees = |name: &str| {
+            typed.get(name).to_lowercase().replace('ё', "е")
+                == signed.get(name).to_lowercase().replace('ё', "е")
+        };
+        let is_named = typed.has("snils") && signed.has("snils") || NAME[..2].iter().all(|name| agrees(name));
+        // A principal is absent, so a document without a name is not theirs.
+        let is_taken = NAME[..2].iter().any(|name| typed.has(name) && !agrees(name))
+            || prefix.is_empty()
+                && found.power_of_attorney.is_some()
+                && (typed.has("document") || typed.has("birth_date"));
+        if signed.has("last_name") && is_taken && !is_named {
+            return Err(PageError::new(l, l.t("В форме уже есть сведения, которые могут относиться к другому человеку. Сотрите их и повторите. Паспорт посетителя с доверенностью вписывают в поля представителя", "The form has details that may be somebody else's. Clear them and try again. An attorney's passport belongs in the representative's fields")));
+        }
+    }
     let mut changes = fields.under(&parties::prefix(n));
     changes.merge(Fields::from_iter(CHALLENGE.map(|name| (name, ""))));
     reception.save(&base, &turn, changes).await?;

@@ -85,7 +85,7 @@ async fn page(reception: &Reception, printed: Markup) -> PageResult {
             p { a.button href=(reception.path("application")) autofocus { (l.t("Заполнить заявление", "Fill in the application")) } }
         } @else {
             (signing(reception, service, &scans, &rows))
-            (acceptance(reception, &contents, &exchange, html! { (joining) (offer) }))
+            (acceptance(reception, &contents, &exchange, &Warnings::of(reception, &contents).await?, html! { (joining) (offer) }))
         }
         div.columns.check {
             div {
@@ -182,9 +182,15 @@ fn seen(reception: &Reception, service: &v1::Service) -> Markup {
 }
 
 /// Renders the form that takes the first step of the service's route.
-fn acceptance(reception: &Reception, contents: &Contents, exchange: &Exchange, offer: Markup) -> Markup {
+fn acceptance(
+    reception: &Reception,
+    contents: &Contents,
+    exchange: &Exchange,
+    warnings: &Warnings,
+    offer: Markup,
+) -> Markup {
     let (l, service, answers) = (reception.l, &contents.chosen.service, &contents.answers[0]);
-    let (asks_number, warnings) = (service.route() == Route::ResultOnly, Warnings::of(reception, contents));
+    let asks_number = service.route() == Route::ResultOnly;
     let label = match service.route() {
         _ if let Exchange::Awaited { kind, .. } = exchange => {
             &format!("{}: {}", l.t("Отправить запрос", "Send the request"), kind.title)

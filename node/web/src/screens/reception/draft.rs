@@ -307,7 +307,10 @@ impl Reception {
     /// Returns true if the reception got its service from the ticket, and nobody has entered anything since.
     pub fn has_only_service(&self) -> bool {
         self.fields.has("service")
-            && self.fields.iter().all(|(name, _)| ["base", "by", "key", "service", "step"].contains(&name))
+            && self
+                .fields
+                .iter()
+                .all(|(name, _)| ["base", "by", "key", "scans", "service", "step"].contains(&name))
     }
 
     pub const fn has_finished_one(&self) -> bool {
@@ -357,6 +360,8 @@ impl Reception {
             return Ok(());
         }
         self.fields.set("base", base);
+        // An erasure follows this name to the scans.
+        self.fields.set("scans", super::scans::uploads(self));
         self.fields.set("by", self.signed.me.id.clone());
         self.put().await
     }

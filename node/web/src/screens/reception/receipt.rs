@@ -79,6 +79,9 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
                     (request())
                     input type="hidden" name="case" value=(id);
                     button.second { (l.t("Оформить ещё услугу", "Add another service")) }
+                    @if case.applicants.first().is_some_and(|first| people::is_represented(&people::write(first))) {
+                        " " button.second name="another" value="true" { (l.t("Тот же представитель, другой заявитель", "Same representative, another applicant")) }
+                    }
                 }
                 (complex::add_button(&signed, &case))
                 a href=(format!("/cases/{id}")) { (l.t("Открыть дело", "Open the case")) }
@@ -115,6 +118,9 @@ pub struct AgainForm {
     /// True if that case was annulled, and its contents are to move.
     #[serde(default)]
     moving: bool,
+    /// True if only the representative stays.
+    #[serde(default)]
+    another: bool,
 }
 
 /// Starts a new reception for another service, prefilled with the applicant of an existing case.
@@ -122,12 +128,17 @@ pub async fn again(mut reception: Reception, Form(form): Form<AgainForm>) -> Pag
     // If a reception has been started in the meantime, leave it unchanged.
     if reception.fields.is_empty() {
         let case = visits::case(&reception.signed, &form.case).await?;
+        moving::expect_unblocked(&reception, &case)?;
         let mut fields = if case.annulled {
-            moving::expect_unblocked(&reception, &case)?;
             moving::begin(&case)
         } else {
             case.applicants.first().map(people::write).unwrap_or_default()
         };
+        // A parent's authority is the child's certificate, which the form takes from the child's own fields.
+        let is_certificate = fields.get("rep_basis") == "parent"
+            && visits::is_same(fields.get("rep_poa_number"), fields.get("document"));
+        fields.retain(|name, _| !(name.starts_with("rep_poa_") && (is_certificate || form.another)));
+        fields.retain(|name, _| !form.another || name.starts_with(people::REPRESENTATIVE));
         if form.complex {
             fields.set("complex", case.case_id);
             if let Some(location) = case.location {

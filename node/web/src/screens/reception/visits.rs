@@ -99,7 +99,12 @@ pub async fn known(signed: &SignedIn, area: Area, name: &str, text: &str) -> Pag
     for summary in newest_first.into_iter().take(VISITS_MAX) {
         let case_id = summary.case_id.clone();
         let applicants = match area {
-            Area::Office => case(signed, &case_id).await?.applicants,
+            Area::Office => {
+                Some(case(signed, &case_id).await?)
+                    .filter(|case| !case.blocked)
+                    .unwrap_or_default()
+                    .applicants
+            }
             Area::Region => signed.call(v1::GetRegionCaseRequest { read: None, case_id }).await?.applicants,
         };
         let people = applicants.iter().map(people::write);
@@ -146,7 +151,7 @@ pub fn is_subject(case: &v1::Case, number: &str) -> bool {
 }
 
 /// Compares two numbers, ignoring separators and case.
-fn is_same(one: &str, other: &str) -> bool {
+pub fn is_same(one: &str, other: &str) -> bool {
     let counts = |text: &str| {
         text.to_uppercase().chars().filter(|letter| letter.is_alphanumeric()).collect::<String>()
     };

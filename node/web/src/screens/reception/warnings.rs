@@ -23,7 +23,7 @@ const ACKNOWLEDGED: &str = "acknowledged";
 pub struct Warnings(Vec<String>);
 
 impl Warnings {
-    pub fn of(reception: &Reception, contents: &Contents) -> Self {
+    pub async fn of(reception: &Reception, contents: &Contents) -> PageResult<Self> {
         let (l, draft, mut all) = (reception.l, &reception.fields, Vec::new());
         for party in contents.applicants.iter().map(people::write) {
             let name = if contents.applicants.len() > 1 {
@@ -33,6 +33,11 @@ impl Warnings {
             };
             let own = of_party(l, &party, reception.today(), contents.replaces_passport());
             all.extend(own.into_iter().map(|warning| format!("{name}{warning}")));
+            let text = l.t(
+                "Этот СНИЛС в прошлом деле записан за другим человеком:",
+                "An earlier case has this СНИЛС under another name:",
+            );
+            all.extend(other_owner(reception, &party).await?.map(|owner| format!("{name}{text} {owner}.")));
         }
         let is_reused = contents
             .payment
@@ -57,7 +62,7 @@ impl Warnings {
                 .filter(|(holds, ..)| *holds)
                 .map(|(_, russian, english)| l.t(russian, english).to_owned()),
         );
-        Self(all)
+        Ok(Self(all))
     }
 
     pub fn is_empty(&self) -> bool {
@@ -110,6 +115,26 @@ fn of_party(l: Language, fields: &Fields, today: Date, replaces_passport: bool) 
     expired.into_iter().chain(alone).map(|(russian, english)| l.t(russian, english)).collect()
 }
 
+/// Returns the name under which the latest other case has a party's СНИЛС, if the given name differs.
+async fn other_owner(reception: &Reception, party: &Fields) -> PageResult<Option<String>> {
+    if party.get("snils").is_empty() {
+        return Ok(None);
+    }
+    let cases = visits::cases_of(&reception.signed, party.get("snils")).await?;
+    let Some(last) = cases.iter().rfind(|one| {
+        !one.annulled && !one.number.is_empty() && !opening::is_own(&reception.fields, &one.case_id)
+    }) else {
+        return Ok(None);
+    };
+    let case = visits::case(&reception.signed, &last.case_id).await?;
+    let mut named =
+        case.applicants.iter().map(people::write).flat_map(|all| [all.within(people::REPRESENTATIVE), all]);
+    let agrees = |one: &Fields, name| visits::is_same(one.get(name), party.get(name));
+    Ok(named
+        .find(|one| !case.blocked && agrees(one, "snils") && !agrees(one, "first_name"))
+        .map(|one| people::name(&one)))
+}
+
 /// Returns the applicant's open cases for the same service and object.
 async fn other_cases(
     reception: &Reception,
@@ -128,7 +153,17 @@ async fn other_cases(
                 && !opening::is_own(&reception.fields, &case.case_id)
                 && (case.object.is_empty() || objects.contains(&case.object.as_str()))
         });
-        found.extend(cases.map(|case| (case.case_id.clone(), case)));
+        for case in Vec::from_iter(cases.filter(|case| !found.contains_key(&case.case_id))) {
+            // The search also finds the cases in which the person only represents somebody.
+            let parties = visits::case(&reception.signed, &case.case_id).await?.applicants;
+            if parties
+                .iter()
+                .map(people::write)
+                .any(|one| visits::NUMBERS.iter().any(|name| visits::is_same(one.get(name), number)))
+            {
+                found.insert(case.case_id.clone(), case);
+            }
+        }
     }
     Ok(found)
 }

@@ -42,7 +42,7 @@ pub(super) async fn show(
         h1 { (request.title) @if response.page > 1 { (l.t(", страница ", ", page ")) (response.page) } }
         p.subject { a #back href=(format!("/cases/{id}")) { (l.t("← К делу", "← To the case")) " " (labels::number(&case.number)) } }
         div.columns.case {
-            div #answer data-follow=(follow) { (fragment(&signed.visit, &id, &response, offset)) }
+            div #answer data-follow=(follow) { (fragment(&signed.visit, &id, &response, offset, cases::documents::accepts_documents(case.state()))) }
             @if !request.letter { section #question.panel {
                 h2 { (l.t("Запрос № ", "Request ")) (number) }
                 dl {
@@ -62,10 +62,16 @@ pub(super) async fn follow(
     Path((id, number)): Path<(String, u32)>,
     Query(query): Query<FragmentQuery>,
 ) -> PageResult<Markup> {
-    Ok(fragment(&visit, &id, &visit.background(answer_request(&id, number, &query)).await?, query.offset))
+    Ok(fragment(
+        &visit,
+        &id,
+        &visit.background(answer_request(&id, number, &query)).await?,
+        query.offset,
+        true,
+    ))
 }
 
-fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i32) -> Markup {
+fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i32, is_open: bool) -> Markup {
     let (l, offline_ms) = (visit.l, visit.app.settings.offline_since_ms());
     let request = response.request.clone().unwrap_or_default();
     let none = v1::AuthorityAnswer::default();
@@ -96,7 +102,7 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
                 @else { div #summary { (crate::ui::failure::failure(l, summary)) } }
             }
             @if !meaning.is_empty() { p #advice { (meaning) } }
-            @if !answer.details.is_empty() && !answer.test && !request.letter { p.unprinted {
+            @if !answer.details.is_empty() && !answer.test && !request.letter && is_open { p.unprinted {
                 a #fill href=(format!("/cases/{id}/answers/{}/fill", request.number)) { (l.t("Внести сведения в дело", "Enter the details in the case")) }
             } }
             @if response.forgotten { p { (l.t("Срок хранения сообщений истёк.", "The messages are kept no longer.")) } }
@@ -106,7 +112,7 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
                 (time::moment(request.ended_at.as_ref(), offset))
                 @if !answer.signed_by.is_empty() { (l.t(" · подпись проверена: ", " · signature checked: ")) (answer.signed_by) }
             } } }
-            @if !request.letter && !response.forgotten { div.onward.unprinted {
+            @if !request.letter && !response.forgotten && is_open { div.onward.unprinted {
                 @if is_awaited(&request) {
                     (action_form(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Wait no longer"), "", "small", hidden("number", request.asking)))
                     (super::restart::button(l, id, request.number))
