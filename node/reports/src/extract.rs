@@ -71,13 +71,15 @@ struct CaseHistory {
     storage_over: Option<(Date, String)>,
     /// The case's unanswered interagency requests.
     open: Vec<OpenRequest>,
-    /// The facts of the steps, by step number. They are collected only once a revocation needs them.
+    is_annulled: bool,
+    /// The facts by the numbers of their steps, or by 0 if only an annulment retracts them. They are collected only once a revocation needs them.
     counted: Option<Vec<(u32, Fact)>>,
 }
 
 #[derive(Debug)]
 struct OpenRequest {
     number: u32,
+    sent_ms: i64,
     authority: String,
     /// The kind of request sent through a channel; empty if a person sent it.
     kind: String,
@@ -165,14 +167,9 @@ impl Extractor {
             |event| matches!(event, E::Stepped(one) if matches!(one.record.step, Step::Revoke { .. } | Step::Annul { .. })),
         );
         if self.cases.peek(id).is_none_or(|cached| revokes && cached.counted.is_none()) {
-            let counts = |event: &E| match event {
-                E::Stepped(stepped) => stepped.record.step != Step::Archive,
-                E::Erased { tombstone, .. } => okno_domain::erasure::is_take_back(&tombstone.act),
-                other => matches!(other, E::Marked { .. } | E::Asked(_) | E::Exchanged(_)),
-            };
             let mut cached = CaseHistory { counted: revokes.then(Vec::new), ..CaseHistory::default() };
             if !any(|event| matches!(event, E::Opened(_))) {
-                if !any(counts) {
+                if !any(gives_facts) {
                     return Ok(());
                 }
                 let mut discarded = Vec::new();
@@ -289,6 +286,47 @@ impl Extractor {
     }
 }
 
+/// Returns true if the event may give facts, which need the case's history.
+fn gives_facts(event: &case::Event) -> bool {
+    use case::Event as E;
+    match event {
+        E::Stepped(stepped) => stepped.record.step != Step::Archive || !case::is_done(stepped.record.from),
+        E::Erased { tombstone, .. } => okno_domain::erasure::is_take_back(&tombstone.act),
+        E::Work(event) => matches!(event, case::work::Event::Commented(one) if one.cause.is_some()),
+        E::Marked { .. } | E::Asked(_) | E::Exchanged(_) => true,
+        E::DocumentAdded { .. }
+        | E::Opened { .. }
+        | E::DocumentRemoved { .. }
+        | E::TicketAnswered { .. }
+        | E::OfficerSet { .. }
+        | E::LetterTaken { .. }
+        | E::BodiesForgotten { .. }
+        | E::NumberGiven { .. }
+        | E::Listed { .. }
+        | E::ApplicantsCorrected { .. }
+        | E::Scanned { .. }
+        | E::ScanRemoved { .. }
+        | E::Handover { .. }
+        | E::Printed { .. }
+        | E::NoticesChosen { .. }
+        | E::Noticed { .. }
+        | E::Signed { .. }
+        | E::SignatureChecked { .. }
+        | E::AnswersPut { .. }
+        | E::FeeRecorded { .. }
+        | E::ApplicantsReplaced { .. }
+        | E::KeysListed { .. }
+        | E::Released { .. }
+        | E::Restricted { .. }
+        | E::Amended { .. }
+        | E::Imported { .. }
+        | E::Complex { .. }
+        | E::Identified { .. }
+        | E::Copied { .. }
+        | E::TimersSet => false,
+    }
+}
+
 impl CaseHistory {
     fn process(&mut self, entry: Entry<'_>, offsets: &BTreeMap<String, i32>, facts: &mut Vec<Fact>) {
         use case::Event as E;
@@ -298,6 +336,7 @@ impl CaseHistory {
                 self.holder = Some(office.to_owned());
             }
             let at = LocalEntry { entry, offset: offsets.get(&self.office).copied().unwrap_or(0) };
+            let first = facts.len();
             match event {
                 E::Opened(opened) => {
                     self.office.clone_from(&opened.opening.office);
@@ -327,7 +366,8 @@ impl CaseHistory {
                     self.retract_overdue(&at, facts);
                 }
                 E::Work(case::work::Event::Commented(comment))
-                    if let Some(case::work::Cause::Missed(procedure)) = comment.cause =>
+                    if let Some(case::work::Cause::Missed(procedure)) = comment.cause
+                        && Some(procedure.last_day) >= self.imported_on =>
                 {
                     let fact =
                         at.fact_on(FactKind::ProcedureMissed, plus_days(procedure.last_day, 1), &self.office);
@@ -338,7 +378,7 @@ impl CaseHistory {
                     self.storage_over = Some((fact.day, fact.office.clone()));
                     facts.push(fact);
                 }
-                E::Asked(dealt) | E::Exchanged(dealt) => {
+                E::Asked(dealt) | E::Exchanged(dealt) if !self.is_annulled => {
                     for request in &dealt.requests {
                         let exchange = dealt.exchanges.iter().rfind(|one| one.number == request.number);
                         let outcome = match exchange.map(|exchange| &exchange.state) {
@@ -352,6 +392,10 @@ impl CaseHistory {
                     }
                 }
                 _ => {}
+            }
+            debug_assert!(facts.len() == first || gives_facts(event));
+            if let (Some(counted), E::Work(_) | E::Asked(_) | E::Exchanged(_)) = (&mut self.counted, event) {
+                counted.extend(facts[first..].iter().map(|fact| (0, fact.clone())));
             }
         }
     }
@@ -432,6 +476,18 @@ impl CaseHistory {
             self.request(request, "", "answered", at, facts);
         }
         let annuls = matches!(record.step, Step::Annul { .. });
+        self.is_annulled =
+            annuls || self.is_annulled && matches!(record.to, State::Withdrawn | State::Archived);
+        // A closed case takes no manual answer. The requests stay in the list, because the step may be revoked.
+        if case::is_done(record.to) && !case::is_done(record.from) {
+            facts.extend(self.open.iter().filter(|open| open.kind.is_empty()).map(|open| Fact {
+                authority: open.authority.clone(),
+                outcome: "withdrawn".to_owned(),
+                value: Some((now_ms - open.sent_ms).max(0)),
+                good: false,
+                ..self.fact(FactKind::Answered, at)
+            }));
+        }
         let revoked = if let Step::Revoke { step, .. } = record.step { Some(step) } else { None };
         if let Some(counted) = &mut self.counted {
             if annuls || revoked.is_some() {
@@ -510,7 +566,12 @@ impl CaseHistory {
                 // A document set goes to the authority of the case's service, which an empty name denotes.
                 let authority = if kind == case::handover::SET_KIND { "" } else { authority };
                 let authority: String = authority.chars().take(AUTHORITY_MAX).collect();
-                let open = OpenRequest { number: request.number, authority, kind: kind.to_owned() };
+                let open = OpenRequest {
+                    number: request.number,
+                    sent_ms: request.sent_ms,
+                    authority,
+                    kind: kind.to_owned(),
+                };
                 let fact = self.fact(FactKind::Requested, at);
                 facts.push(Fact { authority: open.authority.clone(), detail: open.kind.clone(), ..fact });
                 self.open.push(open);

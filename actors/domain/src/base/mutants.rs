@@ -48,6 +48,8 @@ pub enum Fault {
     Overbook,
     /// A case panics when its block ends (`case::gate`).
     PanicOnUnblock,
+    /// The files of a revoked decision stay the result (`case::release`).
+    ReleaseSuperseded,
 }
 
 #[cfg(feature = "mutants")]

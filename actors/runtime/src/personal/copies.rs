@@ -26,7 +26,7 @@ pub enum Kept {
     LevelLow,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct PersonalCopy {
     pub holder: EntityRef,
     pub office: String,
@@ -117,15 +117,27 @@ impl Personal<'_> {
         let (directory, mut found) = (&self.world.directory, Vec::new());
         let hash = |one: &Party| Some(directory.key()?.visitor_hash(&mobile(one.field("contact.phone"))?));
         for office in directory.offices().map(|office| office.code.as_str()) {
-            for (draft, text) in self.snapshot.drafts_of(office)? {
+            let drafts = self.snapshot.drafts_of(office)?;
+            for (draft, text) in &drafts {
                 // The pages store a URL-encoded form. A value may be JSON, and so may another client's whole draft.
-                let fields: Vec<(String, String)> = serde_urlencoded::from_str(&text).unwrap_or_default();
+                let fields: Vec<(String, String)> = serde_urlencoded::from_str(text).unwrap_or_default();
                 let values = fields.iter().flat_map(|(name, value)| [name, value]);
-                found.extend(PersonalCopy::new(draft, office).about(
+                let Some(copy) = PersonalCopy::new(draft.clone(), office).about(
                     &Vec::from_iter(values.flat_map(|value| value.split('"'))),
                     people,
                     |_| case.is_some_and(|id| text.contains(id)),
-                ));
+                ) else {
+                    continue;
+                };
+                // The draft of a reception's scans names nobody, so it goes before the draft that refers to it.
+                let scans = fields
+                    .iter()
+                    .find(|(name, _)| name == "scans")
+                    .map(|(_, name)| okno_domain::draft::draft_id(office, name));
+                let scans = drafts.iter().find(|(other, _)| Some(&other.id) == scans.as_ref());
+                found
+                    .extend(scans.map(|(holder, _)| PersonalCopy { holder: holder.clone(), ..copy.clone() }));
+                found.push(copy);
             }
             for booking in self
                 .snapshot

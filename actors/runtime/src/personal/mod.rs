@@ -11,7 +11,7 @@ mod subjects;
 pub use copies::{Kept, PersonalCopy};
 pub use erasure::Reach;
 pub use export::{ExportedRecord, Fact, Section};
-pub use record::{Content, Record, scope_name};
+pub use record::{Content, Record, is_about, scope_name};
 pub use search::{Found, Match};
 pub use subjects::matches_of;
 

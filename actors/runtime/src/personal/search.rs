@@ -249,7 +249,10 @@ impl Personal<'_> {
         let sure =
             search.found.iter().filter(|one| !one.doubtful && matches!(one.record.content, Content::Case(_)));
         let mut forms: Vec<_> = sure.map(|one| one.party.clone()).take(FORMS_MAX).collect();
-        forms.extend((!text.contains(char::is_numeric)).then(|| Party::named(text)));
+        // Somebody who has no case is known only by what was typed.
+        let numbered =
+            Party { fields: vec![("snils".to_owned(), typed::applicant_number(text))], ..Party::default() };
+        forms.push(if text.contains(char::is_numeric) { numbered } else { Party::named(text) });
         // Until the backfill ends, older cases are not found by their former parties.
         let partial = search.partial || self.level >= okno_domain::level::PARTIES && !self.is_backfilled();
         Ok(Found { records: search.found, copies: self.copies_about(&forms)?, partial })

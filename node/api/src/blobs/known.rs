@@ -181,8 +181,7 @@ impl Backend {
                 continue;
             };
             if self.reach(caller, &case) == Some(okno_domain::case::Reach::Whole)
-                && !case.restrictions().is_blocked()
-                && case.releases_result(id)
+                && case.releases_result(id, &world.catalogue)
             {
                 return Ok(true);
             }

@@ -29,7 +29,7 @@ use std::{
 
 /// The store's format version. Increment it whenever the records or the meaning of facts change; a store with
 /// another version is rebuilt.
-const FORMAT_VERSION: u32 = 2;
+const FORMAT_VERSION: u32 = 3;
 const STATE: &str = "state";
 
 /// The position up to which the journal has been processed.

@@ -161,6 +161,12 @@ impl Catalogue {
     pub fn agreement(&self, service: &Service) -> Option<&Agreement> {
         self.authority(&service.authority)?.agreement.as_deref()
     }
+
+    /// Returns true if the service is active, and its authority's agreement covers it on this day.
+    pub fn takes_cases(&self, service: &Service, day: Date) -> bool {
+        service.active
+            && self.agreement(service).is_none_or(|one| one.contract.expect_covers("", service, day).is_ok())
+    }
 }
 
 #[derive(Deserialize)]

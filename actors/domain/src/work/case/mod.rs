@@ -42,7 +42,7 @@ pub use self::{
     effects::notices,
     intake::{complex, import, inbox, submit},
     model::{life, routes, types},
-    paper::{authority, handover, location, set},
+    paper::{authority, handover, location, release, set},
     privacy::copies,
     progress::automation,
     requests::{charges, correspondence, exchanges, fill, kinds},

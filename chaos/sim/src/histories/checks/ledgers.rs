@@ -78,8 +78,10 @@ impl World {
         // The rules of these services keep a result from an attorney, who is the portal's user here.
         let by_attorney = case.applicants().all(|one| matches!(one, Applicant::AuthorisedRepresentative(_)));
         if is_ruled(case) && by_attorney && case.is_external() {
-            let is_released =
-                case.scans().flat_map(|scan| &scan.files).any(|file| case.releases_result(file.id));
+            let is_released = case
+                .scans()
+                .flat_map(|scan| &scan.files)
+                .any(|file| case.releases_result(file.id, &self.cluster.world().catalogue));
             self.expect(!is_released, Custody, "a result is released against the service's rules", &"portal");
         }
     }

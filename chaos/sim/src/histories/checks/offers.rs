@@ -100,7 +100,11 @@ impl World {
                 0 => Step::SendToAuthority { register_number: String::new() },
                 request => Step::InteragencyAnswered { request, answer: "ответ".into() },
             };
-            let (name, command) = (step.name(), Command::Advance { step });
+            let exchange = case.exchanges().find(|one| one.number == procedure.request);
+            let (name, command) = (
+                step.name(),
+                exchange.map_or(Command::Advance { step }, |one| Command::GiveUpAsk { asking: one.asking }),
+            );
             // The timer may have fired on either side of the last action.
             let tried = |case| self.tried_by(principal("operator", &comment.addressee), case, &command);
             let Some(reason) = tried(before).and(tried(case)) else { continue };

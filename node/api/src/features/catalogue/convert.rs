@@ -139,7 +139,7 @@ pub(super) fn problem(problem: ServiceProblem) -> v1::ServiceProblem {
     v1::ServiceProblem { message: text(&problem.message), service: problem.service, field: problem.field }
 }
 
-/// Summarizes the edition that is in force `today`. A service that has not begun yet is shown as inactive.
+/// Summarizes the edition that is in force `today`. A service that has not begun yet, or whose agreement has ended, is shown as inactive.
 pub(super) fn summary(latest: &Service, catalogue: &Catalogue, today: Date) -> v1::ServiceSummary {
     let in_force = catalogue.service_on(&latest.code, today);
     let service = in_force.unwrap_or(latest);
@@ -151,7 +151,7 @@ pub(super) fn summary(latest: &Service, catalogue: &Catalogue, today: Date) -> v
         authority: service.authority.clone(),
         authority_name: catalogue.authority(&service.authority).and_then(|authority| text(&authority.short)),
         ticket_group: service.group.clone(),
-        active: in_force.is_some_and(|service| service.active),
+        active: in_force.is_some_and(|service| catalogue.takes_cases(service, today)),
         synonyms: service.details.synonyms.clone(),
         situations: service.details.situations.clone(),
         offices: service.details.offices.clone(),

@@ -134,7 +134,13 @@ async fn list_services(
         backend.page_by_text(&context, &page, b"", in_force, |service| &service.code);
     Ok(v1::ListServicesResponse {
         meta,
-        services: found.into_iter().map(|service| convert::service(service, &catalogue)).collect(),
+        services: found
+            .into_iter()
+            .map(|service| v1::Service {
+                active: catalogue.takes_cases(service, backend.catalogue_day()),
+                ..convert::service(service, &catalogue)
+            })
+            .collect(),
         catalogue_version: catalogue.version(),
         next_page_token,
     })

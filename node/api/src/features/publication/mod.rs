@@ -145,7 +145,9 @@ async fn get_publication(
     match message.part() {
         PublicationPart::Services => {
             let catalogue = backend.query.world().catalogue.clone();
-            let active = catalogue.services_on(backend.catalogue_day()).filter(|service| service.active);
+            let active = catalogue
+                .services_on(backend.catalogue_day())
+                .filter(|service| catalogue.takes_cases(service, backend.catalogue_day()));
             response.services =
                 active.map(|service| catalogue::convert::service(service, &catalogue)).collect();
             response.guides = super::guides::published(&backend)?;

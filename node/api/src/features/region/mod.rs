@@ -136,8 +136,9 @@ async fn find_issuer(
     let year = crate::wire::date_opt("issued_on", &message.issued_on)?.map(|day| day.year());
     let page = backend
         .blocking_read(|| backend.query.list_cases(&CaseFilter::Applicant(key), None, ISSUER_CASES_MAX))?;
-    let usable =
-        page.cases.iter().map(|read| &read.value).filter(|case| !case.is_blocked() && !case.is_annulled());
+    let usable = page.cases.iter().map(|read| &read.value).filter(|case| {
+        !case.is_blocked() && !case.is_annulled() && (case.head().due.is_some() || !case.is_external())
+    });
     let all = Vec::from_iter(usable.flat_map(Case::passports).filter(|one| one.issuer_code == code));
     let best = all.iter().min_by_key(|one| {
         let distance = year.map(|year| one.issued_on.map_or(u16::MAX, |day| day.year().abs_diff(year)));

@@ -149,7 +149,7 @@ impl Case {
         if !self.state().takes_documents() {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
-        if document.added_by.kind != "operator" {
+        if document.added_by.kind != "operator" && !self.is_superseded(document) {
             return Err(explained(
                 CORRECTION_IMPOSSIBLE,
                 "Документ поступил из внешней системы, менять его нельзя. Добавьте верный документ отдельной строкой",

@@ -75,7 +75,7 @@ impl Case {
             FeeStatus::Paid | FeeStatus::Unchecked => {
                 not_due("Оплата уже записана в деле", "a fee that is not paid")
             }
-            FeeStatus::Due | FeeStatus::Unknown if self.state() == State::Withdrawn => {
+            FeeStatus::Due | FeeStatus::Unknown if self.is_withdrawn() => {
                 not_due("Дело прекращено, платить не нужно", "a case that is not withdrawn")
             }
             FeeStatus::Due | FeeStatus::Unknown if listed.payee.is_none() => not_due(

@@ -109,7 +109,7 @@ impl Case {
             gate.decision.sends.extend(self.entry_changes(&gate.after, context));
             gate.withhold_disclosures();
             gate.merge(self.workload_change(&gate.after, context));
-            gate.merge(self.line_change(&gate.after, command));
+            gate.merge(self.line_change(&gate.after, command, context));
             gate.add(gate.after.record_copies(&gate.decision.sends, context));
             gate.pass_on_restrictions();
             self.share_files(&mut gate.decision, context);

@@ -206,6 +206,7 @@ impl Case {
             Some((*case, joined.or(case.root.public_number())?))
         });
         let (first, number) = first.ok_or_else(|| refuse(COMPLEX_REQUEST_IMPOSSIBLE))?;
+        others.iter().try_for_each(|case| case.restrictions().expect_unblocked())?;
         require(
             !is_first,
             "С этого дела уже начат комплексный запрос",

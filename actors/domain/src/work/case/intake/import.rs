@@ -193,21 +193,25 @@ impl OldCase {
     }
 
     fn due(&self, place: &TermContext<'_>, now_ms: i64) -> Result<DueDates, Refusal> {
+        let counted =
+            place.catalogue.service_deadlines(place.service, self.accepted_on, &place.office.region);
         let deadlines = match self.deadline {
-            Some(date) => both(Deadline { date, provisional: None }),
-            None => {
-                match place.catalogue.service_deadlines(place.service, self.accepted_on, &place.office.region)
-                {
-                    Err(CatalogueError::YearMissing { year, .. }) if year < place.date(now_ms).year() => {
-                        return Err(invalid(
-                            "accepted_on",
-                            "Проверьте год. Если дело и правда такое давнее, укажите его срок",
-                            "Check the year. If the case really is that old, give its deadline",
-                        ));
-                    }
-                    counted => counted?,
-                }
+            Some(date) => {
+                let usual = counted.ok().filter(|own| own.ready.date == date).map(|own| own.execution.date);
+                let [execution, ready] =
+                    [usual.unwrap_or(date), date].map(|date| Deadline { date, provisional: None });
+                ServiceDeadlines { execution, ready }
             }
+            None => match counted {
+                Err(CatalogueError::YearMissing { year, .. }) if year < place.date(now_ms).year() => {
+                    return Err(invalid(
+                        "accepted_on",
+                        "Проверьте год. Если дело и правда такое давнее, укажите его срок",
+                        "Check the year. If the case really is that old, give its deadline",
+                    ));
+                }
+                counted => counted?,
+            },
         };
         Ok(DueDates {
             accepted_ms: moment(self.accepted_on, place, now_ms),
@@ -223,10 +227,6 @@ impl OldCase {
 
 fn moment(day: Date, place: &TermContext<'_>, now_ms: i64) -> i64 {
     local_hour_ms(day, NOON, place.office.utc_offset_minutes).min(now_ms)
-}
-
-fn both(deadline: Deadline) -> ServiceDeadlines {
-    ServiceDeadlines { execution: deadline.clone(), ready: deadline }
 }
 
 impl Imported {
@@ -313,7 +313,10 @@ impl Case {
         let office = office.ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", old.office.as_str()))?;
         let today = check::today(&old.office, context);
         // The service may no longer be offered, but its open cases must be finished.
-        let service = catalogue.service_on(&old.service, today).or_else(|| catalogue.service(&old.service));
+        let service = [old.accepted_on, today]
+            .into_iter()
+            .find_map(|day| catalogue.service_on(&old.service, day))
+            .or_else(|| catalogue.service(&old.service));
         let service = service.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", old.service.as_str()))?;
         let place = TermContext { catalogue, office, service };
         old.check(today, context)?;
@@ -367,7 +370,7 @@ impl Case {
             && (self.root.documents_last, self.requests().len()) == (0, self.imported_requests())
             && (self.root.fee.is_none() && self.root.answers.is_none() && self.choice().is_none())
             && (self.prints.is_empty()
-                && self.work.part_names().next().is_none()
+                && self.comments().all(|comment| comment.cause.is_some())
                 && self.exchanges().next().is_none())
             && (self.restrictions.is_none() && self.handover.is_none() && self.links.is_none());
         if is_untouched { Ok(()) } else { Err(refuse(IMPORT_IN_USE)) }

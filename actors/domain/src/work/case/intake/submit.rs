@@ -151,9 +151,9 @@ impl Case {
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let (mut case, mut decision, mut all) = (self.clone(), done(Vec::new(), Reply::None), Vec::new());
         for command in &commands {
-            // An outside system may do only what it could do with single calls, and remove the documents that it added itself.
+            // An outside system may do only what it could do with single calls, correct its own draft's parties, and remove its own documents.
             if context.origin.principal.kind != "operator"
-                && !matches!(command, Command::RemoveDocument { .. })
+                && !matches!(command, Command::RemoveDocument { .. } | Command::CorrectApplicants { .. })
             {
                 case.admit_command(command, context, &|_| false)?;
                 case.authorise_command(command, context)?;

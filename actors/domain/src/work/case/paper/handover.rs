@@ -285,7 +285,12 @@ impl Case {
     /// A listed case that no longer suits the register is taken off it. The authority's answer brings the paper back, and its
     /// revocation takes it out again. If the authority's own staff enter the answer, the paper counts as back once an officer makes it
     /// ready, unless the authority issues the result itself.
-    pub(crate) fn line_change(&self, after: &Self, command: Option<&Command>) -> Decision<Self> {
+    pub(crate) fn line_change(
+        &self,
+        after: &Self,
+        command: Option<&Command>,
+        context: &Context<'_>,
+    ) -> Decision<Self> {
         let nothing = done(Vec::new(), Reply::None);
         let Some(placement) = self.placement().filter(|own| after.placement() == Some(own)) else {
             return nothing;
@@ -294,6 +299,11 @@ impl Case {
             && (self.route() != Route::IssuedByAuthority || after.awaits_transfer());
         let stands = match (placement.stands, after.state()) {
             (LineStatus::Listed, _) if !after.suits(placement.purpose) || after.is_blocked() => {
+                LineStatus::Off
+            }
+            (LineStatus::Listed, _)
+                if placement.purpose == Purpose::Sets && after.expect_satisfied(context).is_err() =>
+            {
                 LineStatus::Off
             }
             (_, state) if placement.purpose == Purpose::Office || state == self.state() => return nothing,

@@ -228,6 +228,8 @@ impl Case {
     /// Refuses a step that needs the paper somewhere else than it is.
     pub(crate) fn expect_paper_for(&self, step: StepKind, context: &Context<'_>) -> Result<(), Refusal> {
         match (step, self.route()) {
+            // A download needs no paper.
+            _ if step.hands_out() && context.origin.principal.kind == "portal" => Ok(()),
             // The authority hands this result out, and the other two routes make theirs ready by themselves.
             (StepKind::Issue, Route::IssuedByAuthority)
             | (StepKind::MakeReady, Route::Automatic | Route::OnTheSpot) => Ok(()),

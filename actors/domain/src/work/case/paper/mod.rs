@@ -1,7 +1,7 @@
 //! Where the documents are, and how they reach the authority.
 
 pub mod authority;
-mod download;
 pub mod handover;
 pub mod location;
+pub mod release;
 pub mod set;

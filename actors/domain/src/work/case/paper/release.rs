@@ -1,4 +1,4 @@
-//! An applicant receives a signed result as files, instead of coming to the office.
+//! Which files are a case's result, and who gets them by which way.
 
 use crate::{
     case::{
@@ -10,6 +10,12 @@ use crate::{
     notice,
     privacy::Party,
     refusal::{FIELD_INVALID, RESULT_NOT_ELECTRONIC, refuse},
+};
+use crate::{
+    case::{Document, StepRecord, get},
+    file::FileId,
+    mutants::{self, Fault},
+    people::Applicant,
 };
 use okno_application::documents::RESULT;
 
@@ -25,33 +31,91 @@ fn signed_files(scan: &Scan) -> Option<Vec<&FileRef>> {
     Some(all).filter(|all| !all.is_empty())
 }
 
+/// How a result reaches its recipient.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Way {
+    /// A clerk hands out the paper, or a paper copy of a file.
+    Desk,
+    /// An applicant downloads signed files with a code.
+    Download,
+    /// The portal that has applied fetches the files.
+    Portal,
+}
+
+impl StepRecord {
+    pub(crate) fn is_download(&self) -> bool {
+        self.step.kind().hands_out() && self.stamp.by.kind == "portal"
+    }
+}
+
 impl Case {
-    /// Returns the scan of each result document, except those that came before a decision was revoked.
-    pub(crate) fn result_scans(&self) -> impl Iterator<Item = Option<&Scan>> {
-        let is_revocation = |step: &Step| {
-            matches!(step, Step::Revoke { of: StepKind::ReceiveResult | StepKind::ReceiveRefusal, .. })
+    /// Returns true for a result from before the latest return, or before the revocation of a decision or download.
+    pub fn is_superseded(&self, document: &Document) -> bool {
+        let supersedes = |record: &&StepRecord| match record.step {
+            Step::Revoke { of: StepKind::ReceiveResult | StepKind::ReceiveRefusal, .. } => true,
+            Step::Revoke { step, .. } => {
+                get(&self.revoked, step).is_some_and(|revoked| revoked.is_download())
+            }
+            Step::ReturnForCorrection { .. } => get(&self.steps, record.number).is_some(),
+            _ => false,
         };
-        let revoked = self
-            .revoked_steps()
-            .rfind(|record| is_revocation(&record.step))
-            .map_or(0, |record| record.number);
-        let scans = self
+        document.effective_kind() == RESULT
+            && !mutants::is_active(Fault::ReleaseSuperseded)
+            && self.all_steps().rfind(supersedes).is_some_and(|cut| {
+                document.added_ms < cut.stamp.at_ms
+                    || self.scan(document.number).is_some_and(|scan| scan.after_step < cut.number)
+            })
+    }
+
+    /// Returns the documents of the current decision, if they may leave by this way now.
+    pub fn release(&self, way: Way, catalogue: &Catalogue) -> Result<Vec<&Document>, Refusal> {
+        let service = self.service(catalogue);
+        // Whoever has applied holds the receipt and the portal's account.
+        let is_attorneys = || {
+            self.applicants().any(|one| matches!(one, Applicant::AuthorisedRepresentative(own) if own.basis.name() == "attorney"))
+        };
+        let needs_visit = || {
+            is_attorneys()
+                && service
+                    .is_some_and(|own| self.requirements(own).is_collected_in_person(own.representative))
+        };
+        let is_ready = matches!(self.state(), State::ReadyForIssue | State::Unclaimed | State::Issued);
+        let is_open = match way {
+            Way::Desk => true,
+            Way::Download => {
+                is_ready && service.is_some_and(|own| own.details.electronic_result) && !needs_visit()
+            }
+            Way::Portal => (is_ready || self.state() == State::Archived) && !needs_visit(),
+        };
+        if !is_open || self.is_blocked() || self.is_withdrawn() {
+            return Err(refuse(RESULT_NOT_ELECTRONIC));
+        }
+        Ok(self
             .documents()
-            .filter(|document| document.effective_kind() == RESULT)
-            .map(|document| self.scan(document.number));
-        scans.filter(move |scan| scan.is_none_or(|scan| scan.after_step >= revoked))
+            .filter(|one| one.effective_kind() == RESULT && !self.is_superseded(one))
+            .collect())
+    }
+
+    /// Returns true if a portal may fetch this file as the result or its signature.
+    pub fn releases_result(&self, id: FileId, catalogue: &Catalogue) -> bool {
+        let scans = self
+            .release(Way::Portal, catalogue)
+            .into_iter()
+            .flatten()
+            .filter_map(|one| self.scan(one.number));
+        scans.flat_map(Scan::referenced).any(|file| file.id == id)
     }
 
     /// Returns the files of the result with their signatures, if an applicant may download them now.
     pub fn electronic_result(&self, catalogue: &Catalogue) -> Result<Vec<&FileRef>, Refusal> {
-        let is_offered = self.service(catalogue).is_some_and(|service| service.details.electronic_result)
-            && matches!(self.applicant_state(), State::ReadyForIssue | State::Unclaimed | State::Issued)
-            && !self.is_blocked()
-            && !self.is_annulled();
-        let files: Option<Vec<_>> = self.result_scans().map(|scan| signed_files(scan?)).collect();
+        let files: Option<Vec<_>> = self
+            .release(Way::Download, catalogue)?
+            .iter()
+            .map(|one| signed_files(self.scan(one.number)?))
+            .collect();
         files
             .map(|files| files.concat())
-            .filter(|files| is_offered && !files.is_empty())
+            .filter(|files| !files.is_empty())
             .ok_or_else(|| refuse(RESULT_NOT_ELECTRONIC))
     }
 

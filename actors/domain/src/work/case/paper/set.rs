@@ -89,7 +89,7 @@ impl Case {
         };
         let documents: Vec<_> = self
             .documents()
-            .filter(|document| goes(&document.kind) && is_held(document))
+            .filter(|document| goes(&document.kind) && is_held(document) && !self.is_superseded(document))
             .map(|document| SetDocument {
                 number: document.number,
                 kind: document.kind.clone(),

@@ -45,6 +45,12 @@ pub(crate) fn case_event(event: &case::Event) -> Option<case::Event> {
             marks: imported.marks.clone(),
             on_portal: imported.on_portal,
         })),
+        // Reports count the missed terms, and the system's text names nobody.
+        E::Work(case::work::Event::Commented(comment))
+            if matches!(comment.cause, Some(case::work::Cause::Missed(_))) =>
+        {
+            event.clone()
+        }
         E::Asked(update) => E::Asked(exchange_update(update)),
         E::Exchanged(update) => E::Exchanged(exchange_update(update)),
         E::Erased { tombstone, .. } => E::Erased { tombstone: Arc::clone(tombstone), parts: Vec::new() },

@@ -7,6 +7,14 @@ use crate::{
 };
 
 impl Case {
+    /// Returns true if the case has ended without a decision, also once it is archived.
+    pub fn is_withdrawn(&self) -> bool {
+        matches!(
+            self.root.life,
+            Lifecycle::Withdrawn { .. } | Lifecycle::Archived { after: crate::case::State::Withdrawn }
+        )
+    }
+
     /// Returns true if the case was annulled, and no offline office has taken it further.
     pub fn is_annulled(&self) -> bool {
         let moved =

@@ -61,6 +61,12 @@ impl Case {
         self.signed.iter().any(|(_, signed)| signed.signing.subject == Subject::Decision(step))
     }
 
+    /// Returns true for a hand-out in which no office's paper takes part.
+    fn is_remote_hand_out(&self, record: &StepRecord) -> bool {
+        record.is_download()
+            || record.step.kind().hands_out() && self.route() == crate::catalogue::Route::IssuedByAuthority
+    }
+
     fn last_taken(&self) -> Option<&StepRecord> {
         self.steps().filter(|record| record.step.kind() != StepKind::Recount).last()
     }
@@ -73,7 +79,7 @@ impl Case {
         };
         if last.step.kind() == StepKind::Accept {
             return barred(
-                "Приём документов отменить нельзя: у заявителя расписка. Если дело не нужно, оформите отзыв заявления",
+                "Приём документов отменить нельзя: у заявителя расписка. Если заявитель передумал, оформите отзыв. Дело, заведённое по ошибке, аннулирует руководитель",
                 "An acceptance cannot be revoked, because the applicant has a receipt: withdraw the case instead",
             );
         }
@@ -89,7 +95,9 @@ impl Case {
                 "An annulment cannot be revoked: enter the case again",
             );
         }
-        self.expect_paper_stayed(last)?;
+        if !self.is_remote_hand_out(last) {
+            self.expect_paper_stayed(last)?;
+        }
         let is_reviewed =
             self.review().is_some_and(|review| matches!(review.verdict, ReviewResult::Refused { .. }));
         if last.from == State::Draft && is_reviewed {
@@ -111,7 +119,7 @@ impl Case {
             );
         }
         let is_automatic = last.step.result_details().is_some_and(|(_, note)| note == AUTOMATIC_NOTE);
-        if last.stamp.by.kind != "operator" || is_automatic {
+        if last.stamp.by.kind != "operator" && !last.is_download() || is_automatic {
             return barred(
                 "Последний шаг сделал не сотрудник, а информационная система, отменить его нельзя",
                 "A system took the last step, so staff cannot revoke it",
@@ -236,7 +244,9 @@ impl Case {
         let of = last.step.kind();
         if of.hands_out() {
             self.expect_head_for(("Документы уже выданы. Отменить выдачу", "revoke a hand-out"), context)?;
-            self.expect_paper(context)?;
+            if !self.is_remote_hand_out(last) {
+                self.expect_paper(context)?;
+            }
         }
         let request = self
             .request_of_step(last)
@@ -305,7 +315,9 @@ impl Case {
                 Lifecycle::ReadyForIssue { since_ms, outcome, keep_until: None }
             }
             Step::Issue { received_by, .. } => Lifecycle::Issued { at_ms: since_ms, outcome, received_by },
-            Step::Withdraw { reason } | Step::RefuseApplication { reason } => Lifecycle::Withdrawn { reason },
+            Step::Withdraw { reason } | Step::RefuseApplication { reason } | Step::Annul { reason } => {
+                Lifecycle::Withdrawn { reason }
+            }
             Step::MarkUnclaimed => Lifecycle::Unclaimed { since_ms, outcome },
             other => return decided(&other),
         })

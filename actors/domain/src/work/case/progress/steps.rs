@@ -127,7 +127,7 @@ impl Case {
                 self.request(authority, subject, None, now_ms)?
             }
             Step::RequestInternal { addressee, subject, term } => {
-                let (internal, authority) = internal_request(addressee, term, place, context)?;
+                let (internal, authority) = internal_request(self, addressee, term, place, context)?;
                 let change = self.request(&authority, subject, Some(internal), now_ms)?;
                 Change {
                     recorded: Some(Step::RequestInteragency { authority, subject: subject.clone() }),

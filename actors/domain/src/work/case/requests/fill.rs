@@ -1,5 +1,6 @@
 //! Prefills data requests from a case, and determines which requests the case needs (R-C5).
 
+use crate::case::FeeStatus;
 use crate::{
     case::{Case, Step},
     catalogue::{Catalogue, DocumentKind, Text},
@@ -139,10 +140,17 @@ pub struct Offer<'a> {
     pub reason: Option<&'a Text>,
 }
 
-/// Returns the service's interagency documents that the applicant has not supplied.
+/// Returns the service's interagency documents that the applicant has not supplied. A settled fee needs no proof.
 fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = &'a DocumentKind> {
     let all = case.service(catalogue).into_iter().flat_map(|service| service.interagency_documents());
-    all.filter(|document| case.documents().all(|supplied| supplied.kind != document.code))
+    all.filter(|document| case.documents().all(|supplied| supplied.kind != document.code)).filter(
+        |document| {
+            document.code != "fee"
+                || case
+                    .fee(catalogue)
+                    .is_none_or(|fee| !matches!(fee.status, FeeStatus::Paid | FeeStatus::Exempt))
+        },
+    )
 }
 
 /// Returns the missing interagency documents that none of the offers provides. An officer must request them

@@ -38,6 +38,7 @@ pub struct InternalRequest {
 
 /// Validates an internal request. Returns it with the addressee's name, which is recorded as the authority.
 pub(crate) fn internal_request(
+    case: &Case,
     addressee: &Addressee,
     term: &Term,
     place: &TermContext<'_>,
@@ -51,8 +52,10 @@ pub(crate) fn internal_request(
         }
         Addressee::Head => "Руководитель офиса",
         Addressee::Officer(id) => {
-            let person =
-                context.directory.person(id).filter(|person| person.works_on_cases_in(&place.office.code));
+            let person = context
+                .directory
+                .person(id)
+                .filter(|person| case.working_offices().any(|office| person.works_on_cases_in(office)));
             let unknown =
                 || refuse(FIELD_INVALID).with("addressee.name", "the id of a person of this office");
             person.ok_or_else(unknown)?.name.as_str()

@@ -9,7 +9,6 @@ use crate::{
     catalogue::Catalogue,
     entity::{Context, Entity, Refusal, Serves},
     exchange::InboundMessage,
-    file::FileId,
     grant::{Action, Grant, Grantee, OUTSIDE_DOCUMENTS_MAX},
     refusal::{CASE_UNKNOWN, QUOTA_EXCEEDED, refuse},
 };
@@ -32,16 +31,6 @@ pub enum Reach {
 impl Case {
     pub fn is_opened_by(&self, kind: &str, id: &str) -> bool {
         self.root.opened.as_ref().is_some_and(|opened| opened.by.kind == kind && opened.by.id == id)
-    }
-
-    /// Returns true if the file is a result or its signature, and the applicant may have it.
-    pub fn releases_result(&self, id: FileId) -> bool {
-        let is_released =
-            matches!(self.state(), State::ReadyForIssue | State::Issued | State::Unclaimed | State::Archived);
-        let scans = self.result_scans().flatten();
-        is_released
-            && !self.is_annulled()
-            && scans.flat_map(|scan| scan.referenced()).any(|file| file.id == id)
     }
 
     /// Returns how far the portal or connector `id`, limited by `grant`, reaches into this case.

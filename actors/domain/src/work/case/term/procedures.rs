@@ -1,7 +1,8 @@
-//! Watches the terms of single procedures (R-C2): passing a case on, internal requests and manual requests.
+//! Watches the terms of single procedures (R-C2): passing a case on, and every awaited request.
 //!
 //! On the last day, whoever must act gets a comment. After that day, a head gets one. The comments are the only state.
 
+use crate::case::{Exchange, ExchangeState, handover::SET_KIND};
 use crate::{
     case::{
         Addressee, Case, InteragencyRequest, Reply, correspondence::ANSWER_TERM, decide::done, get,
@@ -26,7 +27,7 @@ pub struct Procedure {
 }
 
 impl InteragencyRequest {
-    /// Returns the last day for the answer to a request that no channel carries.
+    /// Returns the last day for the answer to a request.
     pub fn last_day(&self, office: &Office, catalogue: &Catalogue) -> Option<Deadline> {
         if let Some(internal) = &self.internal {
             return Some(Deadline { date: internal.due, provisional: None });
@@ -40,16 +41,26 @@ impl InteragencyRequest {
 impl Case {
     /// Returns the next comment of each open procedure, with the time at which it is due.
     fn reminders(&self, context: &Context<'_>) -> Vec<(i64, Cause)> {
-        let is_watched =
-            level::allows(context.level, level::RULES) && self.state().term_runs() && self.may_remind();
+        let is_watched = level::allows(context.level, level::RULES)
+            && self.state().term_runs()
+            && self.may_remind()
+            && !self.is_blocked();
         let Some(office) = context.directory.office(&self.root.office).filter(|_| is_watched) else {
             return Vec::new();
         };
         // The previous system may have passed an imported case on without a record.
-        let transfer =
-            self.running_transfer_due().filter(|_| self.imported.is_none() && self.result_group().is_none());
-        let open =
-            self.requests().filter(|one| one.answered_ms.is_none() && self.exchange_of(one.number).is_none());
+        let transfer = self
+            .running_transfer_due()
+            .filter(|_| self.imported.is_none() && self.result_group().is_none() && !self.is_waiting());
+        // The day of an imported request is unknown. The case's own term covers its set and the request for its result.
+        let is_data_request = |one: &Exchange| {
+            matches!(one.state, ExchangeState::Sent { .. })
+                && one.kind != SET_KIND
+                && self.result_group().is_none_or(|group| group.number != one.asking)
+        };
+        let open = self.requests().skip(self.imported_requests()).filter(|one| {
+            one.answered_ms.is_none() && self.exchange_of(one.number).is_none_or(|own| is_data_request(own))
+        });
         let requests =
             open.filter_map(|one| Some((one.number, one.last_day(office, context.catalogue)?.date)));
         let next = |(request, last_day): (u32, Date)| {
@@ -75,6 +86,10 @@ impl Case {
 
     pub(crate) fn remind(&self, context: &Context<'_>) -> Decision<Self> {
         let mut decision = done(Vec::new(), Reply::None);
+        let is_officer_here = context
+            .directory
+            .person(self.officer_id())
+            .is_some_and(|one| one.works_on_cases_in(self.holding_office()));
         for (_, cause) in self.reminders(context).into_iter().filter(|(at_ms, _)| *at_ms <= context.now_ms) {
             let (Cause::Due(procedure) | Cause::Missed(procedure)) = cause else { continue };
             let (day, request) =
@@ -91,6 +106,8 @@ impl Case {
                         match addressee {
                             Some(Addressee::Officer(id)) => id,
                             Some(Addressee::Head) => "",
+                            // Only the office that has the paper can pass it on.
+                            None if request.is_none() && !is_officer_here => "",
                             _ => self.officer_id(),
                         },
                     ),

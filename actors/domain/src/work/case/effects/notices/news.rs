@@ -65,7 +65,10 @@ impl Case {
     pub(super) fn news(&self, rules: &Rules, place: &TermContext<'_>) -> Vec<News> {
         let of = |occasion, kind| {
             let record = self.last_step(kind)?;
-            Some(News { occasion, about: record.number.into(), since_ms: record.stamp.at_ms })
+            // An imported step is dated at noon, which may be after the import.
+            let since_ms =
+                record.stamp.at_ms.min(if record.number == 0 { self.root.changed_ms } else { i64::MAX });
+            Some(News { occasion, about: record.number.into(), since_ms })
         };
         let refused = || of(Occasion::Refused, StepKind::ReceiveRefusal);
         let wanted = self.documents_wanted().map(|(_, _, at_ms)| News {
