@@ -71,6 +71,9 @@ fn each_invariant_catches_its_planted_fault_and_the_failure_shrinks() {
         (Fault::IgnoreSuspension, Invariant::NoDeadEnd),
         (Fault::Overbook, Invariant::Slots),
         (Fault::PanicOnUnblock, Invariant::Sound),
+        (Fault::RefundTwice, Invariant::Money),
+        (Fault::ForgetPapers, Invariant::Custody),
+        (Fault::ReleaseSuperseded, Invariant::Custody),
     ] {
         PLANTED.set(Some(fault));
         let scripted = scripts().map(|text| text.parse::<Script>().unwrap().run());

@@ -4,6 +4,8 @@ pub const APPLICATION: &str = "application";
 pub const PASSPORT: &str = "passport";
 /// The kind of a result that the authority sent back. Every service knows it.
 pub const RESULT: &str = "result";
+/// The kinds whose originals do not go back to the applicant.
+pub const KEPT: [&str; 5] = [APPLICATION, "request", "photo", "fee", "payment"];
 
 #[derive(Debug, Clone, Copy)]
 pub struct SharedKind {

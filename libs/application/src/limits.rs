@@ -62,5 +62,7 @@ pub const OFFLINE_MAX_MS: i64 = 10 * 86_400_000;
 pub const NAME_MAX: usize = 1_000;
 /// The maximum number of cases in a batch, and of documents in one submission.
 pub const BATCH_MAX: usize = 100;
+/// The maximum number of cases in a complex request.
+pub const COMPLEX_MAX: usize = 12;
 /// The maximum size of a blank's file. Each office server downloads it, and each print stores a filled copy.
 pub const BLANK_BYTES_MAX: u64 = 8 << 20;

@@ -104,6 +104,18 @@ pub fn answer_facts(form: &Form, answers: &Answers) -> Vec<String> {
     facts
 }
 
+/// The start of the fact that a sum in the answers is too high for the flat fee.
+pub const HIGH_VALUE: &str = "@value=";
+
+/// Returns that fact, if a sum outside lists exceeds `above` kopecks.
+pub fn value_fact(form: &Form, answers: &Answers, above: Option<u64>) -> Option<String> {
+    let (above, fields) =
+        (above?, form.single_fields().into_iter().filter(|(_, field)| field.kind == FieldType::Money));
+    let highest =
+        fields.filter_map(|(path, _)| crate::kopecks(&scalar(answer_at(answers, &path)?)?)).max()?;
+    (highest > above).then(|| format!("{HIGH_VALUE}{highest}"))
+}
+
 /// Returns the answer at a path outside lists.
 pub fn answer_at<'a>(answers: &'a Answers, path: &str) -> Option<&'a Value> {
     let mut steps = path.split('.');

@@ -270,8 +270,12 @@ pub struct Case {
     pub missing: Vec<String>,
     /// The last day for bringing them.
     pub missing_until: String,
-    /// The originals that the applicant left, and gets back with the result.
+    /// The originals that the applicant left, and gets back. The form `issue` has those that its hand-out returned.
     pub originals: Vec<String>,
+    /// The result's documents that have a name or a reference, in the form `issue`.
+    pub results: Vec<String>,
+    /// The move that the form `papers` confirms.
+    pub moved: Moved,
     /// The cases of the batch that the form covers. It is empty for a single case.
     pub batch: Vec<BatchCase>,
     /// The date on which the result is due.
@@ -380,4 +384,15 @@ pub struct BatchCase {
     pub code: String,
     /// The cadastral number.
     pub object: String,
+}
+
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Moved {
+    pub direction: String,
+    pub papers: Vec<String>,
+    /// Who took the papers, or what happened to them.
+    pub note: String,
+    /// What the authority must correct in a returned result.
+    pub misprint: String,
+    pub recorded: Act,
 }

@@ -192,6 +192,13 @@ pub fn case(form: Form) -> Case {
         missing: vec!["Согласие супруга".into()],
         missing_until: "04.03.2026".into(),
         originals: vec!["Договор купли-продажи".into()],
+        results: vec!["Выписка из ЕГРН, № 17".into()],
+        moved: crate::data::Moved {
+            direction: "Возвращено заявителю".into(),
+            papers: vec!["Договор купли-продажи".into()],
+            note: "Образцова Анна Петровна".into(),
+            ..Default::default()
+        },
         batch: vec![crate::data::BatchCase {
             number: "10000000018".into(),
             code: "000001".into(),

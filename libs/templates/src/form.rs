@@ -48,6 +48,7 @@ forms! {
     ComplexReceipt "complex-receipt" "Комплексный запрос и расписка" "Complex request and receipt";
     ComplaintReceipt "complaint-receipt" "Расписка о приёме жалобы" "Acknowledgement of a complaint";
     ComplaintAnswer "complaint-answer" "Ответ на жалобу" "Answer to a complaint";
+    Papers "papers" "Акт передачи документов" "Act of a move of papers";
 }
 
 impl Form {
@@ -86,6 +87,7 @@ impl Form {
             | Self::PaperCopy
             | Self::Fee
             | Self::Refund
+            | Self::Papers
             | Self::Refusal => render_html(source, &examples::case(self)),
         }
     }

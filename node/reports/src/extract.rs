@@ -323,7 +323,8 @@ fn gives_facts(event: &case::Event) -> bool {
         | E::Complex { .. }
         | E::Identified { .. }
         | E::Copied { .. }
-        | E::TimersSet => false,
+        | E::TimersSet
+        | E::Ledger(_) => false,
     }
 }
 

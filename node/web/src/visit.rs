@@ -33,6 +33,8 @@ const ESIA_MAX_AGE: Duration = Duration::from_secs(15 * 60);
 /// The lifetime of device cookies. Browsers retain a cookie for at most 400 days, so a device renews its own.
 const DEVICE_MAX_AGE: Duration = Duration::from_secs(400 * 24 * 3_600);
 const EDITIONS_LEVEL: u32 = 9;
+/// The feature level that adds a case's payments and the moves of its papers.
+pub const LEDGERS_LEVEL: u32 = 11;
 
 /// The context of any browser request, signed in or not: its cookies, language, address and path.
 #[derive(Clone)]

@@ -8,7 +8,9 @@ include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
 include!(concat!(env!("OUT_DIR"), "/modules.rs"));
 
 /// The feature level that the built-in services need.
-pub const CATALOGUE_LEVEL: u32 = 10;
+pub const CATALOGUE_LEVEL: u32 = 11;
+/// The feature level that services need for rules.
+pub const RULES_LEVEL: u32 = 10;
 /// The feature level that services need for forms, fees and routes.
 pub const FORMS_LEVEL: u32 = 9;
 
@@ -26,6 +28,12 @@ pub fn catalogue_files() -> Vec<CatalogueFile> {
 pub fn catalogue_files_at(level: u32) -> Vec<CatalogueFile> {
     if level >= CATALOGUE_LEVEL {
         return catalogue_files();
+    }
+    if level >= RULES_LEVEL {
+        let flat = |text: &str| {
+            text.split_inclusive('\n').filter(|line| !line.starts_with("assessed_above =")).collect()
+        };
+        return FILES.iter().map(|own| CatalogueFile { text: flat(own.1), ..file(own) }).collect();
     }
     if level >= FORMS_LEVEL {
         let unchanged = FILES.iter().filter(|(path, _)| RULELESS.iter().all(|(own, _)| own != path));

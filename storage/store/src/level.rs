@@ -12,7 +12,7 @@ use crate::mutants::{self, Mutant};
 
 /// The highest feature level that this release supports. The domain marks what each level added: fields with
 /// `Since`, and events and messages with their `level`.
-pub const FEATURE_LEVEL: u32 = 10;
+pub const FEATURE_LEVEL: u32 = 11;
 
 /// The feature level of the first release, which every later release reads. A cluster below it, whose
 /// founders stopped within their first second, is raised to it before it accepts work.

@@ -45,6 +45,9 @@ pub const PARTIES: u32 = 10;
 /// Rules of services, applications in one commit, batches, and corrections of accepted applications.
 pub const RULES: u32 = 10;
 
+/// The level that adds a case's ledger: its payments, the moves of its papers and the subjects of its requests.
+pub const LEDGERS: u32 = 11;
+
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {
     needed <= BASE || needed <= level

@@ -50,6 +50,10 @@ pub enum Fault {
     PanicOnUnblock,
     /// The files of a revoked decision stay the result (`case::release`).
     ReleaseSuperseded,
+    /// An application for a refund debits nothing (`case::ledger::money`).
+    RefundTwice,
+    /// A case that closes forgets who holds its papers (`case::ledger::custody`).
+    ForgetPapers,
 }
 
 #[cfg(feature = "mutants")]

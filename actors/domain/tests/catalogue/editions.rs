@@ -58,7 +58,7 @@ impl Region {
             caller: ("admin", "root"),
         };
         region.run(&Command::Load(released())).expect("the test's data is valid");
-        region.level = level::RULES;
+        region.level = level::LEDGERS;
         region
     }
 
@@ -169,7 +169,7 @@ fn an_upgrade_keeps_the_released_records_as_edition_zero() {
 
     region.level = level::OFFICES;
     assert_eq!(region.run(&Command::Load(shipped_load())).unwrap_err().reason, "FEATURE_LEVEL_LOW");
-    region.level = level::RULES;
+    region.level = level::LEDGERS;
     assert_eq!(region.run(&Command::Load(shipped_load())), Ok(21));
     assert_eq!(region.run(&Command::Load(shipped_load())), Ok(0));
     assert_eq!(region.catalogue.edition(CODE, 0), Some(&before));

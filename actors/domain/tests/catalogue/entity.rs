@@ -33,7 +33,7 @@ pub fn as_principal<T>(kind: &str, run: impl FnOnce(&Context<'_>) -> T) -> T {
         request_id: Uuid::nil(),
         catalogue: &catalogue,
         directory: &directory,
-        level: okno_domain::level::RULES,
+        level: okno_domain::level::LEDGERS,
         fence: Default::default(),
     })
 }

@@ -103,7 +103,7 @@ fn every_shipped_service_gives_the_right_fee_documents_and_collector() {
         toml::from_str(include_str!("../situations.toml")).unwrap();
     let (mut world, load) =
         (World::with_office(), catalogue::Load { calendars: Vec::new(), ..shipped_load() });
-    world.level = level::RULES;
+    world.level = level::LEDGERS;
     world.by(ADMIN, |world| world.load(catalogue::Command::Load(load.clone()))).unwrap();
     let today = local_date(world.now_ms, 180);
     for service in &load.services {

@@ -100,6 +100,7 @@ fn a_case_records_each_sheet_once_and_holds_its_files() {
     };
     let record = |n, once| {
         let sheet = Sheet {
+            kopecks: 0,
             form: "consent".into(),
             version: 0,
             of_service: false,

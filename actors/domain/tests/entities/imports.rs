@@ -36,6 +36,7 @@ pub fn old(state: State) -> OldCase {
         reason: "не хватает бумаг".into(),
         outcome: Outcome::Result,
         suspended_in_office: false,
+        decide_by: None,
         officer: "anna".into(),
         note: String::new(),
         on_portal: true,
@@ -180,4 +181,35 @@ fn bookings_keep_their_code_may_share_a_time_and_are_imported_once() {
     assert_eq!(world.queues["tikhaya"].state.bookings().count(), 2);
     let booking = queue::BookingRef { day: date(2026, 3, 2), code: "052916".into() };
     assert!(world.queue("tikhaya", &queue::Command::CheckIn { booking }).unwrap().ticket().is_some());
+}
+
+#[test]
+fn a_case_without_a_deadline_gets_the_term_of_the_day_of_its_acceptance() {
+    let [plain, changed] = [false, true].map(|has_edition| {
+        let mut world = world_on(Route::Authority);
+        world.advance_to(world.now_ms + 2 * DAY_MS);
+        if has_edition {
+            super::services::publish(&mut world, "", |service| {
+                service.execution = okno_domain::catalogue::Term::working(60)
+            });
+        }
+        import(
+            &mut world,
+            OldCase { accepted_on: date(2026, 3, 2), since: None, deadline: None, ..old(State::Accepted) },
+        )
+        .unwrap();
+        deadline(&world)
+    });
+    assert_eq!(changed, plain);
+}
+
+#[test]
+fn a_row_keeps_the_deadline_of_the_authority() {
+    let mut world = world_on(Route::Authority);
+    world.level = okno_domain::level::LEDGERS;
+    import(&mut world, OldCase { decide_by: Some(date(2026, 3, 18)), ..old(State::Accepted) }).unwrap();
+    assert_eq!(
+        world.cases[ID].state.head().due.as_ref().unwrap().deadlines.execution.date,
+        date(2026, 3, 18)
+    );
 }

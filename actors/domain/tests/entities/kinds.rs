@@ -434,3 +434,44 @@ fn a_request_is_prefilled_from_the_answers() {
     scene.answers.insert("objects.0.flat".into(), "17".into());
     assert_eq!(scene.sent("flats.facts", &[]), json!({ "flat": "17" }));
 }
+
+#[test]
+fn an_answer_satisfies_a_rule_only_while_it_is_about_a_party() {
+    use super::services::{correct, numbered, publish};
+    const KIND: &str = "mvd.passport-validity";
+    let mut scene = Scene::of("paper", [person()]);
+    scene.world.level = level::LEDGERS;
+    publish(&mut scene.world, "", |service| {
+        let rule = okno_application::rules::Rule {
+            code: "always".into(),
+            name: "Всегда".into(),
+            name_en: "Always".into(),
+            requests: vec![KIND.into()],
+            ..Default::default()
+        };
+        service.details.rules = vec![rule];
+    });
+    scene.world.origin = origin("operator", "anna", "");
+    scene.id = scene.world.open(&Opening::new("tikhaya", "paper", [person()]).into()).0;
+    let awaited = |scene: &Scene| scene.case().awaited_requests(&scene.world.catalogue);
+    scene.ask(&[(KIND, &[])], SendOrder::Parallel).unwrap();
+    assert_eq!(awaited(&scene), [KIND]);
+
+    scene.world.origin = origin("connector", "smev-1", "one");
+    let mut exchange = |verdicts| {
+        let command =
+            channel::Command::Exchange { verdicts, take: channel::Take { messages: 1, bytes: 65_536 } };
+        let Ok(channel::Reply::Exchanged(done)) = scene.world.channel("smev", &command) else {
+            panic!("refused")
+        };
+        scene.world.advance_to(scene.world.now_ms);
+        done.handed
+    };
+    let message = exchange(Vec::new()).remove(0);
+    let channel::MessageState::Out { token, .. } = message.state else { panic!("it is out") };
+    let said = channel::VerdictKind::Complete { summary: "Действителен".into(), body: None };
+    exchange(vec![channel::Verdict { id: message.id.clone(), token, said }]);
+    assert!(awaited(&scene).is_empty());
+    scene.give(&correct([numbered(2)])).unwrap();
+    assert_eq!(awaited(&scene), [KIND]);
+}

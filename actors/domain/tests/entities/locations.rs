@@ -283,3 +283,19 @@ fn an_offline_holder_issues_although_another_office_was_chosen_meanwhile() {
     assert_eq!(split.conflicts(), []);
     assert!(!is_listed(&split.cluster, &id, Table::CaseToForward, HOME));
 }
+
+#[test]
+fn a_back_office_asks_its_own_staff_about_a_paper_that_it_holds() {
+    let (mut world, id) = draft();
+    assert_eq!(act(&mut world, HOME, &id, &document("1")), "done");
+    step(&mut world, &id, Step::Accept);
+    deliver(&mut world, (HOME, BACK), FIRST, &id);
+    let ask = |(_, who): Site| Command::Advance {
+        step: Step::RequestInternal {
+            addressee: okno_domain::case::Addressee::Officer(who.into()),
+            subject: "Проверьте".into(),
+            term: okno_domain::catalogue::Term::working(1),
+        },
+    };
+    assert_eq!([FAR, BACK].map(|site| act(&mut world, BACK, &id, &ask(site))), ["FIELD_INVALID", "done"]);
+}

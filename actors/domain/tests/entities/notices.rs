@@ -614,3 +614,14 @@ fn a_revoked_hand_out_brings_back_an_invitation_that_was_never_sent() {
     assert_eq!(statuses[0], "ready mail dropped outdated");
     assert!(statuses.contains(&"ready mail sent".to_owned()), "{statuses:?}");
 }
+
+#[test]
+fn a_new_address_learns_of_an_imported_suspension() {
+    use super::imports::{ID, import, old};
+    let mut scene = Scene::new();
+    (scene.world.level, scene.case) = (level::LEDGERS, ID.into());
+    import(&mut scene.world, old(okno_domain::case::State::Suspended)).unwrap();
+    scene.choose(EMAIL, "");
+    let (_, order) = scene.work("mail", sent()).expect("a notice");
+    assert!(format!("{order:?}").contains("приостановл"), "{order:?}");
+}

@@ -67,6 +67,7 @@ pub fn scan(document: u32, file: &FileRef) -> Command {
 
 pub fn receipt(file: &FileRef) -> Command {
     let sheet = Sheet {
+        kopecks: 0,
         form: "receipt".into(),
         version: 0,
         of_service: false,

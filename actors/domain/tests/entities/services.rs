@@ -48,6 +48,7 @@ pub fn fee() -> Fee {
         name: text("Пошлина"),
         kopecks: 200_000,
         legal_entity_kopecks: Some(2_200_000),
+        assessed_above: None,
         exemptions: vec![exemption("veteran", 0), exemption("half", 100_000)],
         payee: None,
     }

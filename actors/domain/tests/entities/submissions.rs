@@ -75,7 +75,7 @@ fn a_submission_is_stored_whole_or_not_at_all_and_repeating_it_changes_nothing()
     assert_eq!(submit(&mut world, &first), Ok(vec![1, 2]));
     let before = case(&world, ID).clone();
     assert_eq!(
-        (before.scan(2).unwrap().files.len(), before.refundable_kopecks(&world.catalogue)),
+        (before.scan(2).unwrap().files.len(), before.balance(&world.catalogue).refundable),
         (1, 50_000)
     );
     assert_eq!(submit(&mut world, &first), Ok(vec![1, 2]));
@@ -90,7 +90,7 @@ fn a_submission_is_stored_whole_or_not_at_all_and_repeating_it_changes_nothing()
     assert_eq!(submit(&mut world, &second), Ok(vec![3, 2]));
     assert_eq!(submit(&mut world, &first).unwrap_err(), "CASE_STEP_IMPOSSIBLE");
     step(&mut world, ID, Step::Withdraw { reason: String::new() });
-    assert_eq!(case(&world, ID).refundable_kopecks(&world.catalogue), 250_000);
+    assert_eq!(case(&world, ID).balance(&world.catalogue).refundable, 250_000);
 }
 
 #[test]

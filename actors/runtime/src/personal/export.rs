@@ -333,7 +333,7 @@ impl Personal<'_> {
         match &record.content {
             // The rest of the case is other people's.
             Content::Case(_) if party.is_former() => {
-                writer.section("person", "Ваши данные в деле, участником которого вы больше не являетесь");
+                writer.section("person", "Ваши данные в деле, участником которого вы сейчас не являетесь");
                 writer.fields(&party.fields);
             }
             Content::Case(case) => {

@@ -59,6 +59,7 @@ fn details() -> ServiceDetails {
             name: text("Пошлина"),
             kopecks: 400_000,
             legal_entity_kopecks: Some(4_400_000),
+            assessed_above: None,
             exemptions: vec![FeeExemption {
                 code: "half".into(), name: text("Льгота"), kopecks: 200_000
             }],

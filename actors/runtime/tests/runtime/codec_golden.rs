@@ -551,6 +551,9 @@ fn every_record_encoding_is_unchanged() {
             if level >= okno_domain::level::PARTIES {
                 crate::party_samples::records().into_iter().for_each(|record| written.add(record));
             }
+            if level >= okno_domain::level::LEDGERS {
+                crate::ledger_samples::records().into_iter().for_each(|record| written.add(record));
+            }
             // Some samples are encoded at the level that introduced them, so re-encode them.
             for (what, records) in written.0.values_mut() {
                 records.iter_mut().for_each(|record| *record = reencode(*what, level, record));

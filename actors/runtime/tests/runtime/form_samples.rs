@@ -48,6 +48,7 @@ pub fn records() -> Vec<Record> {
             id: FileId([byte; 32]), size: 900, media, pages, name: "лист".into()
         };
     let sheet = Sheet {
+        kopecks: 0,
         form: "application".into(),
         version: 1,
         of_service: true,

@@ -28,6 +28,7 @@ mod forwarding;
 mod grant_samples;
 mod import_samples;
 mod kinds_samples;
+mod ledger_samples;
 mod node;
 mod notice_samples;
 mod office;

@@ -27,7 +27,7 @@ kinds! {
     case: case::Command {
         Open AddDocument RemoveDocument Advance TakeOver Ask GiveUpAsk BringUpToDate CorrectApplicants Recount Scan Correspond
         SendSet Review RecordPrint AttachSigned ChooseNotices SignStatement PutAnswers RecordFee Erase Hold Amend Import Work
-        ChooseIssuer Authority Complex Backfill Submit Collect Automate AskKinds
+        ChooseIssuer Authority Complex Backfill Submit Collect Automate AskKinds Ledger
     }
     except { AskSigned } "It creates the same request group as AskKinds."
     except { NoteCheck } "It only replaces the signer's verdict on a signature.";
@@ -39,7 +39,8 @@ kinds! {
     except { AcceptFor Recount Revoke Extend Annul } "They are the records of other commands.";
     amend: case::amend::Action { Revoke Extend CorrectDocument StrikeDocument CorrectResult Annul };
     work: case::work::Command { Assign Comment MarkRead };
-    authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile };
+    authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile Suspend };
+    ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step };
     automation: case::automation::Command { Accept Finish Stop };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };
@@ -73,6 +74,7 @@ pub(super) fn kinds_of(command: &AnyCommand) -> [Option<&'static str>; 2] {
             match own {
                 Case::Advance { step: inner } => step(inner),
                 Case::Amend(inner) => amend(&inner.action),
+                Case::Ledger(inner) => ledger(inner),
                 Case::Work(inner) => work(inner),
                 Case::Authority(inner) => authority(inner),
                 Case::Automate(inner) => automation(inner),

@@ -60,6 +60,8 @@ pub fn generate(seed: u64) -> Outcome {
     };
     let mut enabled = BTreeSet::from([Feature::Progress, Feature::Upgrade]);
     enabled.extend((0..random.within(4, 9)).map(|_| Feature::ALL[random.index(Feature::ALL.len())]));
+    // An upgrade has most to do for a case whose parties have changed.
+    enabled.extend((level < FEATURE_LEVEL).then_some(Feature::Parties));
     let verbs: Vec<_> = verbs::all().filter(|verb| enabled.contains(&verb.feature)).collect();
     // Each history favours other verbs, so that some dwell on the early states and others reach the late ones.
     let weights: Vec<_> = verbs.iter().map(|verb| verb.weight << random.below(4)).collect();

@@ -6,6 +6,7 @@ use super::{
 };
 use crate::clients::fixtures::{self, OFFSET_MINUTES, START_MS};
 use okno_application::Form;
+use okno_domain::kinds::{Field, FieldType};
 use okno_domain::{
     case::handover::SET_KIND,
     catalogue::{
@@ -34,7 +35,7 @@ use std::{
 pub use fixtures::administrator as admin;
 
 /// The feature levels that releases have written.
-pub const RELEASED: [u32; 3] = [3, 8, 9];
+pub const RELEASED: [u32; 4] = [3, 8, 9, 10];
 /// The office that has a server.
 pub const HOME: &str = "north";
 pub const OFFICES: [&str; 3] = [HOME, "south", "east"];
@@ -220,6 +221,7 @@ fn services(level: u32) -> Load {
             name: service.name.clone(),
             kopecks: FEE,
             legal_entity_kopecks: None,
+            assessed_above: (level >= level::LEDGERS).then_some(1),
             exemptions,
             payee: None,
         });
@@ -261,6 +263,16 @@ pub fn title() -> catalogue::Text {
 }
 
 fn kinds() -> Arc<KindsModule> {
+    let snils = Field {
+        name: "snils".into(),
+        label: title(),
+        hint: Default::default(),
+        holds: FieldType::Snils,
+        required: false,
+        fill: "applicant.snils".into(),
+        default: String::new(),
+        fixed: false,
+    };
     let kind = DataKind {
         code: RESULT_KIND.into(),
         title: title(),
@@ -269,7 +281,7 @@ fn kinds() -> Arc<KindsModule> {
         blocking: false,
         paged: false,
         expires_ms: None,
-        fields: Vec::new(),
+        fields: vec![snils],
         one_of: Vec::new(),
         proposals: Vec::new(),
     };

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::clients::fixtures::OFFSET_MINUTES;
 use jiff::civil::Date;
+use okno_domain::level;
 use okno_domain::{
     case::{self, Case, Step, import::OldCase, submit::Submission},
     channel::{self, Channel, MessageState, Outgoing, Take, Verdict, VerdictKind},
@@ -22,7 +23,6 @@ use okno_domain::{
     registry::{AnyCommand, AnyReply, Registered},
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
-use okno_storage::level::FEATURE_LEVEL;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -58,6 +58,10 @@ pub struct Tracked {
     pub online_payment: Option<String>,
     /// The sum that was paid, unless an offline office may have recorded another.
     pub paid: Option<u64>,
+    /// The sums of the applications for a refund that stand, by their print numbers.
+    pub refunds: BTreeMap<u32, u64>,
+    /// True if the portal's last submission was made below feature level 11, which keeps no digest of it.
+    pub is_order_old: bool,
     /// The portal's last submission that succeeded.
     pub order: Option<Submission>,
     /// The parties whose names were last checked.
@@ -68,7 +72,7 @@ pub struct Tracked {
     pub complaint: String,
     /// True if somebody has changed the register entry by hand.
     pub is_entry_edited: bool,
-    /// True if the case was opened below the latest feature level.
+    /// True if the case was opened below feature level 10.
     pub is_old: bool,
     pub is_erased: bool,
 }
@@ -276,7 +280,7 @@ impl World {
 
     /// Returns an optional detail or its default. Released clients, which the earlier levels stand for, give none.
     pub fn maybe<T: Default>(&mut self, detail: impl FnOnce(&mut Self) -> T) -> T {
-        if self.varies() && self.is_latest() { detail(self) } else { T::default() }
+        if self.varies() && self.has_rules() { detail(self) } else { T::default() }
     }
 
     pub fn one_of<T>(&mut self, all: impl IntoIterator<Item = T>) -> Option<T> {
@@ -307,8 +311,12 @@ impl World {
         local_date(self.cluster.now_ms, OFFSET_MINUTES)
     }
 
-    pub fn is_latest(&self) -> bool {
-        self.cluster.level() == FEATURE_LEVEL
+    pub fn has_rules(&self) -> bool {
+        self.cluster.level() >= level::RULES
+    }
+
+    pub fn has_ledgers(&self) -> bool {
+        self.cluster.level() >= level::LEDGERS
     }
 
     pub const fn tracked(&mut self) -> &mut Tracked {
@@ -361,6 +369,16 @@ impl World {
         }
         let AnyCommand::Case(command) = command else { return };
         self.outcome.fields.note(command);
+        if let Some(tracked) = self
+            .cases
+            .iter_mut()
+            .find(|tracked| tracked.id == id && matches!(command, case::Command::Ledger(_)))
+        {
+            (tracked.paid, tracked.twin, tracked.online_payment) = (None, None, None);
+        }
+        if matches!(command, case::Command::Submit(own) if !own.is_final) && by.kind == "portal" {
+            self.tracked().is_order_old = !self.has_ledgers();
+        }
         let record = match command {
             case::Command::RecordFee(record) => Some(&**record),
             case::Command::Submit(submission) if !submission.is_final => submission.fee.as_ref(),

@@ -69,7 +69,7 @@ fn office_of(
         (AnyCommand::Case(case::Command::ChooseIssuer { office }), _) if office == own => {
             Some(office.clone())
         }
-        (AnyCommand::Case(case::Command::Advance { step }), _) if step.kind().hands_out() => {
+        (AnyCommand::Case(command), _) if command.step().is_some_and(|step| step.kind().hands_out()) => {
             view.entity::<Case>(id)?.map(|case| case.value.holding_office().to_owned())
         }
         (_, Kind::Case) => view.entity::<Case>(id)?.map(|case| {

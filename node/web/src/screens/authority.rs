@@ -17,6 +17,7 @@ use crate::{
     },
     visit::SignedIn,
 };
+use crate::{screens::cases::papers::whereabouts, ui::parts::choice};
 use axum::{
     Form, Router,
     extract::{Path, Query},
@@ -51,6 +52,7 @@ struct Fields {
     action: i32,
     reason: String,
     reference: String,
+    ground: String,
 }
 
 impl Fields {
@@ -63,6 +65,9 @@ impl Fields {
 fn words(l: Language, action: AuthorityAction) -> (&'static str, &'static str) {
     match action {
         AuthorityAction::Unspecified => ("", ""),
+        AuthorityAction::Suspend => {
+            (l.t("Приостановить", "Suspend"), l.t("Рассмотрение приостановлено", "The case is suspended"))
+        }
         AuthorityAction::Receive => (
             l.t("Подтвердить получение", "Confirm the receipt"),
             l.t("Получение подтверждено", "The receipt is confirmed"),
@@ -88,13 +93,14 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
     let l = signed.l;
     let mut found =
         v1::ListAuthoritySetsResponse { next_page_token: query.after.clone(), ..Default::default() };
-    let mut sets = Vec::new();
+    let (mut sets, mut recalled) = (Vec::new(), Vec::new());
     for _ in 0..CALLS_MAX {
         let (number, page_token) = (query.number.clone(), found.next_page_token);
         found = signed
             .call(v1::ListAuthoritySetsRequest { read: None, number, page_size: PAGE_SIZE, page_token })
             .await?;
         sets.append(&mut found.sets);
+        recalled.append(&mut found.recalled);
         if found.next_page_token.is_empty() || sets.len() >= PAGE_SIZE as usize {
             break;
         }
@@ -113,6 +119,19 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
         @if sets.is_empty() && found.next_page_token.is_empty() {
             @if query.number.is_empty() { (empty_message(l.t("Комплектов в работе нет", "There are no sets to work on"))) }
             @else { (empty_message(l.t("Комплекта с таким номером у вас нет: проверьте номер", "You have no set with this number: check the number"))) }
+        }
+        @if !recalled.is_empty() {
+            section #recalled {
+                h2 { (l.t("Верните документы в МФЦ", "Send these papers back to the centre")) }
+                @for (set, case) in recalled.iter().filter_map(|set| Some((set, set.case.as_ref()?))) {
+                    div.panel {
+                        h3 { (labels::number(&case.number)) " · " (case.applicant) }
+                        p { (labels::listed(l, case)) " · " (set.office_name) " · " (sending(l, set)) }
+                        p { (set.remark) }
+                        (whereabouts(l, case.obligations.as_ref()))
+                    }
+                }
+            }
         }
         (table(l, "sent", l.t("Отправлены вам", "Sent to you"), &sent))
         (table(l, "received", l.t("Ждут решения", "Awaiting a decision"), &received))
@@ -149,7 +168,7 @@ fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Mark
             } }
             tbody { @for set in sets { @if let Some(case) = &set.case { tr {
                 th scope="row" { a href=(format!("/authority/{}", case.case_id)) { (labels::number(&case.number)) } @if !case.old_number.is_empty() { br; small { (case.old_number) } } }
-                td { (case.applicant) } td { (names::clipped(&set.service_name, names::TITLE_MAX)) }
+                td { (case.applicant) @if !set.remark.is_empty() { br; strong { (set.remark) } } } td { (names::clipped(&set.service_name, names::TITLE_MAX)) }
                 td { (set.office_name) br; small { (sending(l, set)) } } td { (due(l, set)) }
             } } } }
         }
@@ -181,11 +200,13 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
             @if set.received_at.is_some() { dt { (l.t("Получен", "Received")) } dd { (time::moment(set.received_at.as_ref(), set.utc_offset_minutes)) } }
             dt { (l.t("Срок решения", "Decision due")) } dd { (due(l, &set)) }
         }
+        @if !set.remark.is_empty() { (note(l, false, &format!("{} {}", l.t("МФЦ сообщает:", "The centre says:"), set.remark))) }
+        (whereabouts(l, case.obligations.as_ref()))
         (documents(l, &case, &found.documents))
         @if let Some((form, given)) = &filled {
             details #answers.panel { summary { (l.t("Сведения из заявления", "Answers in the application")) } (application::view(l, form, given)) }
         }
-        @if found.actions.contains(&query.action) { (confirmation(l, &path, query.action())) }
+        @if found.actions.contains(&query.action) { (confirmation(l, &path, query.action(), &found.suspension_grounds)) }
         @else { p #actions { @for (n, action) in found.actions().enumerate() {
             a.button.second[n > 0] href=(format!("{path}?step={}", i32::from(action))) { (words(l, action).0) } " "
         } } }
@@ -218,7 +239,7 @@ fn documents(l: Language, case: &v1::CaseSummary, documents: &[v1::SetDocument])
     }
 }
 
-fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
+fn confirmation(l: Language, path: &str, action: AuthorityAction, grounds: &[v1::Ground]) -> Markup {
     let label = words(l, action).0;
     let has_reason = matches!(action, AuthorityAction::Return | AuthorityAction::Refusal);
     let is_decision = matches!(action, AuthorityAction::Result | AuthorityAction::Refusal);
@@ -227,7 +248,11 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
         (request())
         input type="hidden" name="step" value=(i32::from(action));
         h2 { (label) }
-        @if has_reason { (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, focus: true, ..Field::default() })) }
+        @if action == AuthorityAction::Suspend {
+                (choice("ground", l.t("Основание", "Ground"), "", grounds.iter().map(|one| (one.code.as_str(), labels::text(l, one.name.as_ref())))))
+                (field(Field { name: "reason", label: l.t("Что нужно от заявителя", "What the applicant must do"), ..Field::default() }))
+            }
+            @if has_reason { (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, focus: true, ..Field::default() })) }
         @if is_decision {
             (field(Field { name: "reference", label: l.t("Номер и дата решения", "Number and date of the decision"), focus: !has_reason, ..Field::default() }))
             (files::field("file", l.t("Файл решения, если он есть", "The decision's file, if there is one"), files::SCANS, false))
@@ -235,7 +260,8 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction) -> Markup {
         }
         p {
             @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
-            @else if action == AuthorityAction::Resume { (l.t("Срок снова пойдёт с сегодняшнего дня.", "The term runs again from today.")) }
+            @else if action == AuthorityAction::Suspend { (l.t("Это увидят МФЦ и заявитель.", "The centre and the applicant will see this.")) }
+                @else if action == AuthorityAction::Resume { (l.t("Срок снова пойдёт с сегодняшнего дня.", "The term runs again from today.")) }
                 @else { (l.t("Это увидят МФЦ и заявитель, а комплект уйдёт из вашего списка. Возврат бумаг МФЦ отметит, когда получит их.", "The centre and the applicant will see this, and the set will leave your list. The centre checks the papers off when they arrive.")) }
         }
         button #confirm { (label) } " " a href=(path) { (l.t("Вернуться без изменений", "Go back without a change")) }
@@ -277,6 +303,7 @@ async fn send(
         case_id: id,
         action: form.action,
         reason: form.reason,
+        ground: form.ground,
         reference: form.reference,
         file,
         signature,

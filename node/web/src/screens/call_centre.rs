@@ -106,7 +106,7 @@ fn statuses(l: Language, found: &v1::FindCaseStatusResponse) -> Markup {
                 tbody { @for case in &found.cases { @if let Some(status) = &case.status { tr {
                     th scope="row" { (labels::number(&status.number)) br; (case.applicant) }
                     td { (names::clipped(&status.service_name, names::TITLE_MAX)) }
-                    td { strong { (labels::case(l, status.state())) } br; (outlook(l, status)) }
+                    td { strong { (labels::case(l, status.state())) } br; (outlook(l, status)) (super::cases::papers::whereabouts(l, case.obligations.as_ref())) }
                     td { (status.office_name) br; (status.office_address) br; (case.office_phone) }
                 } } } }
             }

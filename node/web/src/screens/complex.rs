@@ -7,7 +7,7 @@ use super::{
     registers::{FormPairs, attach_to_field},
 };
 use crate::{
-    error::{PageResult, optional},
+    error::{PageError, PageResult, optional},
     forms,
     routing::post,
     server::App,
@@ -20,6 +20,7 @@ use crate::{
 };
 use axum::{Form, Router, extract::Path, response::Redirect};
 use maud::{Markup, html};
+use okno_application::limits::COMPLEX_MAX;
 use okno_client::v1::{self, CaseState, PredecessorStatus};
 use std::sync::Arc;
 
@@ -43,6 +44,24 @@ pub async fn of(signed: &SignedIn, case: &str) -> PageResult<Option<v1::ComplexR
         Err(error) if error.is("LINE_NEEDED") => Ok(None),
         found => Ok(found?.request),
     }
+}
+
+/// Refuses a batch that would join the chosen request only in part.
+pub async fn expect_room(signed: &SignedIn, batch: usize, fields: &Fields) -> PageResult<()> {
+    if batch < 2 || !fields.has("complex") {
+        return Ok(());
+    }
+    let members = of(signed, fields.get("complex"))
+        .await?
+        .map_or(1, |found| found.cases.iter().filter(|one| one.state() != CaseState::Draft).count());
+    if members + batch <= COMPLEX_MAX {
+        return Ok(());
+    }
+    let advice = signed.l.t(
+        "Вернитесь и снимите отметку «Включить в запрос». В комплексном запросе дел не больше",
+        "Go back and untick “Include in the request”. The cases of a complex request number at most",
+    );
+    Err(PageError::new(signed.l, format!("{advice} {COMPLEX_MAX}")))
 }
 
 /// Returns the HTML of the receipt for all cases of this case's request.

@@ -124,8 +124,8 @@ pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::CaseRow {
     if cells.text("service").is_empty() && cells.text("service_code").is_empty() {
         cells.missing("service");
     }
-    let [accepted_on, state_since, deadline, until] =
-        ["accepted_on", "state_since", "deadline", until_column(state)]
+    let [accepted_on, state_since, deadline, decide_by, until] =
+        ["accepted_on", "state_since", "deadline", "decide_by", until_column(state)]
             .map(|name| cells.date(name).map(|day| day.to_string()).unwrap_or_default());
     let has_reason = matches!(state, CaseState::Suspended | CaseState::Refused);
     for (name, applies) in [
@@ -165,6 +165,7 @@ pub(super) fn read(cells: &mut Cells, known: &Known) -> v1::CaseRow {
         until,
         reason: cells.optional("reason"),
         refusal: variant && state != CaseState::Suspended,
+        decide_by,
         suspended_in_office: variant && state == CaseState::Suspended,
         officer: officer(cells, &office, known),
         office,
@@ -185,6 +186,7 @@ pub(super) fn write(case: v1::ExportedCase, known: &Known) -> Written {
         ("accepted_on", written_date(&row.accepted_on)),
         ("state_since", written_date(&row.state_since)),
         ("deadline", written_date(&row.deadline)),
+        ("decide_by", written_date(&row.decide_by)),
         ("reason", row.reason),
         ("officer", row.officer),
         ("on_portal", YES_NO.label(row.on_portal)),

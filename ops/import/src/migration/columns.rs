@@ -171,6 +171,7 @@ const CASES: &[Field] = &[
             "deadline",
         ],
     ),
+    moment("decide_by", &["Решить до", "decide by"]),
     moment("suspended_until", &["Приостановлено до", "срок приостан*", "suspended until"]),
     moment("keep_until", &["Хранить до", "срок хранения", "keep until"]),
     text("reason", &["Причина", "основание", "reason"]),

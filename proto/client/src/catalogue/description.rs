@@ -95,6 +95,7 @@ const FEE: &[Property] = &[
     NAME,
     KOPECKS,
     of("legal_entity_kopecks", "копеек для юридических лиц", Money),
+    of("assessed_above", "расчёт специалистом выше, копеек", Money),
     of("exemptions", "льготы", List(&[CODE, NAME, KOPECKS])),
     of("payee", "реквизиты", Section(PAYEE)),
 ];

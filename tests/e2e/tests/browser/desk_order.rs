@@ -72,6 +72,12 @@ async fn the_commonest_reception_needs_few_keys_and_is_printed_before_it_is_acce
     (passport.issuer_code, passport.issued_by) = ("420-001".into(), ISSUER.into());
     let applicants =
         vec![v1::Applicant { kind: Some(v1::applicant::Kind::Person(earlier)), ..Default::default() }];
+    // Nobody has checked what a portal's draft says.
+    let order = v1::OpenCaseRequest { applicants: applicants.clone(), ..desk::open(people::QUIET_OFFICE, 1) };
+    cluster.desk("portal", "region").call(order).await.expect("a draft");
+    let issuer = v1::FindIssuerRequest { code: "420-001".into(), ..Default::default() };
+    assert_eq!(cluster.officer().call(issuer).await.expect("an answer").name, "");
+
     cluster
         .officer()
         .call(v1::OpenCaseRequest { applicants, ..desk::open(people::QUIET_OFFICE, 1) })
@@ -154,7 +160,7 @@ async fn the_commonest_reception_needs_few_keys_and_is_printed_before_it_is_acce
     let fee = case.fee.expect("a fee");
     assert_eq!(
         (fee.status(), fee.paid_kopecks, cases(&cluster).await.len()),
-        (v1::FeeStatus::Paid, 30_000, 2)
+        (v1::FeeStatus::Paid, 30_000, 3)
     );
 
     // A new passport of the same person gets nothing of the old one, and a wrong check digit is named.

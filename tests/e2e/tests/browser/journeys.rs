@@ -88,7 +88,8 @@ async fn hand_out_to_a_representative(browser: &Browser) {
     browser.see("#package", "Выписка № 17").await;
     browser.see("#place", "Тихая").await;
     browser.see("#place", "Шкаф <b>2</b>").await;
-    browser.see("#originals li:only-child", "Договор № 3").await;
+    browser.see("#originals label.one", "Договор № 3").await;
+    browser.see_not("#originals label.one + label.one").await;
     browser.press("Другой представитель").await;
     let written = |days| days_ago(days).strftime("%d.%m.%Y").to_string();
     for (name, text) in

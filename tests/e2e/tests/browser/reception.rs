@@ -170,7 +170,8 @@ async fn a_flat_is_sold_and_the_parties_come_back_after_paying() {
     colleague.press("Образцова Анна").await;
     fill_all(&colleague, &[("fee_reference", "77-1"), ("fee_paid", "400")]).await;
     colleague.keys(key::CTRL_ENTER).await;
-    colleague.see("#fee .wrong", "Не хватает").await;
+    colleague.see("main", "Не хватает").await;
+    colleague.click("#payment .button").await;
     colleague.fill("fee_paid", "4 000").await;
     colleague.click("[type=checkbox][name=fee_checked]").await;
     colleague.keys(key::CTRL_ENTER).await;

@@ -382,6 +382,23 @@ async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_att
     b.see("[name=rep_last_name]", "").await;
     assert_eq!([b.value("rep_last_name").await, b.value("rep_poa_number").await], ["Образцова", "7-7"]);
 
+    // The passport of the visitor does not become the principal's.
+    for (field, value) in [("snils", ""), ("last_name", ""), ("first_name", ""), ("document", "0000 000077")]
+    {
+        b.fill(field, value).await;
+    }
+    b.click("#by-certificate").await;
+    b.see("#statement", "Одноразовый код").await;
+    super::scans::choose(&b, "#power", &file("power.xml", xml.as_bytes())).await;
+    super::scans::choose(
+        &b,
+        "#power_signature",
+        &file("power.sig", &sign(&rig, "colleague", xml.as_bytes()).await),
+    )
+    .await;
+    b.click("#attorney button.second").await;
+    b.see("main", "могут относиться к другому человеку").await;
+
     let (officer, mut open) = (cluster.officer(), okno_e2e::desk::open(okno_e2e::people::QUIET_OFFICE, 1));
     let person = okno_client::v1::Person { snils: "12345678964".into(), ..okno_e2e::people::person(1) };
     open.applicants[0].kind = Some(okno_client::v1::applicant::Kind::Person(person));

@@ -26,6 +26,14 @@ fn the_script_of_each_known_fault_still_fails() {
 }
 
 #[test]
+fn the_journeys_of_papers_and_money_hold() {
+    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/life/journeys")).unwrap();
+    let files =
+        std::collections::BTreeSet::from_iter(files.map(|file| file.unwrap().path().display().to_string()));
+    life(&Vec::from_iter(["replay"].into_iter().chain(files.iter().map(String::as_str))));
+}
+
+#[test]
 fn requests_cost_the_same_in_a_tenfold_region() {
     life(&["work"]);
 }
@@ -38,6 +46,8 @@ fn a_mistyped_script_does_not_hold() {
         ("field", "clerk open /reception\nclerk press «Найти» | qq=паспорт"),
         ("option", "clerk open /reception\nclerk press «Найти» | topic=absent"),
         ("path", "clerk open /casez"),
+        ("mark", "\u{feff}clerk open /cases\r\n"),
+        ("nothing", "clerk miss Дело"),
         (
             "empty",
             "clerk open /reception/service?q=ЕГРН\nclerk press «Выписка из ЕГРН\nclerk press Дальше: | last_name=",
@@ -65,6 +75,8 @@ fn a_mistyped_script_does_not_hold() {
                 "field FAILED",
                 "option FAILED",
                 "path FAILED",
+                "mark held",
+                "nothing FAILED",
                 "empty FAILED",
                 "text FAILED",
                 "try FAILED",

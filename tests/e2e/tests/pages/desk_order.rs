@@ -109,7 +109,8 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
     clerk.press("Добавить ещё один платёж").await;
     fill_all(&clerk, &[("further_reference", "778"), ("further_paid", "100")]);
     clerk.click("#further-payment button").await;
-    clerk.see("#fee dd", "777, 778");
+    clerk.see("#fee dd", "777, 2");
+    clerk.see("#fee dd", "778, 100,00");
     let request = v1::GetCaseHistoryRequest { case_id: case.case_id.clone(), ..Default::default() };
     assert!(
         format!("{:?}", cluster.officer().call(request).await.expect("a history"))

@@ -228,11 +228,17 @@ async fn a_reception_prints_no_slip_that_ignores_a_typed_payment() {
     let page = clerk.send(Request::post("/reception/service", &[("base", "0"), ("service", SERVICE)])).await;
     enter_visitor(&clerk, &page, 1).await;
     for (reference, paid, status, words) in
-        [("7", "300", 422, "Квитанция не напечатана"), ("", "", 200, "К оплате")]
+        [("7", "триста", 422, "Квитанция не напечатана"), ("7", "300", 200, "К оплате 1 200,00")]
     {
         let typed = [("base", "0"), ("go", "print"), ("fee_reference", reference), ("fee_paid", paid)];
         let page = clerk.send(Request::post("/reception/fee", &typed)).await;
-        assert!(page.status == status && page.source().contains(words), "{page:?}");
+        assert!(
+            page.status == status
+                && format!("{} {}", page.source(), page.printed_text())
+                    .replace('\u{a0}', " ")
+                    .contains(words),
+            "{page:?}"
+        );
     }
 }
 

@@ -96,6 +96,17 @@ async fn cases_are_taken_back_and_replaced_until_somebody_works_on_them() {
         .unwrap();
     assert_eq!(region.run("import cases F", &right, 0)["new"], 0);
     assert_eq!(region.exported("cases").matches("Образцов Иван").count(), 1);
+
+    let complaint = v1::RecordComplaintRequest {
+        office: QUIET_OFFICE.into(),
+        complainant: "Образцов".into(),
+        ground: 1,
+        text: "Долго".into(),
+        case: show("П-3")["number"].as_str().unwrap().into(),
+        ..Default::default()
+    };
+    officer.call(complaint).await.unwrap();
+    assert_eq!(region.run("import cases F --undo", &right, 1)["undone"], 0, "a complaint names the case");
 }
 
 #[tokio::test]

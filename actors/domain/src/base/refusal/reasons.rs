@@ -201,6 +201,12 @@ reasons! {
     FEE_UNDERPAID FailedPrecondition
         "Уплачено меньше, чем нужно"
         "The sum paid is below the sum due; details give both in kopecks";
+    PAYMENT_CONFLICT FailedPrecondition
+        "Это противоречит платежам и возвратам, записанным в деле"
+        "This contradicts the payments and refunds that the case records";
+    PAPER_CONFLICT FailedPrecondition
+        "Это противоречит тому, где числятся документы"
+        "This contradicts the recorded whereabouts of the papers";
     RECEIVER_NOT_ELIGIBLE FailedPrecondition
         "Заявитель этой категории не может получить услугу"
         "The service is not available to this kind of applicant";

@@ -157,6 +157,13 @@ pub struct Fee {
     pub legal_entity_kopecks: Option<u64>,
     pub exemptions: Vec<FeeExemption>,
     pub payee: Option<FeePayee>,
+    /// The sum in an application, in kopecks, above which a clerk calculates the fee.
+    #[serde(
+        default,
+        with = "crate::since::Since::<11>",
+        skip_serializing_if = "crate::since::Since::<11>::is_absent"
+    )]
+    pub assessed_above: Option<u64>,
 }
 
 /// A ground for paying a lower fee or none.

@@ -128,6 +128,13 @@ impl Catalogue {
         }
     }
 
+    /// Returns the edition that was in force on a past day, before later ones were published.
+    pub(crate) fn service_as_of(&self, code: &str, day: Date) -> Option<&Service> {
+        let mut history = self.history(code)?.clone();
+        history.editions.retain(|edition| edition.published_on <= day);
+        self.edition(code, history.on(day)?.details.edition)
+    }
+
     /// Returns all editions of a service, oldest first.
     pub fn editions(&self, code: &str) -> impl Iterator<Item = &Service> {
         self.history(code).into_iter().flat_map(|history| {

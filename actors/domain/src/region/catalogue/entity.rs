@@ -61,6 +61,9 @@ impl Load {
     /// Returns the lowest feature level at which the load can be stored.
     pub fn level(&self) -> u32 {
         let needs = |service: &Service| match service.details.rules[..] {
+            _ if service.details.fee.as_ref().is_some_and(|fee| fee.assessed_above.is_some()) => {
+                level::LEDGERS
+            }
             [_, ..] => level::RULES,
             [] if service.details.signed_decision || service.details.electronic_result => level::RULES,
             [] if !service.details.result_kinds.is_empty() => level::RULES,

@@ -355,6 +355,7 @@ struct FeeV1 {
     name: NameV1,
     kopecks: u64,
     legal_entity_kopecks: Option<u64>,
+    assessed_above: Option<u64>,
     #[serde(default)]
     exemptions: Vec<ExemptionV1>,
     payee: Option<PayeeV1>,
@@ -368,6 +369,7 @@ impl From<FeeV1> for Fee {
             name: fee.name.into(),
             kopecks: fee.kopecks,
             legal_entity_kopecks: fee.legal_entity_kopecks,
+            assessed_above: fee.assessed_above,
             exemptions: fee.exemptions.into_iter().map(exemption).collect(),
             payee: fee.payee.map(
                 |PayeeV1 { name, inn, kpp, account, bank, bik, bank_account, kbk, oktmo }| FeePayee {

@@ -45,6 +45,26 @@ methods! {
         CorrectResult "Исправление результата" "Correcting a result" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
     }
+    "okno.v1.LedgerService" {
+        PutPayment "Отметка об оплате" "Recording a fee" Changed Nothing Offline []
+            callers[operator] roles[] outside[] admin[];
+        CancelRefund "Отмена заявления о возврате" "Cancelling a refund" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
+        MoveCase "Перенос дела в другую услугу" "Moving a case to another service" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
+        MovePapers "Отметка о передаче документов" "Recording a move of papers" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
+        RecallPapers "Запрос документов из ведомства" "Recalling papers" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
+        ReturnResult "Возврат результата на исправление" "Returning a result" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
+        TakeStep "Изменение состояния дела" "Changing a case's state" Changed Nothing Offline []
+            callers[operator] roles[] outside[] admin[];
+        CorrectBatch "Исправление данных заявителя" "Correcting an applicant's data" Changed Nothing Offline []
+            callers[operator] roles[] outside[] admin[];
+        ListPaperWork "Список дел" "Listing cases" Reads Rows Online []
+            callers[operator] roles[] outside[] admin[];
+    }
     "okno.v1.ComplexRequestService" {
         JoinComplexRequest "Изменение комплексного запроса" "Changing a complex request" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];

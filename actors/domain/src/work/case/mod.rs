@@ -17,6 +17,7 @@
 mod documents;
 mod effects;
 mod intake;
+pub mod ledger;
 mod model;
 mod offline;
 mod paper;
@@ -125,6 +126,7 @@ pub struct Case {
     prior: Box<[StepRecord]>,
     parties: Numbered<crate::privacy::Party>,
     recorded: Option<Arc<copies::Recorded>>,
+    ledger: Option<Arc<ledger::Ledger>>,
 }
 
 impl Case {
@@ -202,8 +204,9 @@ impl Case {
             }
             Command::RemoveDocument { document } => self.decide_remove_document(*document),
             Command::Advance { step } => Ok(self.with_upgrade(self.decide_step(step, context)?, context)),
+            Command::Ledger(command) => self.decide_ledger(command, context),
             Command::TakeOver => self.take_over(context),
-            Command::Collect { phone } => self.collect(phone, context),
+            Command::Collect { phone, files } => self.collect(phone, files, context),
             Command::Automate(command) => self.automate(command, context),
             Command::Complex(command) => self.decide_complex(command, context),
             Command::Work(command) => self.decide_work(command, context),
@@ -307,6 +310,7 @@ impl Entity for Case {
             prior: Box::default(),
             parties: Vec::new(),
             recorded: None,
+            ledger: None,
         }
     }
 
@@ -405,6 +409,7 @@ impl Entity for Case {
             Event::NoticesChosen(choice) => vec![part_name("choice", choice.slot())],
             Event::Identified(parties) => parties.iter().map(|party| part_name("party", party.id)).collect(),
             Event::Copied(_) => vec![part_name("copies", 1)],
+            Event::Ledger(_) => vec![part_name("ledger", 1)],
             Event::Noticed(noticed) => noticed.touched(),
             Event::Amended(amended) => amended.touched(),
             Event::LetterTaken(letter) => vec![part_name("letter", letter.number)],
@@ -438,6 +443,7 @@ impl Entity for Case {
             Event::Printed(print) => crate::file_ref::level_of(&print.signed),
             Event::NoticesChosen(_) | Event::Noticed(_) => level::DOCUMENTS,
             Event::TimersSet => level::CALENDARS,
+            Event::Ledger(_) => level::LEDGERS,
             Event::Work(work::Event::Commented(comment)) if comment.cause.is_some() => level::RULES,
             Event::Identified(_) | Event::Copied(_) => level::PARTIES,
             Event::Signed(_) | Event::SignatureChecked(_) => level::STATE,
@@ -475,6 +481,7 @@ impl Entity for Case {
             }
             "handover" if number == 1 => self.handover.clone().map(Part::Handover),
             "restrictions" if number == 1 => self.restrictions.clone().map(Part::Restrictions),
+            "ledger" if number == 1 => self.ledger.clone().map(Part::Ledger),
             "keys" => self.key_part(number),
             "party" => get(&self.parties, number).cloned().map(Part::Party),
             "copies" if number == 1 => self.recorded.clone().map(Part::Copies),
@@ -510,6 +517,7 @@ impl Entity for Case {
                 }
                 Part::Party(party) => put(&mut case.parties, party.id, party),
                 Part::Copies(recorded) => case.recorded = Some(recorded),
+                Part::Ledger(ledger) => case.ledger = Some(ledger),
                 Part::Work(part) => case.work.load(part),
                 Part::Erased(tombstone) => case.erased = Some(tombstone),
                 Part::Handover(handover) => case.handover = Some(handover),
@@ -561,18 +569,8 @@ impl Entity for Case {
         for event in events {
             match (event, input) {
                 (Event::Asked(update), Input::Command(command)) => {
-                    let bodies = match command {
-                        Command::Ask { bodies, .. } => bodies,
-                        Command::SendSet(dispatch) => &dispatch.bodies,
-                        Command::AskSigned(asked) => &asked.ask.bodies,
-                        Command::AskKinds(asked) => &asked.bodies,
-                        Command::Automate(command) if let automation::Command::Accept(asked) = &**command => {
-                            &asked.bodies
-                        }
-                        _ => continue,
-                    };
                     let numbers = update.exchanges.iter().map(|exchange| exchange.body.number);
-                    let bodies = bodies.iter().map(|body| Some(body.body.0.as_slice()));
+                    let bodies = command.bodies().iter().map(|body| Some(body.body.0.as_slice()));
                     body_writes.extend(numbers.zip(bodies).map(|(number, body)| BodyWrite { number, body }));
                 }
                 (Event::AnswersPut(stored), Input::Command(command)) => {

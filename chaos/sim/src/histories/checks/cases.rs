@@ -73,9 +73,9 @@ impl World {
             self.check_ends(&case);
             self.check_money(slot, before, &case);
             self.check_facts(slot, &case);
-            if self.is_latest() && !case.is_blocked() {
+            if self.has_rules() && !case.is_blocked() {
                 self.check_offers(slot, &case);
-                self.check_custody(&case);
+                self.check_custody(before, &case);
                 before.inspect(|before| self.check_hand_out(before, &case));
             }
             before.inspect(|before| self.check_reminders(before, &case));
@@ -236,7 +236,9 @@ impl World {
             let is_elsewhere = if own.purpose == Purpose::Office {
                 own.stands.holds()
             } else {
-                went_on_it && own.stands != LineStatus::Out
+                went_on_it
+                    && own.stands != LineStatus::Out
+                    && case.note(okno_domain::case::ledger::Topic::Misprint).is_none()
             };
             self.expect(
                 !is_elsewhere,
@@ -253,7 +255,7 @@ impl World {
     }
 
     fn check_ends(&mut self, case: &Case) {
-        if is_done(case.state()) || case.restrictions().is_blocked() || !self.is_latest() {
+        if is_done(case.state()) || case.restrictions().is_blocked() || !self.has_rules() {
             return;
         }
         self.expect(
@@ -379,8 +381,10 @@ impl World {
                 "a changed decision was handed out without a task",
                 &decision,
             );
-            let is_kept =
-                payment.is_none() || payment.as_ref() == case.head().fee.as_ref().map(|fee| &fee.reference);
+            let is_kept = payment
+                .iter()
+                .flat_map(|all| all.split(", "))
+                .all(|one| case.head().fee.iter().any(|fee| fee.reference.split(", ").any(|own| own == one)));
             self.expect(is_kept, Offline, "a checked payment is replaced without a task", &payment);
         }
     }

@@ -1,14 +1,24 @@
 //! The invariants of what a centre holds for people: money, originals and results.
 
 use super::Invariant::{Custody, Money};
+use crate::histories::cluster::IN_MEMORY;
 use crate::histories::{
     services::{FEE, URGENT, URGENT_FEE, is_ruled},
     world::World,
+};
+use okno_domain::case::{
+    Document, StepKind,
+    ledger::{
+        Command, List,
+        custody::{Cause, Holder, Item},
+    },
+    release::Way,
 };
 use okno_domain::{
     case::{Case, DocumentForm, DocumentHandling, State, is_done},
     people::Applicant,
 };
+use okno_runtime::CaseFilter;
 
 impl World {
     pub(super) fn check_money(&mut self, slot: usize, before: Option<&Case>, case: &Case) {
@@ -27,14 +37,27 @@ impl World {
             (false, true) => FEE / 2,
             (false, false) => 0,
         };
-        let (unpaid, refundable) =
-            (case.unpaid_kopecks(&world.catalogue), case.refundable_kopecks(&world.catalogue));
-        let adds_up = match case.state() {
-            State::Withdrawn => refundable == paid,
-            State::Archived => refundable <= paid,
-            _ => paid + unpaid == due + refundable && unpaid.min(refundable) == 0,
+        let due = case
+            .ledger()
+            .money
+            .assessed
+            .as_ref()
+            .map_or(due, |(_, sum)| if fee.exemption.is_empty() { *sum } else { due.min(*sum) });
+        let (balance, applied) =
+            (case.balance(&world.catalogue), self.cases[slot].refunds.values().sum::<u64>());
+        let used = if case
+            .steps()
+            .filter(|one| one.to != State::Archived)
+            .last()
+            .is_some_and(|one| one.to == State::Withdrawn)
+        {
+            0
+        } else {
+            due
         };
-        self.expect(adds_up, Money, "the sums do not add up", &(due, paid, unpaid, refundable));
+        let adds_up = paid + balance.unpaid == used + balance.refundable + applied + balance.moved
+            && balance.unpaid.min(balance.refundable) == 0;
+        self.expect(adds_up, Money, "the sums do not add up", &(due, applied, balance));
 
         // The API warns a clerk of a reused payment, so this concerns the cases that no clerk accepts.
         let accepted_by =
@@ -55,25 +78,83 @@ impl World {
         }
     }
 
-    pub(super) fn check_custody(&mut self, case: &Case) {
-        let has_originals = case.documents().any(|one| {
+    /// Checks that an original changes hands only with an act that moves it, and that one which is owed can reach its owner.
+    fn check_originals(&mut self, before: &Case, case: &Case) {
+        let steps = Vec::from_iter(case.all_steps().filter(|one| one.number > before.head().steps_last));
+        let moves = &case.ledger().moves[before.ledger().moves.len()..];
+        let is_original = |one: &&Document| {
             (&*one.kind, &*one.added_by.kind, one.form) == ("passport", "operator", DocumentForm::Original)
                 && one.handling != DocumentHandling::Shown
-        });
-        if let Some(last) =
-            case.steps().last().filter(|last| has_originals && is_done(last.to) && !is_done(last.from))
-        {
-            // A clerk who has the originals gives them back with the last step or with a copy of the result.
-            let mut at_desk =
-                case.steps().filter(|one| one.stamp.by.kind == "operator" && one.from != State::AtAuthority);
-            let is_returned = at_desk.any(|one| one.number == last.number || one.step.kind().hands_out());
-            let holds = is_returned || self.cluster.has_task(case.id());
-            self.expect(
-                holds,
-                Custody,
-                "a closed case keeps originals without a task",
-                &(last.to, &last.stamp.by.kind, last.from),
-            );
+        };
+        for item in case.documents().filter(is_original).map(|one| Item::Document(one.number)) {
+            let (Some(was), Some(is), Some(_)) = (before.holder(item), case.holder(item), &case.head().due)
+            else {
+                continue;
+            };
+            let has = |kinds: &[StepKind]| {
+                steps.iter().any(|one| kinds.contains(&one.step.kind()) && one.stamp.by.kind != "portal")
+            };
+            let is_carried = before.placement() != case.placement();
+            let is_explained = was == is
+                || has(&[StepKind::Revoke])
+                || moves.iter().any(|one| one.cause != Cause::Step && one.items.contains(&item))
+                || match is {
+                    Holder::Recipient | Holder::Kept => has(&[StepKind::Issue, StepKind::HandOut]),
+                    Holder::Authority => is_carried || has(&[StepKind::SendToAuthority]),
+                    Holder::Centre => {
+                        is_carried
+                            || has(&[
+                                StepKind::ReceiveResult,
+                                StepKind::ReceiveRefusal,
+                                StepKind::ReturnForCorrection,
+                                StepKind::MakeReady,
+                            ])
+                    }
+                    _ => false,
+                };
+            self.expect(is_explained, Custody, "an original moves by itself", &(&was, &is, case.state()));
+            if is_done(case.state())
+                && !is_done(before.state())
+                && (is == Holder::Centre || is == Holder::Authority && case.state() == State::Withdrawn)
+            {
+                let listed = self
+                    .cluster
+                    .snapshot()
+                    .list_cases(&CaseFilter::Applicant(List::ToReturn.key(case.holding_office())), None, 100)
+                    .expect(IN_MEMORY);
+                self.expect(
+                    listed.cases.iter().any(|one| one.value.id() == case.id()),
+                    Custody,
+                    "an owed original is on no list",
+                    &(&is, case.state()),
+                );
+                let to = if is == Holder::Centre { Holder::Recipient } else { Holder::Centre };
+                let refusal = self.tried(
+                    case,
+                    &Command::Move { items: vec![item], to, note: "лично".into(), seen: None }.into(),
+                );
+                self.expect(
+                    refusal.is_none() || case.office_placement().is_some(),
+                    Custody,
+                    "an owed original cannot reach its owner",
+                    &refusal,
+                );
+            }
+        }
+    }
+
+    pub(super) fn check_custody(&mut self, before: Option<&Case>, case: &Case) {
+        if let Some(before) = before {
+            let decision = before.steps().find(|one| one.step.result_details().is_some());
+            if decision.is_some_and(|old| case.revoked_steps().any(|one| one.number == old.number)) {
+                let mut released =
+                    case.release(Way::Desk, &self.cluster.world().catalogue).unwrap_or_default();
+                released.retain(|one| one.number <= before.head().documents_last);
+                self.expect(released.is_empty(), Custody, "a revoked result is released", &());
+            }
+            if self.has_ledgers() && !self.cluster.has_task(case.id()) {
+                self.check_originals(before, case);
+            }
         }
         // The rules of these services keep a result from an attorney, who is the portal's user here.
         let by_attorney = case.applicants().all(|one| matches!(one, Applicant::AuthorisedRepresentative(_)));

@@ -49,6 +49,8 @@ pub enum Invariant {
     Timers,
     /// The facts of reports do not depend on where their extraction starts, and count only what happened in a real case here.
     Facts,
+    /// A plan that is cut anywhere and repeated ends like an uncut one, and never counts a sum twice meanwhile.
+    Plans,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

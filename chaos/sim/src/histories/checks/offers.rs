@@ -18,8 +18,8 @@ use okno_domain::{
 const REMOVABLE: [&str; 3] = ["ASK_UNSATISFIED", "CASE_STEP_IMPOSSIBLE", "PAPER_TRAVELLING"];
 
 impl World {
-    /// Returns the reason for which a case would refuse a command. Nothing is stored.
-    fn tried_by(&self, by: Principal, case: &Case, command: &Command) -> Option<String> {
+    /// Returns a copy of a case after a command, or the reason for its refusal. Nothing is stored.
+    pub fn applied_by(&self, by: Principal, case: &Case, command: &Command) -> Result<Case, String> {
         let world = self.cluster.world();
         let context = Context {
             this: &EntityRef { kind: Kind::Case, id: case.id().to_owned() },
@@ -32,7 +32,14 @@ impl World {
             fence: Default::default(),
         };
         let decision = case.authorise(command, &context).and_then(|()| case.decide(command, &context));
-        decision.err().map(|refusal| refusal.reason)
+        let (events, mut after) = (decision.map_err(|refusal| refusal.reason)?.events, case.clone());
+        let meta = okno_domain::entity::EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
+        events.iter().for_each(|event| after.evolve(event, &meta));
+        Ok(after)
+    }
+
+    fn tried_by(&self, by: Principal, case: &Case, command: &Command) -> Option<String> {
+        self.applied_by(by, case, command).err()
     }
 
     /// Returns the reason that the head with the paper gets, if no head may give a command.
@@ -48,8 +55,18 @@ impl World {
             let phones = case.applicants().map(|one| Resident::of(one).phone());
             for phone in phones.filter(|phone| case.party_by_phone(phone).is_ok()) {
                 let by = principal("portal", RECEIPT_PORTAL);
-                refused.push(("download".to_owned(), self.tried_by(by, case, &Command::Collect { phone })));
+                refused.push((
+                    "download".to_owned(),
+                    self.tried_by(by, case, &Command::Collect { phone, files: Vec::new() }),
+                ));
             }
+        }
+        if self.has_ledgers() && case.can_return_result() {
+            let command = okno_domain::case::ledger::Command::ReturnResult {
+                reason: "опечатка".into(),
+                term: region::working(5),
+            };
+            refused.push(("return of a result".into(), self.tried(case, &command.into())));
         }
         if let Ok(record) = case.revocable() {
             refused.push((

@@ -87,7 +87,7 @@ impl World {
     pub fn check_search(&mut self) {
         let people: BTreeSet<_> = self.cases.iter().flat_map(|tracked| tracked.people.clone()).collect();
         let people =
-            Vec::from_iter(people.into_iter().chain([Resident::RELATIVE]).filter(|_| self.is_latest()));
+            Vec::from_iter(people.into_iter().chain([Resident::RELATIVE]).filter(|_| self.has_rules()));
         let journals_with = self.journals();
         for person in people {
             let naming = journals_with(&person.snils());

@@ -8,6 +8,7 @@ use crate::histories::{
     services::{self, FEE},
     world::World,
 };
+use okno_domain::case::ledger::money::PAYMENTS_MAX;
 use okno_domain::{
     case::{Case, Command, FeeRecord, FeeStatus, Opening, State, submit::Submission},
     catalogue::Route,
@@ -60,7 +61,7 @@ fn order(w: &mut World) -> Option<()> {
 
 /// Sends the last order again, as a portal does that has lost the response.
 fn repeat_order(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|case| !case.is_blocked())?;
+    let case = w.case().filter(|case| !case.is_blocked() && !w.tracked().is_order_old)?;
     let order = Submission { is_final: true, ..w.tracked().order.clone()? };
     let refusal = w.refusal_of(&shop(), Command::Submit(Box::new(order)));
     w.expect(refusal.is_none(), Offered, "an unchanged submission is refused", &refusal);
@@ -92,17 +93,20 @@ fn change_order(w: &mut World) -> Option<()> {
 /// Pays what the case shows as unpaid. Its portal reports that sum, whereas a clerk records and checks the total.
 fn pay(w: &mut World) -> Option<()> {
     let (case, world) = (w.case().filter(|case| case.is_open() && !case.is_blocked())?, w.cluster.world());
-    let (status, unpaid) = (case.fee(&world.catalogue)?.status, case.unpaid_kopecks(&world.catalogue));
+    let (status, unpaid) = (case.fee(&world.catalogue)?.status, case.balance(&world.catalogue).unpaid);
     let old = case.head().fee.as_deref().cloned().unwrap_or_default();
     if status != FeeStatus::Due {
         (status == FeeStatus::Unchecked).then_some(())?;
         return w.give(Command::RecordFee(Box::new(FeeRecord { checked: true, ..old })));
     }
     let (by, paid_kopecks, checked) = match w.tracked().order {
-        Some(_) if !old.checked => (shop(), unpaid, false),
+        Some(_) => (shop(), unpaid, false),
         _ => (w.head_of(case.holding_office()), old.paid_kopecks + unpaid, true),
     };
     let record = FeeRecord { paid_kopecks, checked, exemption: old.exemption, ..payment(w, unpaid) };
+    // A further payment has a reference of its own.
+    let record = if old.paid_kopecks > 0 { FeeRecord { reference: w.text(), ..record } } else { record };
+    (case.payments().len() < PAYMENTS_MAX).then_some(())?;
     match w.refusal_of(&by, Command::RecordFee(Box::new(record))) {
         Some(reason) => {
             let part = if old.paid_kopecks > 0 { "rest" } else { "whole" };
@@ -115,7 +119,7 @@ fn pay(w: &mut World) -> Option<()> {
 
 /// Opens a further case in the batch that is named after the current one, with the same parties and a share of the same payment.
 fn add_to_batch(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|case| w.is_latest() && !case.is_blocked())?;
+    let case = w.case().filter(|case| w.has_rules() && !case.is_blocked())?;
     let (root, free) = (case.head(), w.cases.iter().position(|tracked| tracked.id.is_empty())?);
     let mut opening = Opening::new(&root.office, &root.service, case.applicants().cloned());
     opening.details.batch = format!("batch-{}", w.slot);

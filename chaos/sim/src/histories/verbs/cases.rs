@@ -45,14 +45,14 @@ use std::sync::Arc;
 super::verbs! {
     offline {
         open Progress 8, advance Progress 14, hand_out Progress 3, archive Time 2, review Inbox 4,
-        correct_party Parties 2, reorder Parties 3, replace_party Parties 3,
+        correct_party Parties 2, reorder Parties 3, replace_party Parties 6,
         add_document Documents 2, submit Documents 2, change_document Documents 3, print Documents 2, sign Documents 1, put_answers Documents 2,
         record_fee Fee 4, suspend Term 8, request Requests 4, ask Requests 4, give_up Requests 1,
         choose_notices Notices 4, withdraw Cancellation 2, take_over Staff 1,
     }
     online {
         apply Inbox 8, automate Progress 8, reply Progress 6, download Progress 3, extend Term 10, annul Cancellation 1, revoke Revocation 10, correct_result Revocation 2,
-        join Complex 16, stop_waiting Complex 1, assign Staff 3, comment Staff 2, change_facts Rules 8, ask_about Requests 2,
+        join Complex 24, stop_waiting Complex 1, assign Staff 3, comment Staff 2, change_facts Rules 8, ask_about Requests 2,
     }
 }
 
@@ -86,7 +86,7 @@ pub fn start(w: &mut World, by: &Principal, command: Command) -> Option<()> {
         .map(|one| Resident::of(one))
         .chain(has_attorney.then_some(Resident::ATTORNEY))
         .collect();
-    let (id, is_old) = (ids::case_id(by, w.cluster.request_id()), !w.is_latest());
+    let (id, is_old) = (ids::case_id(by, w.cluster.request_id()), !w.has_rules());
     w.send::<Case>(by, &id, command)?;
     let is_agreed = w.offline || w.agreed_until.is_none_or(|last| w.today() <= last);
     w.expect(is_agreed, Invariant::Effects, "a case is opened after its agreement has ended", &());
@@ -111,7 +111,7 @@ fn apply(w: &mut World) -> Option<()> {
 /// Brings a case whose result is an answer one step further, as a portal, an officer or the leader.
 fn automate(w: &mut World) -> Option<()> {
     let Some(case) = w.case() else {
-        let route = w.one_of(["automatic", "automatic", "authority"]).filter(|_| w.is_latest())?;
+        let route = w.one_of(["automatic", "automatic", "authority"]).filter(|_| w.has_rules())?;
         return open_as(w, Some(principal("portal", "site")), Some(format!("{route}-{RESULT_KIND}")));
     };
     let request =
@@ -120,6 +120,9 @@ fn automate(w: &mut World) -> Option<()> {
         (None, _) if case.state() == State::Accepted => return w.give(Command::AskKinds(Box::new(request))),
         (None, _) => return reply(w),
         (Some(group), 0) => automation::Command::Stop { group, reason: w.text() },
+        (Some(0), _) if !case.rivals(&w.others(&case), &w.cluster.world().catalogue).is_empty() => {
+            automation::Command::Stop { group: 0, reason: w.text() }
+        }
         (Some(0), _) => automation::Command::Accept(request),
         (Some(group), _) => automation::Command::Finish { group, files: vec![signed_file(w)] },
     };
@@ -155,7 +158,7 @@ fn taken_as(w: &mut World) -> (DocumentForm, DocumentHandling) {
 
 /// Submits a draft again with its own parties, some of its documents and a new one.
 fn submit(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|case| w.is_latest() && case.state() == State::Draft)?;
+    let case = w.case().filter(|case| w.has_rules() && case.state() == State::Draft)?;
     let opening =
         Arc::new(Opening::new(&case.head().office, &case.head().service, case.applicants().cloned()));
     let mut documents =
@@ -377,7 +380,9 @@ fn download(w: &mut World) -> Option<()> {
         w.give(Command::Advance { step: Step::MakeReady { note: String::new() } })?;
     }
     let (party, by) = (w.party()?, principal("portal", okno_domain::grant::RECEIPT_PORTAL));
-    w.send::<Case>(&by, case.id(), Command::Collect { phone: party.phone() })?;
+    let files = case.electronic_result(&w.cluster.world().catalogue).unwrap_or_default();
+    let files = files.iter().map(|file| file.id).filter(|_| w.has_ledgers()).collect();
+    w.send::<Case>(&by, case.id(), Command::Collect { phone: party.phone(), files })?;
     w.tracked().collectors.insert(party);
     Some(())
 }
@@ -394,6 +399,7 @@ fn print(w: &mut World) -> Option<()> {
         applicants: w.maybe(|_| [1; 32]),
         file: w.file(Media::Html),
         shows: Vec::new(),
+        kopecks: 0,
     };
     w.give(Command::RecordPrint { sheet: Box::new(sheet), once })
 }
@@ -427,7 +433,7 @@ fn put_answers(w: &mut World) -> Option<()> {
 
 /// Corrects the answer on which the rules depend.
 fn change_facts(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|_| w.is_latest())?;
+    let case = w.case().filter(|_| w.has_rules())?;
     let mut answers =
         answers(w, &case.head().service, case.answers().is_none_or(|own| own.notes.facts.is_empty()))?;
     (answers.notes.object, answers.notes.reason) = (w.maybe(|_| "объект".into()), w.text());
@@ -448,6 +454,15 @@ fn record_fee(w: &mut World) -> Option<()> {
         }
     };
     w.give_both(Command::RecordFee(Box::new(record.clone())))?;
+    // A sum that covers only the rest joins the earlier payments.
+    let id = w.tracked().id.clone();
+    if w.cluster
+        .read::<Case>(&id)
+        .and_then(|case| case.head().fee.clone())
+        .is_some_and(|fee| fee.reference.contains(','))
+    {
+        (w.tracked().paid, w.tracked().online_payment) = (None, None);
+    }
     w.tracked().exempt.extend(record.reference.is_empty().then_some(payer));
     Some(())
 }
@@ -508,8 +523,12 @@ fn ask(w: &mut World) -> Option<()> {
 
 /// Asks the registry about a party or about somebody else.
 fn ask_about(w: &mut World) -> Option<()> {
-    let (person, order) = (if w.varies() { w.party()? } else { Resident::RELATIVE }, SendOrder::Sequential);
-    let (subject, body) = (format!("{} {}", w.text(), person.snils()), Content(person.snils().into_bytes()));
+    let (person, order) =
+        (if w.varies() || !w.has_ledgers() { w.party()? } else { Resident::RELATIVE }, SendOrder::Sequential);
+    let (subject, body) = (
+        format!("{} {}", w.text(), person.snils()),
+        Content(format!(r#"{{"snils":"{}"}}"#, person.snils()).into_bytes()),
+    );
     let bodies = vec![RequestBody { subject, key: String::new(), body }];
     w.give(Command::AskKinds(Box::new(KindsRequest { kinds: vec![RESULT_KIND.into()], bodies, order })))
 }
@@ -588,5 +607,5 @@ fn annul(w: &mut World) -> Option<()> {
 /// Returns a party's id, unless the action comes from a released client.
 fn id_of(w: &mut World, case: &Case, person: Resident) -> Option<u32> {
     let position = case.applicants().position(|one| Resident::of(one) == person)?;
-    (w.is_latest() && w.pick(4) < 3).then(|| case.parties()[position].id)
+    (w.has_rules() && w.pick(4) < 3).then(|| case.parties()[position].id)
 }

@@ -2,6 +2,7 @@
 
 mod applications;
 mod cases;
+mod ledgers;
 mod paper;
 mod privacy;
 mod records;
@@ -24,7 +25,7 @@ macro_rules! features {
 features! {
     Progress Inbox Parties Documents Fee Term Requests Notices Revocation Cancellation Complex Staff Authority Transfer Offices
     Import Access Block Consent Hold Erasure Registers Complaints Bookings Catalogue Directory Offline Time Upgrade
-    Rules Agreements Batches Reports
+    Rules Agreements Batches Reports Papers
 }
 
 impl Feature {
@@ -57,7 +58,15 @@ macro_rules! verbs {
 use verbs;
 
 pub fn all() -> impl Iterator<Item = &'static Verb> {
-    [applications::VERBS, cases::VERBS, paper::VERBS, privacy::VERBS, records::VERBS, region::VERBS]
-        .into_iter()
-        .flatten()
+    [
+        applications::VERBS,
+        cases::VERBS,
+        ledgers::VERBS,
+        paper::VERBS,
+        privacy::VERBS,
+        records::VERBS,
+        region::VERBS,
+    ]
+    .into_iter()
+    .flatten()
 }

@@ -150,7 +150,7 @@ fn decide(w: &mut World) -> Option<()> {
         0 => AuthorityAction::Receive,
         1 => AuthorityAction::Return { reason: w.text() },
         2 => AuthorityAction::Refusal { reason: w.text(), reference: w.text() },
-        _ if w.is_latest() && w.pick(2) == 0 => AuthorityAction::WithFile {
+        _ if w.has_rules() && w.pick(2) == 0 => AuthorityAction::WithFile {
             reason: w.maybe(|w| Some(w.text())),
             reference: w.text(),
             file: super::cases::signed_file(w),
@@ -163,7 +163,15 @@ fn decide(w: &mut World) -> Option<()> {
 /// Suspends a case that is at the authority, whose staff then resume it.
 fn pause(w: &mut World) -> Option<()> {
     w.case().filter(|case| case.state() == case::State::AtAuthority)?;
-    super::cases::suspend(w)?;
+    if w.varies() && w.has_ledgers() {
+        let needed = w.text();
+        as_authority(
+            w,
+            AuthorityAction::Suspend { ground: crate::clients::fixtures::SUSPENSION.into(), needed },
+        )?;
+    } else {
+        super::cases::suspend(w)?;
+    }
     as_authority(w, AuthorityAction::Resume)
 }
 

@@ -23,7 +23,7 @@ super::verbs! {
     offline {}
     online {
         request_access Access 3, export Access 5, extend_request Access 1, block Block 3, close_request Block 4,
-        withdraw_consent Consent 3, hold Hold 3, save_draft Erasure 1, erase Erasure 2, expire Erasure 1,
+        withdraw_consent Consent 3, hold Hold 3, save_draft Erasure 1, erase Erasure 2, expire Erasure 4,
     }
 }
 

@@ -51,6 +51,7 @@ fn row(w: &World, person: Resident, service: &str, state: State) -> OldCase {
         note: String::new(),
         on_portal: false,
         others: Vec::new(),
+        decide_by: None,
     }
 }
 
@@ -80,7 +81,7 @@ fn import(w: &mut World) -> Option<()> {
         note: w.text(),
         ..row(w, person, route.name(), state)
     };
-    let (id, is_old, today) = (import_row(w, &row)?, !w.is_latest(), w.today());
+    let (id, is_old, today) = (import_row(w, &row)?, !w.has_rules(), w.today());
     let tracked = w.tracked();
     (tracked.id, tracked.is_old, tracked.row, tracked.people) = (id, is_old, Some(row), [person].into());
     tracked.people.extend(other);
@@ -96,6 +97,7 @@ fn exported(w: &World, case: &Case) -> Option<OldCase> {
         office: root.office.clone(),
         accepted_on: due.accepted_on,
         deadline: Some(due.deadlines.ready.date),
+        decide_by: w.has_ledgers().then_some(due.deadlines.execution.date),
         ..row(w, Resident::of(first), &root.service, case.state())
     };
     match &root.life {
@@ -118,7 +120,10 @@ fn import_twin(w: &mut World) -> Option<()> {
         w.case().filter(|_| w.tracked().twin.is_none() && !w.cluster.is_cut && w.lag == 0)?,
         w.cluster.world(),
     );
-    let is_plain = case.location().is_none()
+    // Below feature level 11, a row has one date, from which days of two kinds cannot be told apart.
+    let is_plain = (w.has_ledgers() || !crate::histories::services::is_ruled(&case))
+        && case.ledger().moves.is_empty()
+        && case.location().is_none()
         && case.placement().is_none()
         && case.predecessors().is_empty()
         && case.requests().len() == 0

@@ -21,7 +21,7 @@ super::verbs! {
     offline {}
     online {
         publish Catalogue 2, recount Catalogue 2, change_directory Directory 3, close_office Directory 1, count_windows Bookings 2,
-        cut Offline 6, sync Offline 2, wait Time 4, delay Time 3, raise Upgrade 1, backfill Upgrade 2,
+        cut Offline 6, sync Offline 2, wait Time 4, delay Time 3, raise Upgrade 1, backfill Upgrade 5,
         agree Agreements 2, restart_reports Reports 4, miss_term Progress 3,
     }
 }
@@ -45,7 +45,7 @@ fn publish(w: &mut World) -> Option<()> {
 
 /// Makes an agreement with the authority, which may have ended or end soon.
 fn agree(w: &mut World) -> Option<()> {
-    let (case, world, today) = (w.case().filter(|_| w.is_latest())?, w.cluster.world(), w.today());
+    let (case, world, today) = (w.case().filter(|_| w.has_rules())?, w.cluster.world(), w.today());
     let until = w.one_of([None, None, Some(3), Some(-1)])?.map(|days| plus_days(today, days));
     let services = w.maybe(|_| vec![case.head().service.clone()]);
     let agreement = Agreement {
@@ -103,7 +103,7 @@ fn count_windows(w: &mut World) -> Option<()> {
 }
 
 fn close_office(w: &mut World) -> Option<()> {
-    let code = *w.one_of(&OFFICES[1..]).filter(|_| w.is_latest())?;
+    let code = *w.one_of(&OFFICES[1..]).filter(|_| w.has_rules())?;
     for role in [Role::Head, Role::Officer] {
         change(w, Command::RemovePerson { id: staff(role, code).id })?;
     }
@@ -148,7 +148,7 @@ fn wait(w: &mut World) -> Option<()> {
 
 /// Lets days pass while a case has yet to be passed on or answered, until it has its reminders.
 fn miss_term(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|case| w.is_latest() && case.comments().len() < 2)?;
+    let case = w.case().filter(|case| w.has_rules() && case.comments().len() < 2)?;
     let is_asked = case.state() == case::State::Interagency && case.exchanges().next().is_none();
     (is_asked || case.running_transfer_due().is_some()).then(|| wait(w))?
 }

@@ -104,12 +104,20 @@ pub(super) async fn download(
         ));
     }
     // Nothing counts as handed out before it has been read.
-    let archive = archive(backend, &files(&case, &backend.query.world().catalogue)?).await?;
+    let files = files(&case, &backend.query.world().catalogue)?;
+    let archive = archive(backend, &files).await?;
+    let files =
+        files.iter().map(|file| file.id).filter(|_| backend.platform.level() >= level::LEDGERS).collect();
     backend.record_read(&context, case.id())?;
     // The code has taken the request's id, and this command can be repeated.
     let request = WriteRequest { request_id: uuid::Uuid::now_v7(), ..request };
     let (_, meta) = backend
-        .command_to::<Case>(&context, as_portal(request), case_ref(case.id())?, Command::Collect { phone })
+        .command_to::<Case>(
+            &context,
+            as_portal(request),
+            case_ref(case.id())?,
+            Command::Collect { phone, files },
+        )
         .await?;
     Ok(v1::DownloadResultResponse { meta, archive: archive.into() })
 }

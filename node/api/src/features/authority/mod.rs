@@ -15,6 +15,7 @@ use crate::{
     rpc::Routes,
     wire::{date_text, timestamp},
 };
+use okno_domain::case::ledger::{List, Topic};
 use okno_domain::{
     case::{Case, Command, Step, StepKind, authority::AuthorityAction, automation::ResultFile},
     catalogue::Catalogue,
@@ -24,6 +25,7 @@ use okno_domain::{
 };
 use okno_infra::identity::Kind;
 use okno_proto::v1;
+use okno_runtime::CaseFilter;
 use std::sync::Arc;
 
 const PAGE: (u32, u32) = (50, 200);
@@ -65,13 +67,21 @@ pub(crate) fn set_files(
     Ok(visible.and_then(|case| Some(case.sent_set(case.service(&catalogue)?).files())).unwrap_or_default())
 }
 
+/// Returns the obligations without the applicant's sums and requests.
+fn papers_of(case: &Case, catalogue: &Catalogue) -> Option<v1::Obligations> {
+    let v1::Obligations { papers, recalled, correcting, suspension_ground, needed, .. } =
+        super::cases::obligations::with_papers(case, catalogue)?;
+    Some(v1::Obligations { papers, recalled, correcting, suspension_ground, needed, ..Default::default() })
+}
+
 fn convert(backend: &Backend, case: &Case, language: Language) -> v1::AuthoritySet {
     let world = backend.query.world();
     let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
     let (service, sent) = (case.service(&world.catalogue), case.sending_step());
     let due = case.head().due.as_ref().filter(|_| case.state().term_runs());
     v1::AuthoritySet {
-        case: Some(summary(case)),
+        case: Some(v1::CaseSummary { obligations: papers_of(case, &world.catalogue), ..summary(case) }),
+        remark: case.note(Topic::Recall).or(case.note(Topic::Misprint)).unwrap_or_default().to_owned(),
         service_name: service.map_or("", |service| service.name.of(language == Language::English)).to_owned(),
         office_name: office.name,
         office_phone: office.details.phone,
@@ -108,7 +118,17 @@ async fn list(
     };
     cases.retain(|case| is_visible(case, &person, &catalogue));
     let authority = catalogue.authority(&person.position.authority);
+    let (mut recalled, filter) =
+        (Vec::new(), CaseFilter::Applicant(List::Recalled.key(&person.position.authority)));
+    if after.is_none() && message.number.trim().is_empty() {
+        recalled = backend.blocking_read(|| backend.query.list_cases(&filter, None, PAGE.1 as usize))?.cases;
+    }
+    recalled.retain(|read| {
+        !read.value.is_blocked()
+            && read.value.service(&catalogue).is_some_and(|service| person.receives(service))
+    });
     Ok(v1::ListAuthoritySetsResponse {
+        recalled: recalled.iter().map(|read| convert(&backend, &read.value, context.language)).collect(),
         meta,
         sets: cases.iter().map(|case| convert(&backend, case, context.language)).collect(),
         next_page_token: next
@@ -147,6 +167,12 @@ async fn get(
             steps.contains(&StepKind::Resume) && backend.platform.level() >= okno_domain::level::PARTIES,
         ),
         (v1::AuthorityAction::Return, steps.contains(&StepKind::ReturnForCorrection)),
+        (
+            v1::AuthorityAction::Suspend,
+            steps.contains(&StepKind::Suspend)
+                && !service.suspensions.is_empty()
+                && backend.platform.level() >= okno_domain::level::LEDGERS,
+        ),
     ];
     let (mut answers_json, mut form_json) = (String::new(), String::new());
     if let Some((edition, answers)) = backend.case_answers(case)?
@@ -156,7 +182,12 @@ async fn get(
         answers_json = serde_json::Value::Object(answers).to_string();
         form_json = backend.service_form(asked)?.to_json();
     }
+    let grounds = service.suspensions.iter().map(|one| v1::Ground {
+        code: one.code.clone(),
+        name: Some(v1::Text { ru: one.name.ru.clone(), en: one.name.en.clone() }),
+    });
     Ok(v1::GetAuthoritySetResponse {
+        suspension_grounds: grounds.collect(),
         meta,
         answers_json,
         form_json,
@@ -203,6 +234,9 @@ async fn handle(
         }
         v1::AuthorityAction::Receive => AuthorityAction::Receive,
         v1::AuthorityAction::Resume => AuthorityAction::Resume,
+        v1::AuthorityAction::Suspend => {
+            AuthorityAction::Suspend { ground: okno_domain::typed::code(&message.ground), needed: reason }
+        }
         v1::AuthorityAction::Return => AuthorityAction::Return { reason },
         v1::AuthorityAction::Result => AuthorityAction::Result { reference },
         v1::AuthorityAction::Refusal => AuthorityAction::Refusal { reason, reference },

@@ -189,6 +189,9 @@ impl Worker {
     /// Returns the request of the first of the service's result kinds that the application fills in completely.
     fn request(&self, filling: &FillContext<'_>) -> Result<KindsRequest, Halt> {
         self.signer()?;
+        if !self.backend.rivals(filling.case)?.is_empty() {
+            return Err(Halt::Officer("Этот платёж уже записан в другом деле: проверьте оплату".to_owned()));
+        }
         let (case, catalogue) = (filling.case, filling.catalogue);
         let codes = case.service(catalogue).into_iter().flat_map(|service| service.details.result_kinds());
         let kinds = Vec::from_iter(codes.filter_map(|code| case.requestable(code, catalogue).ok()));

@@ -62,6 +62,11 @@ fn notes(service: &Service, form: &Form, answers: &Answers) -> AnswerNotes {
             spare <= SPARE_FACTS_BYTES
         }
     });
+    facts.extend(rules::value_fact(
+        form,
+        answers,
+        service.details.fee.as_ref().and_then(|fee| fee.assessed_above),
+    ));
     let object = form.object_path().and_then(|path| rules::answer_at(answers, &path)?.as_str());
     AnswerNotes { facts, object: object.unwrap_or_default().to_owned(), reason: String::new() }
 }

@@ -10,6 +10,7 @@ use crate::{
         to_wire,
     },
 };
+use okno_domain::case::ledger::custody::Holder;
 use okno_domain::{
     case::{
         Case, Command, Details, DocumentForm, DocumentHandling, InteragencyRequest, Lifecycle, LinkAnswer,
@@ -167,7 +168,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         state: state(case.state()).into(),
         applicants: case.applicants().map(people::applicant).collect(),
         location: super::convert::location(case),
-        documents: case.documents().map(document).collect(),
+        documents: case.documents().map(|one| document(case, one)).collect(),
         interagency_requests: case
             .requests()
             .map(crate::features::correspondence::convert::request)
@@ -209,7 +210,9 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         edition: case.edition().map_or(0, |edition| edition.number),
         has_answers: case.answers().is_some(),
         fee: case.fee(catalogue).map(|own| fee::fee(own, case.paid_kopecks())),
-        obligations: super::obligations::obligations(case, catalogue),
+        obligations: super::obligations::with_papers(case, catalogue),
+        ledger: Some(super::obligations::ledger(case, catalogue)),
+        set_at_authority: case.set_holder() == Holder::Authority,
         batch: root.details.batch.clone(),
         object: case.object().to_owned(),
         grounds: case
@@ -255,6 +258,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
     let root = case.head();
     v1::CaseSummary {
         obligations: None,
+        set_at_authority: case.set_holder() == Holder::Authority,
         batch: root.details.batch.clone(),
         object: case.object().to_owned(),
         location: super::convert::location(case),
@@ -297,13 +301,14 @@ pub fn number(case: &Case) -> String {
     case.head().public_number().map(|number| number.to_string()).unwrap_or_default()
 }
 
-fn document(document: &okno_domain::case::Document) -> v1::Document {
+fn document(case: &Case, document: &okno_domain::case::Document) -> v1::Document {
     let form = match document.form {
         DocumentForm::Original => v1::DocumentForm::Original,
         DocumentForm::Copy => v1::DocumentForm::Copy,
     };
     v1::Document {
         number: document.number,
+        superseded: case.is_superseded(document),
         kind: document.effective_kind().to_owned(),
         form: form.into(),
         sheets: document.sheets,

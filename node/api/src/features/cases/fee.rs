@@ -9,13 +9,19 @@ use crate::{
 };
 use okno_client::money::roubles;
 use okno_domain::{
-    case::{Case, CaseFee, Command, FeeRecord, FeeStatus, Reply, State, copies::payment_key},
+    case::{
+        Case, CaseFee, Command, FeeRecord, FeeStatus, Reply,
+        ledger::{
+            self,
+            money::{Payment, PaymentChange},
+        },
+    },
     refusal::PAYMENT_REUSED,
     typed,
 };
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 pub(super) async fn record(
     backend: Arc<Backend>,
@@ -27,9 +33,17 @@ pub(super) async fn record(
     let command = Command::RecordFee(Box::new(record_from(&backend, &message)));
     match backend.command_to::<Case>(&context, request, target.clone(), command).await? {
         (Reply::FeeRecorded(recorded), meta) => {
-            let warnings =
-                Vec::from_iter(reuse_warning(&backend, &context, (&target.id, ""), &recorded.reference));
-            Ok(v1::RecordFeeResponse { meta, fee: Some(fee(recorded, message.paid_kopecks)), warnings })
+            let case = backend.case_after(&target.id, meta.as_ref()).await;
+            let paid = case
+                .as_ref()
+                .ok()
+                .filter(|_| recorded.reference.contains(','))
+                .map_or(message.paid_kopecks, Case::paid_kopecks);
+            Ok(v1::RecordFeeResponse {
+                meta,
+                fee: Some(fee(recorded, paid)),
+                warnings: Vec::from_iter(backend.reuse_warning(&context, &case)),
+            })
         }
         _ => Err(unexpected_reply()),
     }
@@ -47,42 +61,84 @@ pub(super) fn record_from(backend: &Backend, message: &v1::RecordFeeRequest) -> 
     }
 }
 
-/// Returns the sums that cases outside this case's batch have recorded for the same payment.
-pub(crate) fn other_uses(
-    backend: &Backend,
-    (id, batch): (&str, &str),
-    reference: &str,
-) -> Result<Vec<u64>, Failure> {
-    if reference.is_empty() {
-        return Ok(Vec::new());
+impl Backend {
+    /// Returns the numbers of the cases together with which this one claims more of a payment than was paid.
+    pub(crate) fn rivals(&self, case: &Case) -> Result<Vec<String>, Failure> {
+        let mut others = BTreeMap::new();
+        for key in case.payments().iter().flat_map(Payment::keys) {
+            let page = self.blocking_read(|| {
+                self.query.list_cases(&CaseFilter::Applicant(key), None, SAME_PAYMENT_MAX)
+            })?;
+            others.extend(page.cases.into_iter().map(|read| (read.value.id().to_owned(), read.value)));
+        }
+        let others = Vec::from_iter(others.into_values());
+        Ok(case
+            .rivals(&others, &self.query.world().catalogue)
+            .into_iter()
+            .map(super::convert::number)
+            .collect())
     }
-    let filters = reference.split(',').filter_map(payment_key).map(CaseFilter::Applicant);
-    let lists = filters.map(|filter| backend.query.list_cases(&filter, None, SAME_PAYMENT_MAX));
-    let lists: Vec<_> = backend.blocking_read(|| lists.collect())?;
-    let is_other = |other: &Case| {
-        other.id() != id
-            && other.state() != State::Withdrawn
-            && (batch.is_empty() || other.head().details.batch != batch)
-    };
-    Ok(lists
-        .into_iter()
-        .flat_map(|same| same.cases)
-        .filter(|other| is_other(&other.value))
-        .map(|other| other.value.paid_kopecks())
-        .collect())
+
+    /// Returns a warning for staff if a payment is overspent. An outside system learns nothing about other cases.
+    /// The change is committed by now, so a failed read warns too.
+    pub(super) fn reuse_warning(
+        &self,
+        context: &CallContext,
+        case: &Result<Case, Failure>,
+    ) -> Option<String> {
+        let is_sound =
+            || case.as_ref().is_ok_and(|case| self.rivals(case).is_ok_and(|rivals| rivals.is_empty()));
+        (!crate::access::grants::is_outside(context.caller()) && !is_sound())
+            .then(|| PAYMENT_REUSED.code.to_owned())
+    }
 }
 
-/// Returns a warning for staff if another case has the payment. An outside system learns nothing about other cases.
-/// The change is committed by now, so a failed search warns too.
-pub(super) fn reuse_warning(
-    backend: &Backend,
-    context: &CallContext,
-    case: (&str, &str),
-    reference: &str,
-) -> Option<String> {
-    let is_staff = !crate::access::grants::is_outside(context.caller());
-    (is_staff && !other_uses(backend, case, reference).is_ok_and(|others| others.is_empty()))
-        .then(|| PAYMENT_REUSED.code.to_owned())
+pub(super) async fn put(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::PutPaymentRequest,
+) -> Result<v1::PutPaymentResponse, Failure> {
+    let v1::CasePayment { reference, paid_kopecks: share, total_kopecks: total, checked } =
+        message.payment.unwrap_or_default();
+    let payment = Payment {
+        reference: reference_from(&reference),
+        share,
+        total,
+        checked: checked && backend.platform.office().is_none(),
+    };
+    let change = PaymentChange {
+        replaces: reference_from(&message.replaces),
+        payment,
+        exemption: message.exemption.as_deref().map(typed::code),
+        assessed: message.assessed_kopecks,
+    };
+    let (_, meta) = backend
+        .command_to::<Case>(
+            &context,
+            request,
+            case_ref(&message.case_id)?,
+            ledger::Command::Pay(change).into(),
+        )
+        .await?;
+    let case = backend.case_after(&message.case_id, meta.as_ref()).await;
+    Ok(v1::PutPaymentResponse {
+        meta,
+        warnings: Vec::from_iter(backend.reuse_warning(&context, &case)),
+        paid_kopecks: case?.paid_kopecks(),
+    })
+}
+
+pub(super) async fn cancel_refund(
+    backend: Arc<crate::node_backend::NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CancelRefundRequest,
+) -> Result<v1::CancelRefundResponse, Failure> {
+    let command = ledger::Command::CancelRefund { print: message.print };
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    Ok(v1::CancelRefundResponse { meta })
 }
 
 /// Normalizes a payment's reference. A УИН loses its separators, and the number of a receipt keeps them.
@@ -94,6 +150,7 @@ fn reference_from(text: &str) -> String {
 pub(super) fn fee(fee: CaseFee, paid_kopecks: u64) -> v1::CaseFee {
     let status = match fee.status {
         FeeStatus::Unknown => v1::FeeStatus::Unknown,
+        FeeStatus::Unassessed => v1::FeeStatus::Unassessed,
         FeeStatus::Due => v1::FeeStatus::Due,
         FeeStatus::Exempt => v1::FeeStatus::Exempt,
         FeeStatus::Paid => v1::FeeStatus::Paid,
@@ -145,7 +202,7 @@ pub(crate) fn describe(record: &FeeRecord, language: Language) -> EventText {
 }
 
 /// The number of cases with one payment that are read.
-const SAME_PAYMENT_MAX: usize = 16;
+const SAME_PAYMENT_MAX: usize = 2 * okno_application::limits::BATCH_MAX;
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,7 +7,9 @@ pub(crate) mod fee;
 pub(crate) mod obligations;
 pub(crate) mod old_numbers;
 mod own;
+pub(crate) mod papers;
 pub(crate) mod people;
+mod plans;
 mod submit;
 
 use crate::{
@@ -72,6 +74,31 @@ impl Backend {
         if in_replica { Ok(()) } else { Err(crate::platform::link_needed()) }
     }
 
+    /// Returns the command that corrects a case's parties, and the warnings that its reply will lack.
+    fn correction(
+        &self,
+        case: Option<&Case>,
+        message: v1::CorrectApplicantsRequest,
+    ) -> Result<(Command, Vec<String>), Failure> {
+        let (mut applicants, ids) = (people::applicants_from(message.applicants)?, message.party_ids);
+        let mut warnings = case
+            .filter(|_| !message.complete)
+            .map(|case| case.complete_correction(&mut applicants, &ids))
+            .unwrap_or_default();
+        warnings.extend(people::doubts(&applicants));
+        let refilled = match (case, applicants.first()) {
+            (Some(case), Some(first)) => self.refilled(case, first)?,
+            _ => None,
+        };
+        Ok((Command::CorrectApplicants { applicants, reason: message.reason, refilled, ids }, warnings))
+    }
+
+    /// Reads a case once this node has applied a write to it.
+    async fn case_after(&self, id: &str, meta: Option<&v1::WriteMeta>) -> Result<Case, Failure> {
+        self.wait_for_commit(meta.map_or(0, |meta| meta.applied_index)).await?;
+        self.stored_case(&case_ref(id)?.id)
+    }
+
     /// Refuses a caller who is no officer of the case, and records the denial. Handlers call it before they store a file.
     pub fn expect_officer(&self, context: &CallContext, case: &Case) -> Result<(), Failure> {
         case.expect_officer(&context.caller().id, &self.query.world().directory)
@@ -95,7 +122,7 @@ impl Backend {
     }
 }
 
-/// Registers the handlers of `okno.v1.CaseService`.
+/// Registers the handlers of `okno.v1.CaseService` and `okno.v1.LedgerService`.
 pub fn routes(routes: &mut Routes) {
     routes
         .offline()
@@ -108,11 +135,22 @@ pub fn routes(routes: &mut Routes) {
         .write(correct_applicants)
         .write(answers::put)
         .write(fee::record)
+        .write(fee::put)
+        .write(plans::take_step)
+        .write(plans::correct_batch)
         .unary(answers::get)
         .unary(answers::check)
         .unary(get_case)
         .unary(list_cases);
-    routes.online().unary(list_internal_requests);
+    routes
+        .online()
+        .unary(list_internal_requests)
+        .write(fee::cancel_refund)
+        .write(plans::move_case)
+        .write(papers::move_papers)
+        .write(papers::recall)
+        .write(papers::return_result)
+        .unary(papers::list);
 }
 
 async fn open_case(
@@ -222,30 +260,14 @@ async fn correct_applicants(
     message: v1::CorrectApplicantsRequest,
 ) -> Result<v1::CorrectApplicantsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    let (mut applicants, ids) = (people::applicants_from(message.applicants)?, message.party_ids);
-    if !ids.is_empty() {
+    if !message.party_ids.is_empty() {
         backend.require_level(&context, level::PARTIES).await?;
     }
     backend.read_barrier(&context, None).await?;
     let case = backend.query.case(&target.id).map_err(|error| backend.storage_failure(error))?;
-    let kept = case
-        .as_ref()
-        .filter(|_| !message.complete)
-        .map(|case| case.value.complete_correction(&mut applicants, &ids));
-    let refilled = match (case, applicants.first()) {
-        (Some(case), Some(first)) => backend.refilled(&case.value, first)?,
-        _ => None,
-    };
-    let command =
-        Command::CorrectApplicants { applicants: applicants.clone(), reason: message.reason, refilled, ids };
-    match backend.command_to::<Case>(&context, request, target, command).await? {
-        (Reply::Corrected { mut warnings }, meta) => {
-            warnings.extend(kept.into_iter().flatten());
-            warnings.extend(people::doubts(&applicants));
-            Ok(v1::CorrectApplicantsResponse { meta, warnings })
-        }
-        _ => Err(unexpected_reply()),
-    }
+    let (command, remarks) = backend.correction(case.as_ref().map(|read| &read.value), message)?;
+    let (reply, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
+    Ok(v1::CorrectApplicantsResponse { meta, warnings: [reply.into_warnings(), remarks].concat() })
 }
 
 async fn get_case(
@@ -270,6 +292,8 @@ async fn get_case(
     }
     if let Some(reader) = backend.outsider(context.caller()) {
         convert::hide_requests(&mut whole, &case.value, &reader);
+        whole.documents.retain(|one| !one.superseded);
+        whole.ledger = None;
     }
     Ok(v1::GetCaseResponse {
         meta: backend.read_meta_at(case.applied_index),

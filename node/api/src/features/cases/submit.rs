@@ -45,7 +45,7 @@ fn target(
 }
 
 /// Returns the request for a further command of the same call. Its id keeps the time of the call's own.
-fn further(request: &WriteRequest, n: u32) -> WriteRequest {
+pub(super) fn further(request: &WriteRequest, n: u32) -> WriteRequest {
     let mut bytes = *request.request_id.as_bytes();
     bytes[9..].copy_from_slice(&ids::derived(request.request_id, n).as_bytes()[9..]);
     WriteRequest { request_id: uuid::Uuid::from_bytes(bytes), ..request.clone() }
@@ -134,7 +134,7 @@ pub(super) async fn submit(
     opening.details.batch = typed::line(&message.batch);
     let documents = backend.submitted_documents(&context, message.documents).await?;
     let record = message.fee.map(|fee| fee::record_from(&backend, &fee));
-    let payment = record.as_ref().map(|record| record.reference.clone()).unwrap_or_default();
+    let is_paid = record.as_ref().is_some_and(|record| record.paid_kopecks > 0);
     backend.ensure_key().await;
     let verdict =
         backend.judge_opening(&context, (&opening.office, &opening.service), &json, edition).await?;
@@ -143,7 +143,7 @@ pub(super) async fn submit(
         backend.unchecked_case(&context, &target.id)?;
     }
 
-    let (applicants, batch) = (opening.applicants.clone(), opening.details.batch.clone());
+    let applicants = opening.applicants.clone();
     let case_bytes_max = backend.files.settings.case_bytes_max.as_u64();
     let submission = |answers| Submission {
         opening: Arc::new(Opening { answers, ..opening }),
@@ -173,7 +173,10 @@ pub(super) async fn submit(
         return Err(unexpected_reply());
     };
     warnings.extend(people::doubts(&applicants));
-    warnings.extend(fee::reuse_warning(&backend, &context, (&target.id, &batch), &payment));
+    if is_paid {
+        warnings
+            .extend(backend.reuse_warning(&context, &backend.case_after(&target.id, meta.as_ref()).await));
+    }
 
     // The acceptance is a commit of its own, because an offline office's acceptance is replayed even where its draft is not.
     if message.accept && state == State::Draft {

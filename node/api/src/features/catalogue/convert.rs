@@ -113,6 +113,7 @@ fn fee(fee: &Fee) -> v1::Fee {
         name: text(&fee.name),
         kopecks: fee.kopecks,
         legal_entity_kopecks: fee.legal_entity_kopecks,
+        assessed_above: fee.assessed_above,
         exemptions: exemptions.collect(),
         payee: fee.payee.clone().map(|payee| v1::FeePayee {
             name: payee.name,

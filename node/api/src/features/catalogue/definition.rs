@@ -167,6 +167,7 @@ fn fee(fee: &v1::Fee) -> Fee {
         name: text(fee.name.as_ref()),
         kopecks: fee.kopecks,
         legal_entity_kopecks: fee.legal_entity_kopecks,
+        assessed_above: fee.assessed_above,
         exemptions: fee.exemptions.iter().map(exemption).collect(),
         payee: payee.filter(|payee| *payee != FeePayee::default()),
     }

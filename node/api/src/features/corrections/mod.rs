@@ -127,8 +127,9 @@ async fn annul_case(
     request: WriteRequest,
     message: v1::AnnulCaseRequest,
 ) -> Result<v1::AnnulCaseResponse, Failure> {
-    let command = Action::Annul.because(typed::line(&message.reason));
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    let cases = backend.with_related(&context, &message.case_id).await?;
+    let mut plan = cases[0].plan_leaving(&cases[1..]);
+    plan.push((cases[0].id().to_owned(), Action::Annul.because(typed::line(&message.reason))));
+    let (_, meta) = backend.run_plan(&context, request, cases, plan).await?;
     Ok(v1::AnnulCaseResponse { meta })
 }

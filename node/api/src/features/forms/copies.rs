@@ -76,6 +76,12 @@ impl Backend {
         number: u32,
     ) -> Result<Original, Failure> {
         let document = case.documents().find(|document| document.number == number);
+        if document.is_some_and(|one| case.is_superseded(one)) {
+            return Err(Failure::Refused(okno_domain::case::printable::not_due(
+                "Это результат отменённого решения: выдавать его нельзя",
+                "a document that is not superseded",
+            )));
+        }
         let scan = case.scan(number).filter(|scan| !scan.files.is_empty());
         let is_xml = scan.is_some_and(|scan| scan.files.iter().all(|file| file.media == Media::Xml));
         let (document, scan) = document

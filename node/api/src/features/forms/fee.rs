@@ -24,7 +24,8 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         bik: &payee.bik,
         correspondent: &payee.bank_account,
     };
-    let sum = case.unpaid_kopecks(catalogue).to_string();
+    let balance = case.balance(catalogue);
+    let sum = balance.unpaid.to_string();
     let further = [
         ("Sum", sum.as_str()),
         ("Purpose", listed.name.ru.as_str()),
@@ -37,13 +38,19 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
     let if_any = |kopecks: u64| if kopecks == 0 { String::new() } else { written(kopecks) };
     data::Fee {
         purpose: listed.name.ru.clone(),
-        amount: written(due.kopecks),
+        amount: if due.status == FeeStatus::Unassessed {
+            "зависит от стоимости".to_owned()
+        } else {
+            written(due.kopecks)
+        },
         paid: if_any(case.paid_kopecks()),
-        refundable: if_any(case.refundable_kopecks(catalogue)),
+        refundable: if_any(balance.refundable),
         payer: case.parties().get(case.payer(catalogue) - 1).map(|party| party.name()).unwrap_or_default(),
         exemption: exemption.map(|exemption| exemption.name.ru.clone()).unwrap_or_default(),
         status: String::from(match due.status {
             FeeStatus::Unknown => "сведений об оплате нет",
+            FeeStatus::Unassessed => "сумма ещё не рассчитана",
+            FeeStatus::Due if balance.paid > balance.applied => "оплачено не полностью",
             FeeStatus::Due => "не оплачено",
             FeeStatus::Exempt => "не взимается",
             FeeStatus::Paid => "оплачено",

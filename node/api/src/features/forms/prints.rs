@@ -15,12 +15,12 @@ use crate::{
     backend::{Backend, WriteRequest, unexpected_reply},
     blobs::IN_TRANSIT,
     failure::Failure,
-    features::cases::fee::other_uses,
     lookup::case_ref,
     middleware::CallContext,
     wire::file_id,
 };
-use okno_application::limits::BATCH_MAX;
+
+use okno_domain::case::{Document, State, ledger::custody::Item, release::Way};
 use okno_domain::{
     case::{
         Case, Command, Lifecycle, Reply,
@@ -35,7 +35,7 @@ use okno_domain::{
     validators::expect_len,
 };
 use okno_proto::v1::{self, copy_original::Of};
-use okno_runtime::CaseFilter;
+
 use okno_templates::{Form, data, pages};
 use serde_json::json;
 use std::{
@@ -69,6 +69,7 @@ pub(crate) fn page_address((file, page): (FileId, u32), quarters: u8) -> String 
 fn fingerprint(form: Form, case: &data::Case, blank: Option<u32>) -> [u8; 32] {
     let mut bytes = parties::fingerprint(&case.applicants);
     let further = match (form, blank) {
+        (Form::Papers, _) => Some(json!(case.moved)),
         (Form::Issue, _) => Some(json!(case.received_by)),
         (Form::Fee | Form::Refund, _) => Some(json!(case.fee)),
         (Form::Application, Some(blank)) => Some(json!([case.answers, case.number, case.documents, blank])),
@@ -86,37 +87,38 @@ fn fingerprint(form: Form, case: &data::Case, blank: Option<u32>) -> [u8; 32] {
 impl Backend {
     /// Returns the cases of a case's batch that share its receipt: those accepted, or those issued to the same person on its day.
     fn batch_of(&self, case: &Case, form: Form) -> Result<Vec<data::BatchCase>, Failure> {
-        let (head, mut all, mut after) = (case.head(), Vec::new(), None);
-        let Some(key) = head.applicant_keys.first().filter(|_| !head.details.batch.is_empty()) else {
-            return Ok(all);
-        };
+        let mut members = self.batch_beside(case)?;
+        members.extend((!case.head().details.batch.is_empty()).then(|| case.clone()));
+        members.sort_by_key(|one| one.head().opened.as_ref().map(|stamp| stamp.at_ms));
         let recipient = |one: &Case| match &one.head().life {
             Lifecycle::Issued { received_by, at_ms, .. } => Some((received_by.clone(), at_ms / 86_400_000)),
             _ => None,
         };
         let belongs = |one: &&Case| {
-            (&one.head().details.batch, &one.head().office) == (&head.details.batch, &head.office)
-                && !one.is_annulled()
+            !one.is_annulled()
                 && !one.is_blocked()
                 && (form == Form::Receipt || recipient(one) == recipient(case))
         };
-        loop {
-            let page = self.blocking_read(|| {
-                self.query.list_cases(&CaseFilter::Applicant(*key), after.as_ref(), BATCH_MAX)
-            })?;
-            for one in page.cases.iter().map(|read| &read.value).filter(belongs) {
-                let number = one.head().public_number().map(|number| number.to_string());
-                all.extend(number.map(|number| data::BatchCase {
-                    number,
-                    code: one.receipt_code(),
-                    object: one.object().to_owned(),
-                }));
-            }
-            after = page.next;
-            if after.is_none() {
-                return Ok(all);
-            }
-        }
+        let row = |one: &Case| {
+            Some(data::BatchCase {
+                number: one.head().public_number()?.to_string(),
+                code: one.receipt_code(),
+                // The cases of a batch may end differently.
+                object: match form {
+                    Form::Receipt => one.object().to_owned(),
+                    _ => format!(
+                        "{} — {}",
+                        one.object(),
+                        crate::features::cases::papers::name(
+                            one,
+                            Item::Result,
+                            &self.query.world().catalogue
+                        )
+                    ),
+                },
+            })
+        };
+        Ok(members.iter().filter(belongs).filter_map(row).collect())
     }
 
     /// Returns the HTML of a stored sheet, if the caller may read it.
@@ -179,15 +181,22 @@ pub(crate) async fn print(
     if form == Form::Fee {
         case.expect_payable(&world.catalogue).map_err(Failure::Refused)?;
     }
+    let balance = case.balance(&world.catalogue);
     if form == Form::Refund {
+        if let Some(known) = case.refunds().last().filter(|_| balance.refundable == 0) {
+            let (sheet, print) =
+                (backend.sheet(&context, known.sheet.file.id).await?, Some(convert::print(known)));
+            return Ok(v1::PrintCaseFormResponse { sheet, print, ..Default::default() });
+        }
         case.expect_refundable(&world.catalogue).map_err(Failure::Refused)?;
-        let payment = case.fee(&world.catalogue).map(|fee| fee.reference).unwrap_or_default();
-        // A case that records another sum has only its own share of the payment.
-        let others = other_uses(&backend, (case.id(), &case.head().details.batch), &payment)?;
-        if others.iter().any(|paid| case.is_annulled() || *paid == case.paid_kopecks()) {
+        if let Some(number) = backend.rivals(&case)?.first() {
+            let other = if number.is_empty() { "в незаконченном приёме" } else { number };
+            let russian = format!(
+                "Этот платёж зачтён в другом деле ({other}). Если он общий, впишите на вкладке «Пошлина» всю его сумму и долю каждого дела"
+            );
             return Err(Failure::Refused(not_due(
-                "Этот платёж зачтён в другом деле. Если он общий, запишите в каждом деле только его долю",
-                "a payment that no other case has, or only this case's share of it",
+                &russian,
+                "a payment whose total covers the shares of all cases",
             )));
         }
     }
@@ -210,7 +219,7 @@ pub(crate) async fn print(
     let mut filled = sheets::case(&case, &world.catalogue, &world.directory);
     if form == Form::Fee {
         // A region's own template of the slip also prints `amount` as the sum to pay.
-        filled.fee.amount = super::fee::written(case.unpaid_kopecks(&world.catalogue));
+        filled.fee.amount = super::fee::written(balance.unpaid);
     }
     if form == Form::Issue {
         // The receipt is for the latest hand-out, so it names only the parties whose copies that covered.
@@ -219,8 +228,22 @@ pub(crate) async fn print(
         filled
             .applicants
             .retain(|_| parties.next().is_some_and(|party| case.hand_out_to(party.id) == latest));
+        let named = |one: &Document| sheets::paper(&case, Item::Document(one.number), &world.catalogue);
+        filled.originals =
+            latest.into_iter().flat_map(|record| case.returned_with(record)).map(named).collect();
+        let results = case.release(Way::Desk, &world.catalogue).unwrap_or_default();
+        filled.results = results
+            .into_iter()
+            .filter(|one| !(one.note.is_empty() && one.reference.is_empty()))
+            .map(named)
+            .collect();
     }
-    if matches!(form, Form::Issue | Form::PaperCopy) {
+    if form == Form::Papers {
+        filled.moved = sheets::last_move(&case, &world.catalogue, &world.directory).ok_or_else(|| {
+            Failure::Refused(not_due("Сначала отметьте передачу документов", "a recorded move of papers"))
+        })?;
+    }
+    if matches!(form, Form::Issue | Form::PaperCopy | Form::Papers) {
         filled.office = sheets::office(&world.directory, case.holding_office());
     }
     let application = backend.application_of(&case)?;
@@ -245,7 +268,7 @@ pub(crate) async fn print(
     }
     let current = |print: &&Print| print.sheet.form == form.code() && print.sheet.applicants == applicants;
     let (mut read_failure, mut once) = (None, message.once);
-    if let Some(known) = case.prints().rfind(current).filter(|_| message.once) {
+    if let Some(known) = case.prints().rfind(current).filter(|_| message.once && form != Form::Refund) {
         match backend.sheet(&context, known.sheet.file.id).await {
             Ok(sheet) => return Ok(answer(None, sheet, known)),
             // The sheet was printed through the cluster and the link is now down, so render it again.
@@ -264,6 +287,17 @@ pub(crate) async fn print(
         note: message.note.trim().to_owned(),
         ..filled
     };
+    // What is signed before the acceptance has the number that is reserved for the case.
+    if case.state() == State::Draft
+        && matches!(form, Form::Application | Form::Consent)
+        && level::allows(backend.platform.level(), level::NUMBERS)
+    {
+        let numbered = backend
+            .wait_for_number::<Case>(&context, case.id(), &mut None, |one| one.head().number.is_some())
+            .await;
+        data.number =
+            numbered.and_then(|one| one.head().number).map(|number| number.to_string()).unwrap_or_default();
+    }
     if let Some(event) = confirmed_by(form, &data.note) {
         case.expect_happened(event).map_err(Failure::Refused)?;
     }
@@ -328,6 +362,11 @@ pub(crate) async fn print(
         applicants,
         file,
         shows,
+        kopecks: if form == Form::Refund && backend.platform.level() >= level::LEDGERS {
+            balance.refundable
+        } else {
+            0
+        },
     };
     let command = Command::RecordPrint { sheet: Box::new(sheet), once };
     let (print, meta) = backend.print_command(&context, request, target, command).await?;

@@ -2,8 +2,13 @@
 //! `okno_templates::data` structs.
 
 use super::{fee, parties};
+use crate::features::cases::papers;
 use crate::written::{day, joined, moment};
 use okno_application::documents::{APPLICATION, RESULT};
+use okno_domain::case::ledger::{
+    Topic,
+    custody::{Cause, Item},
+};
 use okno_domain::{
     case::{Case, Document, DocumentForm, DocumentHandling, Stamp, Step, StepKind},
     catalogue::{self, Catalogue, DayKind, DocumentNeed, Route, Term},
@@ -151,11 +156,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
             _ => String::new(),
         },
     };
-    let is_left_original = |one: &&Document| {
-        one.form == DocumentForm::Original
-            && one.handling != DocumentHandling::Shown
-            && ![APPLICATION, RESULT].contains(&one.kind.as_str())
-    };
+
     let roles = own.map_or(&[][..], |own| &own.details.roles[..]);
     let number = head.public_number();
     let mut sheet = data::Case {
@@ -169,7 +170,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         missing_until: day(case.documents_due()),
         originals: case
             .documents()
-            .filter(is_left_original)
+            .filter(|one| one.is_returnable())
             .map(|one| case.document_name(one, catalogue))
             .collect(),
         fee: fee::fee(case, catalogue),
@@ -232,6 +233,28 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         }
     }
     sheet
+}
+
+/// Names a paper with its details.
+pub fn paper(case: &Case, item: Item, catalogue: &Catalogue) -> String {
+    let reference = case
+        .document_of(item)
+        .map(|one| one.reference.clone())
+        .or_else(|| Some(case.service(catalogue)?.name.ru.clone()));
+    joined([papers::name(case, item, catalogue), reference.unwrap_or_default()])
+}
+
+/// Returns the act of the latest move that a clerk has recorded.
+pub fn last_move(case: &Case, catalogue: &Catalogue, directory: &Directory) -> Option<data::Moved> {
+    let last = case.ledger().moves.iter().rfind(|one| one.cause == Cause::Clerk)?;
+    let items = last.items.iter().filter(|item| **item == Item::Result || case.document_of(**item).is_some());
+    Some(data::Moved {
+        direction: papers::direction(&last.to).0.to_owned(),
+        papers: items.map(|item| paper(case, *item, catalogue)).collect(),
+        note: last.note.clone(),
+        misprint: case.note(Topic::Misprint).unwrap_or_default().to_owned(),
+        recorded: act(directory, case.holding_office(), &last.stamp),
+    })
 }
 
 /// Returns the operator of personal data as forms print it.

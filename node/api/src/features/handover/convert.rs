@@ -213,7 +213,7 @@ pub fn set_body(
     let lacking = set.gaps.iter().map(|gap| json!({ "kind": gap.kind, "lack": gap.lack.name() }));
     let fee = fee.map(|fee| {
         let status = match fee.status {
-            FeeStatus::Unknown => "unknown",
+            FeeStatus::Unknown | FeeStatus::Unassessed => "unknown",
 FeeStatus::Due => "due",
             FeeStatus::Exempt => "exempt",
             FeeStatus::Paid => "paid",

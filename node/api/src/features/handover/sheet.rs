@@ -8,6 +8,7 @@ use crate::{
     middleware::CallContext,
     written,
 };
+use okno_domain::case::ledger::custody::{Holder, Item};
 use okno_domain::{
     case::{Case, Document, DocumentForm, DocumentHandling, Lifecycle, Outcome, set::Medium},
     catalogue::Service,
@@ -57,7 +58,14 @@ pub async fn print(
             documents: match root.purpose {
                 Purpose::Sets => set(),
                 Purpose::Office if !has_result => set(),
-                Purpose::Unclaimed | Purpose::Office => describe_result(&case).to_owned(),
+                Purpose::Unclaimed | Purpose::Office => {
+                    let originals = case
+                        .papers()
+                        .filter(|(item, holder)| *item != Item::Result && *holder == Holder::Centre);
+                    let names = originals
+                        .map(|(item, _)| crate::features::cases::papers::name(&case, item, &world.catalogue));
+                    Vec::from_iter([describe_result(&case).to_owned()].into_iter().chain(names)).join("; ")
+                }
             },
             note: match incomplete_reason(transfer, line, &case, &world.catalogue) {
                 "" => String::new(),
@@ -97,7 +105,14 @@ fn describe_set(case: &Case, service: &Service) -> String {
         let with_copy = |own: &Document| {
             own.number == document.number && own.handling == DocumentHandling::OriginalAndCopy
         };
+        let holder = case.holder(Item::Document(document.number));
         let form = match document.form {
+            DocumentForm::Original if matches!(holder, Some(Holder::Case(_))) => {
+                "оригинал — в связанном деле"
+            }
+            DocumentForm::Original if matches!(holder, Some(Holder::Authority | Holder::Kept)) => {
+                "оригинал уже в ведомстве"
+            }
             DocumentForm::Original if case.documents().any(with_copy) => "оригинал и копия",
             DocumentForm::Original => "оригинал",
             DocumentForm::Copy => "копия",

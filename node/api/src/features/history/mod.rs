@@ -441,6 +441,7 @@ fn describe_case(event: &Event, language: Language) -> EventText {
             "the list of parties and of the copies of their data changed".into(),
             [],
         ),
+        Event::Ledger(entry) => crate::features::cases::papers::describe(entry, language),
         Event::KeysListed(_) => event_text(
             "keys_listed",
             language,

@@ -133,7 +133,8 @@ pub(super) async fn import(
     message: v1::ImportCaseRequest,
 ) -> Result<v1::ImportCaseResponse, Failure> {
     admit(&backend, &context, None).await?;
-    let old = convert::old_case_from(message.row.ok_or_else(row_missing)?)?;
+    let mut old = convert::old_case_from(message.row.ok_or_else(row_missing)?)?;
+    old.decide_by.take_if(|_| backend.platform.level() < okno_domain::level::LEDGERS);
     let (target, mut outcome) = check(&backend, &context, &old).await?;
     // A retry must get the reply of its first attempt, and a case without a number asks for one again.
     let Some(target) = target.filter(|_| outcome.number.is_empty() || request.attempt > 1) else {

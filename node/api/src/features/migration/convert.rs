@@ -48,6 +48,7 @@ pub(super) fn old_case_from(row: v1::CaseRow) -> Result<OldCase, Failure> {
         reason: plain_name(row.reason),
         outcome: if row.refusal { Outcome::Refusal } else { Outcome::Result },
         suspended_in_office: row.suspended_in_office,
+        decide_by: date_opt("decide_by", &row.decide_by)?,
         officer: row.officer,
         note: plain_name(row.note),
         on_portal: row.on_portal,
@@ -94,6 +95,7 @@ pub(super) fn exported(case: &Case, catalogue: &Catalogue, offset_minutes: i32) 
         deadline: date_text(root.due.as_ref().map(|due| due.deadlines.ready.date)),
         officer: case.officer().map(|assignment| assignment.officer.clone()).unwrap_or_default(),
         note: root.details.note.clone(),
+        decide_by: date_text(root.due.as_ref().map(|due| due.deadlines.execution.date)),
         on_portal: case.imported().is_none_or(|imported| imported.on_portal),
         ..Default::default()
     };

@@ -198,6 +198,7 @@ fn of_case(
         // A day that the row leaves out depends on when it is imported.
         let stated = |case: &Case| {
             let mut row = exported(case);
+            row.decide_by.retain(|_| old.decide_by.is_some() && backend.platform.level() >= level::LEDGERS);
             if old.since.is_none() {
                 row.state_since.clear();
                 row.until.retain(|_| old.until.is_some());

@@ -345,6 +345,7 @@ impl TaskFormatter<'_> {
             | case::Event::KeysListed(_)
             | case::Event::Identified(_)
             | case::Event::Copied(_)
+            | case::Event::Ledger(_)
             | case::Event::TimersSet => lines.clear(),
             _ => {}
         }

@@ -146,6 +146,7 @@ pub(crate) async fn print(
     let printed = backend.print_form(&context, office, Form::Payment, Some(&filled.number), data).await?;
     let id = printed.file.id;
     let sheet = Sheet {
+        kopecks: 0,
         form: Form::Payment.code().to_owned(),
         version: printed.version,
         of_service: false,

@@ -74,6 +74,7 @@ pub fn case_state(l: Language, progress: &v1::GetProgressResponse) -> Markup {
                 p { (l.t("Приостановлено до ", "Suspended until ")) strong { (time::day(&progress.suspended_until)) } }
             }
             @if status.waiting { @if let Some(deadline) = &progress.deadline { (due(l, deadline, progress.term_unverified)) } }
+            (crate::screens::cases::papers::whereabouts(l, progress.obligations.as_ref()))
             @let owed = obligations(l, progress);
             // The usual advice while waiting is to do nothing.
             @let next = if status.waiting && !owed.is_empty() && !progress.returned { "" } else { status.next };
@@ -89,6 +90,8 @@ pub fn case_state(l: Language, progress: &v1::GetProgressResponse) -> Markup {
 fn obligations(l: Language, progress: &v1::GetProgressResponse) -> Vec<String> {
     let (owed, state) = (progress.obligations.clone().unwrap_or_default(), progress.state());
     let is_ready = state == CaseState::ReadyForIssue;
+    let is_owed_here = matches!(state, CaseState::Issued | CaseState::Withdrawn | CaseState::Archived)
+        && owed.papers.iter().any(|one| one.due && one.holder() == v1::PaperHolder::Centre);
     let bring = l.t("Принесите в офис до", "Bring to the office by");
     let refund =
         l.t("В офисе можно подать заявление о возврате", "At the office you may apply for a refund of");
@@ -119,6 +122,10 @@ fn obligations(l: Language, progress: &v1::GetProgressResponse) -> Vec<String> {
                 ),
                 owed.copies_left
             ),
+        ),
+        (
+            is_owed_here,
+            l.t("Заберите свои документы в офисе.", "Collect your papers at the office.").to_owned(),
         ),
         (owed.in_person && is_ready, crate::screens::rules::in_person(l).to_owned()),
     ];

@@ -1,6 +1,7 @@
 //! The plain words in which an applicant reads a case's state and history.
 
 use crate::ui::{Language, labels};
+use okno_client::v1::PaperHolder;
 use okno_client::v1::{self, CaseOutcome, CaseState, Route};
 
 /// The plain-language description of a case's state, written for a reader with no knowledge of the process.
@@ -28,6 +29,8 @@ impl StatusText {
         let (centre, by_authority) =
             (labels::centre_decides(progress.route()), progress.route() == Route::IssuedByAuthority);
         let usual = Self::of(l, progress.state(), progress.outcome());
+        let owed = progress.obligations.clone().unwrap_or_default();
+        let result = owed.papers.iter().find(|one| one.document == 0).map(v1::Paper::holder);
         let (title, text, next) = match progress.state() {
             _ if progress.annulled => (
                 l.t("Дело аннулировано", "The case was annulled"),
@@ -42,6 +45,46 @@ impl StatusText {
                 l.t("Причины названы в отказе в приёме.", "The notice of refusal says why."),
                 l.t("Устраните их и подайте документы снова.", "Put that right and apply again."),
             ),
+            CaseState::Unclaimed | CaseState::Archived
+                if let Some(holder) = result.filter(|holder| *holder != PaperHolder::Recipient) =>
+            {
+                (
+                    l.t("Документы не забрали вовремя", "The documents were not collected in time"),
+                    l.t("Срок хранения в офисе прошёл.", "The office's storage term has ended."),
+                    match holder {
+                        PaperHolder::Centre => l.t(
+                            "Документы сейчас в офисе: приходите за ними.",
+                            "The documents are in the office now: come for them.",
+                        ),
+                        PaperHolder::Authority if owed.recalled => l.t(
+                            "Подождите, пока здесь не будет написано, что они в МФЦ.",
+                            "Wait until it says here that they are in the centre.",
+                        ),
+                        PaperHolder::Authority => l.t(
+                            "Позвоните или зайдите в офис: мы запросим их из ведомства.",
+                            "Call or visit the office: it will order them back from the authority.",
+                        ),
+                        _ => ask,
+                    },
+                )
+            }
+            CaseState::ReadyForIssue
+                if matches!(result, Some(PaperHolder::Authority | PaperHolder::Kept | PaperHolder::Lost)) =>
+            {
+                (
+                    l.t("Забрать пока нельзя", "You cannot collect it yet"),
+                    l.t("Результата сейчас нет в офисе.", "The result is not at the office."),
+                    ask,
+                )
+            }
+            CaseState::Issued | CaseState::Archived if owed.papers.iter().any(|one| one.due) => (
+                l.t("Дело закончено", "The case is closed"),
+                l.t("Вы получили обратно не все документы.", "You have not got all your papers back."),
+                "",
+            ),
+            CaseState::Suspended if !owed.needed.is_empty() => {
+                (usual.title, usual.text, l.t("Сделайте то, что названо выше.", "Do what is named above."))
+            }
             CaseState::Accepted if progress.returned => (
                 l.t("Документы вернули на исправление", "Your documents came back for correction"),
                 l.t(
@@ -58,14 +101,7 @@ impl StatusText {
                 ),
                 nothing,
             ),
-            CaseState::Suspended if centre => (
-                usual.title,
-                l.t(
-                    "Для решения нам нужны дополнительные сведения. Срок будет продлён.",
-                    "We lack something for the decision. The answer will come later than promised.",
-                ),
-                usual.next,
-            ),
+
             CaseState::ResultReceived if centre => {
                 (l.t("Решение принято", "The decision is made"), usual.text, nothing)
             }
@@ -156,12 +192,12 @@ impl StatusText {
             CaseState::Suspended => (
                 l.t("Рассмотрение приостановлено", "Your case has been suspended"),
                 l.t(
-                    "Для решения ведомству нужны дополнительные сведения. Срок будет продлён.",
-                    "The authority lacks something for its decision. The answer will come later than promised.",
+                    "Срок будет продлён.",
+                    "The answer will come later than promised.",
                 ),
                 l.t(
-                    "Пожалуйста, позвоните или зайдите в офис: мы подскажем, что нужно принести.",
-                    "Call or visit the office: they will tell you what to bring.",
+                    "Пожалуйста, позвоните или зайдите в офис: мы подскажем, что нужно сделать.",
+                    "Call or visit the office: they will tell you what to do.",
                 ),
             ),
             CaseState::ResultReceived => (
@@ -190,8 +226,8 @@ impl StatusText {
                     "The authority has refused. The letter says why, and how to appeal.",
                 ),
                 l.t(
-                    "Приходите за письмом. Возьмите паспорт и расписку.",
-                    "Come for the letter. Bring your passport and the receipt.",
+                    "Приходите за письмом. Возьмите расписку и паспорт. Если паспорта нет, возьмите документ, который его заменяет.",
+                    "Come for the letter. Bring the receipt, and your passport or the document that replaces it.",
                 ),
             ),
             CaseState::ReadyForIssue => (
@@ -200,7 +236,7 @@ impl StatusText {
                     "Ваши документы готовы и ждут вас в офисе.",
                     "Your documents are ready and wait for you at the office.",
                 ),
-                l.t("Возьмите паспорт и расписку.", "Bring your passport and the receipt."),
+                l.t("Возьмите расписку и паспорт. Если паспорта нет, возьмите документ, который его заменяет.", "Bring the receipt, and your passport or the document that replaces it."),
             ),
             CaseState::Issued => (
                 l.t("Вы всё получили", "You have received everything"),

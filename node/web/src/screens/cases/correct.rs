@@ -13,7 +13,7 @@ use crate::{
     error::{PageError, PageResult},
     forms,
     routing::get_post,
-    screens::reception::{applicant::document_kinds, batch, parties::repeated_numbers, people, visits},
+    screens::reception::{applicant::document_kinds, parties::repeated_numbers, people},
     server::App,
     ui::{
         Language, labels, page,
@@ -85,7 +85,7 @@ async fn show(
         @for doubt in case.applicants.iter().flat_map(|party| people::doubts(l, &people::write(party))) {
             p.note.doubt role="status" { (doubt) " " a href=(format!("/cases/{id}")) { (l.t("Так в документе", "The document has it so")) } }
         }
-        @if !case.batch.is_empty() { p.note role="status" { (l.t("Исправление попадёт во все открытые дела этого приёма с теми же участниками.", "The correction goes to all open cases of this reception that have the same parties.")) } }
+
         form.correct method="post" action=(format!("/cases/{id}/applicants")) data-steps {
             (request())
             input type="hidden" name="add" value=(add);
@@ -115,6 +115,9 @@ async fn show(
                     a href={ "/cases/" (id) "/applicants?add=person" } { (l.t("гражданина", "a citizen")) } ", "
                     a href={ "/cases/" (id) "/applicants?add=legal_entity" } { (l.t("организацию", "an organisation")) }
                 }
+            }
+            @if !case.batch.is_empty() && case.ledger.is_some() {
+                label.one { input type="checkbox" name="batch" value="1" checked; (l.t("Исправить во всех открытых делах этого приёма с теми же участниками", "Correct all open cases of this reception that have the same parties")) }
             }
             (field(Field {
                 name: "reason", label: l.t("Почему исправляете", "Why you correct it"),
@@ -249,22 +252,19 @@ async fn save(
         complete: true,
         party_ids: Vec::new(),
     };
-    // This case comes last, so that repeating an interrupted correction still finds the others.
-    for (n, other) in (1..).zip(batch::others(&signed, &case).await?) {
-        if visits::is_open(other.state())
-            && super::case(&signed, &other.case_id).await?.applicants == case.applicants
-        {
-            let meta = forms::meta(&typed("request").unwrap_or_default(), n);
-            let request = v1::CorrectApplicantsRequest { meta, case_id: other.case_id, ..request.clone() };
-            signed.call(request).await.map_err(|error| attach_field_errors(l, error))?;
-        }
-    }
-    let saved = signed.call(request).await.map_err(|error| attach_field_errors(l, error))?;
+    let warnings = match form.contains_key("batch") {
+        true => signed
+            .call(v1::CorrectBatchRequest { meta: request.meta.clone(), correction: Some(request) })
+            .await
+            .map(|saved| saved.warnings),
+        false => signed.call(request).await.map(|saved| saved.warnings),
+    };
+    let warnings = warnings.map_err(|error| attach_field_errors(l, error))?;
     // The form is shown again with what looks mistyped, and the officer corrects or confirms it.
-    let is_doubted = saved.warnings.iter().any(|warning| warning.starts_with("FIELD_DOUBTFUL"));
+    let is_doubted = warnings.iter().any(|warning| warning.starts_with("FIELD_DOUBTFUL"));
     Ok(super::remarks::then(
         &signed,
-        &saved.warnings,
+        &warnings,
         &format!("/cases/{id}{}", if is_doubted { "/applicants" } else { "" }),
     ))
 }

@@ -52,17 +52,13 @@ pub fn accepts_documents(state: CaseState) -> bool {
 /// Returns a document's display name.
 pub fn name<'a>(l: Language, catalogue: &'a Catalogue, document: &'a v1::Document) -> &'a str {
     match catalogue.document(&document.kind) {
+        scans::case::RESULT if document.superseded => {
+            l.t("Отменённый результат: не выдавать", "A revoked result: do not hand out")
+        }
         scans::case::RESULT => l.t("Результат услуги", "The result"),
         "other" => l.t("Другой документ", "Another document"),
         name => name,
     }
-}
-
-/// Returns true for an original that the applicant left with the case. The application itself never goes back.
-pub fn is_left_original(document: &v1::Document) -> bool {
-    document.form() == DocumentForm::Original
-        && document.handling() != DocumentHandling::Shown
-        && !["application", scans::case::RESULT].contains(&document.kind.as_str())
 }
 
 /// The ways to take a document, by their values in the form. Only the first two exist below feature level 9.

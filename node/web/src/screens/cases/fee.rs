@@ -10,7 +10,7 @@ use crate::{
         Language, labels,
         parts::{Field, action_form, choice, field, request},
     },
-    visit::SignedIn,
+    visit::{LEDGERS_LEVEL, SignedIn},
 };
 use axum::{Form, Router, extract::Path};
 use maud::{Markup, html};
@@ -19,7 +19,9 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/fee", post(record))
+    Router::new()
+        .route("/cases/{id}/fee", post(record))
+        .route("/cases/{id}/fee/cancel-refund", post(cancel_refund))
 }
 
 fn status(l: Language, status: FeeStatus) -> Markup {
@@ -28,10 +30,62 @@ fn status(l: Language, status: FeeStatus) -> Markup {
             html! { span.tag.late { (l.t("не оплачена", "not paid")) } }
         }
         FeeStatus::Unknown => html! { span.tag { (l.t("сведений об оплате нет", "payment unknown")) } },
+        FeeStatus::Unassessed => {
+            html! { span.tag.late { (l.t("зависит от стоимости: впишите сумму", "depends on the value: enter the sum")) } }
+        }
         FeeStatus::Exempt => html! { span.tag { (l.t("платить не нужно", "nothing to pay")) } },
         FeeStatus::Paid => html! { span.tag { (l.t("оплачена", "paid")) } },
         FeeStatus::Unchecked => {
             html! { span.tag.soon { (l.t("оплата не проверена", "payment not checked")) } }
+        }
+    }
+}
+
+/// Renders the form that corrects a payment, or adds one if `payment` is empty. The case's first form also has `terms`.
+fn payment_form(
+    signed: &SignedIn,
+    case: &v1::Case,
+    (n, payment): (usize, &v1::CasePayment),
+    terms: &Markup,
+) -> Markup {
+    let (l, is_new) = (signed.l, payment.reference.is_empty());
+    let is_further = is_new && n > 0;
+    let sum = |kopecks| if kopecks > 0 { labels::typed_sum(kopecks) } else { String::new() };
+    let input = |name: &str, label, value: &str, hint| {
+        field(Field {
+            id: &format!("fee-{name}-{n}"),
+            name,
+            label,
+            value,
+            hint,
+            required: name.starts_with("further"),
+            ..Field::default()
+        })
+    };
+    html! {
+        details.unprinted open[is_further && case.obligations.as_ref().is_some_and(|owed| owed.unpaid_kopecks > 0)] {
+            summary {
+                @if is_further { (l.t("Добавить ещё один платёж", "Add another payment")) }
+                @else if is_new { (l.t("Внести оплату или льготу", "Record the payment or an exemption")) }
+                @else if n == 0 { (l.t("Исправить оплату или льготу", "Correct the payment or the exemption")) }
+                @else { (l.t("Исправить платёж ", "Correct the payment ")) (payment.reference) }
+            }
+            form id=[is_further.then_some("further-payment")] method="post" action=(format!("/cases/{}/fee", case.case_id)) data-steps {
+                (request())
+                input type="hidden" name="replaces" value=(payment.reference);
+                @if n == 0 { (terms) }
+                (input(if is_further { "further_reference" } else { "reference" }, l.t("УИН или номер квитанции", "УИН or number of the receipt"), &payment.reference, ""))
+                (input(if is_further { "further_paid" } else { "paid" }, l.t("Уплачено за это дело, руб.", "Paid for this case, roubles"), &sum(payment.paid_kopecks), ""))
+                @if signed.has_level(LEDGERS_LEVEL) {
+                    (input("total", l.t("Весь платёж, руб.", "The whole payment, roubles"), &sum(payment.total_kopecks), l.t("Только если он общий для нескольких дел", "Only if several cases share it")))
+                }
+                @if signed.visit.is_offline() {
+                    p.waits { (l.t("Без связи оплата запишется как непроверенная.", "Without the line, the payment is recorded as unchecked.")) }
+                } @else {
+                    label.one { input type="checkbox" name="checked" value="1" checked[payment.checked]; (l.t("Оплата проверена", "The payment is checked")) }
+                }
+                button { (if is_further { l.t("Добавить", "Add") } else { l.t("Записать", "Record") }) }
+            }
         }
     }
 }
@@ -42,53 +96,53 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Mar
     let exemptions: Vec<_> =
         exemptions.map(|one| (one.code.as_str(), catalogue.text(one.name.as_ref()))).collect();
     let exemption = exemptions.iter().find(|(code, _)| *code == fee.exemption);
-    let paid = if fee.paid_kopecks > 0 { labels::typed_sum(fee.paid_kopecks) } else { String::new() };
-    let owed = case.obligations.clone().unwrap_or_default();
+    let (owed, mut ledger) =
+        (case.obligations.clone().unwrap_or_default(), case.ledger.clone().unwrap_or_default());
+    let (is_open, has_ledger) = (accepts_documents(case.state()), signed.has_level(LEDGERS_LEVEL));
+    // A node of the previous release knows only the sum of the payments.
+    if ledger.payments.is_empty() && fee.paid_kopecks > 0 {
+        ledger.payments.push(v1::CasePayment {
+            reference: fee.reference.clone(),
+            paid_kopecks: fee.paid_kopecks,
+            total_kopecks: 0,
+            checked: fee.status() == FeeStatus::Paid,
+        });
+    }
     let payer = case.parties.get((owed.payer as usize).saturating_sub(1)).filter(|_| case.parties.len() > 1);
+    let terms = html! {
+        input type="hidden" name="shown_exemption" value=(fee.exemption);
+        @if !exemptions.is_empty() {
+            (choice("exemption", l.t("Льгота", "Exemption"), &fee.exemption, std::iter::once(("", l.t("нет", "none"))).chain(exemptions.iter().copied())))
+        }
+        @if catalogue.service.fee.as_ref().is_some_and(|listed| listed.assessed_above.is_some()) {
+            (field(Field { name: "assessed", label: l.t("Пошлина от стоимости, руб.", "The fee by the value, roubles"), hint: l.t("Пусто — не менять, 0 — твёрдая сумма", "Empty: no change; 0: the flat sum"), ..Field::default() }))
+        }
+    };
     html! {
         section #fee.panel {
             h2 { (l.t("Пошлина", "Fee")) }
             dl {
-                dt { (l.t("Сумма", "Sum")) } dd { (labels::roubles(fee.kopecks)) " " (status(l, fee.status())) }
+                dt { (l.t("Сумма", "Sum")) } dd { @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " } (status(l, fee.status())) }
                 @if let Some((_, name)) = exemption { dt { (l.t("Льгота", "Exemption")) } dd { (name) } }
-                @if !fee.reference.is_empty() { dt { (l.t("Платёж", "Payment")) } dd { (fee.reference) ", " (labels::roubles(fee.paid_kopecks)) } }
+                @for one in &ledger.payments { dt { (l.t("Платёж", "Payment")) } dd { (one.reference) ", " (labels::roubles(one.paid_kopecks)) } }
+                @if owed.unpaid_kopecks > 0 && fee.paid_kopecks > 0 { dt { (l.t("Осталось заплатить", "Still due")) } dd { (labels::roubles(owed.unpaid_kopecks)) } }
+                @if ledger.applied_kopecks > 0 { dt { (l.t("Заявлено к возврату", "Refund applied for")) } dd { (labels::roubles(ledger.applied_kopecks)) } }
+                @if ledger.moved_kopecks > 0 {
+                    dt { (l.t("Перенесено", "Moved")) }
+                    dd { (labels::roubles(ledger.moved_kopecks)) @for id in &ledger.moved_to { " " a href={ "/cases/" (id) } { (l.t("в новое дело", "to the new case")) } } }
+                }
                 @if let Some(payer) = payer { dt { (l.t("Платит", "Payer")) } dd { (payer.name) } }
             }
             @if owed.refundable_kopecks > 0 {
                 @let label = format!("{} {}", l.t("Заявление о возврате", "Apply for a refund of"), labels::roubles(owed.refundable_kopecks));
                 (action_form(&format!("/cases/{}/prints", case.case_id), &label, "", "second", html! { input type="hidden" name="form" value="refund"; }))
             }
-            @if accepts_documents(case.state()) && fee.paid_kopecks > 0 {
-                details.unprinted open[owed.unpaid_kopecks > 0] {
-                    summary { (l.t("Добавить ещё один платёж", "Add another payment")) }
-                    form #further-payment method="post" action=(format!("/cases/{}/fee", case.case_id)) data-steps {
-                        (request())
-                        input type="hidden" name="exemption" value=(fee.exemption);
-                        input type="hidden" name="earlier_reference" value=(fee.reference);
-                        input type="hidden" name="earlier_kopecks" value=(fee.paid_kopecks);
-                        (field(Field { name: "further_reference", label: l.t("УИН или номер новой квитанции", "УИН or number of the new receipt"), required: true, ..Field::default() }))
-                        (field(Field { name: "further_paid", label: l.t("Доплачено, руб.", "Paid in addition, roubles"), required: true, ..Field::default() }))
-                        @if !signed.visit.is_offline() { label.one { input type="checkbox" name="checked" value="1"; (l.t("Все платежи проверены", "All payments are checked")) } }
-                        button { (l.t("Добавить", "Add")) }
-                    }
-                }
+            @for print in ledger.refunds.iter().filter(|_| has_ledger && signed.is("head") && !signed.visit.is_offline()) {
+                @let label = format!("{} {print}", l.t("Не подано или отклонено: отменить возврат, бланк №", "Not filed, or rejected: cancel the refund of form"));
+                (action_form(&format!("/cases/{}/fee/cancel-refund", case.case_id), &label, "", "small", html! { input type="hidden" name="print" value=(print); }))
             }
-            @if accepts_documents(case.state()) {
-                details.unprinted {
-                    summary { (if fee.paid_kopecks > 0 { l.t("Исправить оплату или льготу", "Correct the payment or the exemption") } else { l.t("Внести оплату или льготу", "Record the payment or an exemption") }) }
-                    form method="post" action=(format!("/cases/{}/fee", case.case_id)) data-steps {
-                        (request())
-                        @if !exemptions.is_empty() {
-                            (choice("exemption", l.t("Льгота", "Exemption"), &fee.exemption, std::iter::once(("", l.t("нет", "none"))).chain(exemptions.iter().copied())))
-                        }
-                        (field(Field { id: "fee-reference", name: "reference", label: l.t("УИН или номер квитанции", "УИН or number of the receipt"), value: &fee.reference, ..Field::default() }))
-                        (field(Field { name: "paid", label: l.t("Уплачено, руб.", "Paid, roubles"), value: &paid, ..Field::default() }))
-                        @if signed.visit.is_offline() { p.waits { (l.t("Без связи оплата запишется как непроверенная.", "Without the line, the payment is recorded as unchecked.")) } }
-                        @else { label.one { input type="checkbox" name="checked" value="1" checked[fee.status() == FeeStatus::Paid]; (l.t("Оплата проверена", "The payment is checked")) } }
-                        button { (l.t("Записать", "Record")) }
-                    }
-                }
-            }
+            @if has_ledger || is_open && ledger.payments.is_empty() { (payment_form(signed, case, (ledger.payments.len(), &v1::CasePayment::default()), &terms)) }
+            @for numbered in ledger.payments.iter().enumerate().filter(|_| is_open || has_ledger) { (payment_form(signed, case, numbered, &terms)) }
         }
     }
 }
@@ -98,41 +152,19 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Mar
 struct Payment {
     request: String,
     exemption: String,
+    shown_exemption: String,
+    replaces: String,
+    #[serde(alias = "further_reference")]
     reference: String,
+    #[serde(alias = "further_paid")]
     paid: String,
+    total: String,
+    assessed: String,
     checked: String,
-    /// The recorded payments, if the form adds a further one.
-    earlier_reference: String,
-    earlier_kopecks: u64,
-    further_reference: String,
-    further_paid: String,
+    print: u32,
 }
 
 impl Payment {
-    /// Adds the further payment to the recorded ones, if the form has one.
-    fn combined(mut self, l: Language) -> PageResult<Self> {
-        if self.earlier_reference.is_empty() {
-            return Ok(self);
-        }
-        let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
-        let reference = self.further_reference.trim();
-        if reference.is_empty() || self.earlier_reference.split(',').any(|one| one.trim() == reference) {
-            return Err(wrong(
-                "further_reference",
-                l.t(
-                    "Впишите номер платежа, которого ещё нет в деле",
-                    "Type a payment that the case does not have yet",
-                ),
-            ));
-        }
-        let paid = okno_application::kopecks(&self.further_paid).ok_or_else(|| {
-            wrong("further_paid", l.t("Впишите сумму, например 350,50", "Type the sum, such as 350.50"))
-        })?;
-        self.reference = format!("{}, {reference}", self.earlier_reference);
-        self.paid = labels::typed_sum(self.earlier_kopecks.saturating_add(paid));
-        Ok(self)
-    }
-
     /// Returns the sum paid. A payment needs both its sum and its reference, and an exemption alone neither.
     fn kopecks(&self, l: Language) -> PageResult<u64> {
         let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
@@ -149,19 +181,50 @@ impl Payment {
     }
 }
 
-async fn record(signed: SignedIn, Path(id): Path<String>, Form(payment): Form<Payment>) -> PageResult {
+async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {
     signed.require_role(CASE_ROLES)?;
-    let payment = payment.combined(signed.l)?;
-    let request = v1::RecordFeeRequest {
-        meta: forms::meta(&payment.request, 0),
-        case_id: id.clone(),
-        paid_kopecks: payment.kopecks(signed.l)?,
-        exemption: payment.exemption,
-        reference: payment.reference,
-        checked: !payment.checked.is_empty(),
+    let (l, meta, case_id) = (signed.l, forms::meta(&form.request, 0), id.clone());
+    let sum = |name, text: &str| {
+        let wrong = || {
+            PageError::new(l, "")
+                .with_field(name, l.t("Впишите сумму, например 350,50", "Type the sum, such as 350.50"))
+        };
+        (!text.trim().is_empty()).then(|| okno_application::kopecks(text).ok_or_else(wrong)).transpose()
     };
-    let warnings = signed.call(request).await?.warnings;
+    let (paid_kopecks, checked) = (form.kopecks(l)?, !form.checked.is_empty());
+    let Payment { exemption, reference, replaces, .. } = form;
+    let warnings = if signed.has_level(LEDGERS_LEVEL) {
+        let payment = Some(v1::CasePayment {
+            reference,
+            paid_kopecks,
+            total_kopecks: sum("total", &form.total)?.unwrap_or(0),
+            checked,
+        });
+        let (exemption, assessed_kopecks) =
+            (Some(exemption).filter(|own| *own != form.shown_exemption), sum("assessed", &form.assessed)?);
+        signed
+            .call(v1::PutPaymentRequest { meta, case_id, payment, replaces, exemption, assessed_kopecks })
+            .await?
+            .warnings
+    } else {
+        signed
+            .call(v1::RecordFeeRequest { meta, case_id, paid_kopecks, exemption, reference, checked })
+            .await?
+            .warnings
+    };
     Ok(super::remarks::then(&signed, &warnings, &format!("/cases/{id}")))
+}
+
+async fn cancel_refund(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
+    signed
+        .call(v1::CancelRefundRequest {
+            meta: forms::meta(&form.request, 0),
+            case_id: id.clone(),
+            print: form.print,
+        })
+        .await?;
+    Ok(super::remarks::then(&signed, &[], &format!("/cases/{id}#fee")))
 }
 
 #[cfg(test)]

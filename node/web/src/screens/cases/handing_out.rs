@@ -1,6 +1,7 @@
 //! Lists the results that are ready and hands them out. The recipient's identity is checked and recorded
 //! first.
 
+use super::papers;
 use super::{
     CASE_ROLES,
     applicant::{recipients, title},
@@ -29,6 +30,7 @@ use crate::{
     },
     visit::SignedIn,
 };
+use axum::extract::Query;
 use axum::{
     Form, Router,
     extract::Path,
@@ -60,12 +62,16 @@ pub const fn is_ready(state: CaseState) -> bool {
     matches!(state, CaseState::ReadyForIssue | CaseState::Unclaimed)
 }
 
-async fn show(signed: SignedIn, Form(ask): Form<ListQuery>) -> PageResult {
+async fn show(
+    signed: SignedIn,
+    Query(work): Query<papers::WorkPage>,
+    Form(ask): Form<ListQuery>,
+) -> PageResult {
     signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let typed = ask.find.trim();
     let body = if typed.is_empty() {
-        ready(&signed, &ask.page).await?
+        html! { (ready(&signed, &ask.page).await?) (papers::work_list(&signed, false, &work.papers).await?) }
     } else {
         let found = find(&signed, typed).await?;
         let ready: Vec<_> = found.cases.iter().filter(|one| is_ready(one.state())).collect();
@@ -183,7 +189,7 @@ fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> 
     let id = &case.case_id;
     let copy = url_with(&format!("/cases/{id}/copy"), &[("back", &format!("/handing-out/{id}"))]);
     let shelf = made_ready(case).map_or("", |step| step.note.as_str());
-    let originals: Vec<_> = case.documents.iter().filter(|one| documents::is_left_original(one)).collect();
+
     let described = |one: &v1::Document| {
         html! {
             (documents::name(l, catalogue, one))
@@ -194,20 +200,20 @@ fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> 
     html! {
         section #package.panel {
             h2 { (l.t("Что выдать", "What to hand out")) }
+            @if case.revoked_steps.iter().any(|step| step.step.starts_with("receive-")) {
+                (note(l, false, l.t("Решение заменялось. Проверьте, что выдаёте новый документ, а не прежний.", "The decision was replaced. Check that you hand out the new document.")))
+            }
             p { strong { (outcome(l, case)) } @if !case.reference.is_empty() { ": " (case.reference) } }
-            @for one in case.documents.iter().filter(|one| one.kind == scans::case::RESULT) {
+            @for one in case.documents.iter().filter(|one| one.kind == scans::case::RESULT && !one.superseded) {
                 p { a href=(scans::case::path(id, one.number)) { (described(one)) } }
             }
             @if case.route() == v1::Route::ResultOnly { (scans::case::result_form(l, case)) }
             p { a href=(copy) { (l.t("Напечатать бумажный экземпляр", "Print a paper copy")) } }
             h2 { (l.t("Где лежит", "Where it lies")) }
             p #place { (place) br; @if shelf.is_empty() { small { (l.t("Место хранения не записано", "No shelf is recorded")) } } @else { strong { (shelf) } } }
-            h2 { (l.t("Какие оригиналы вернуть", "Originals to give back")) }
             @if case.documents_unknown { (documents::unknown_note(l)) }
-            @if originals.is_empty() { @if !case.documents_unknown { p { (l.t("Заявитель не оставлял оригиналов.", "The applicant left no originals.")) } } } @else {
-                ul #originals.brought { @for one in originals { li { (described(one)) } } }
-                p { small { (l.t("Кроме тех, которые ведомство оставило у себя.", "Except those that the authority has retained.")) } }
-            }
+            (papers::whereabouts(l, case.obligations.as_ref()))
+            @if case.ledger.is_none() { p { a href={ "/cases/" (id) "#documents" } { (l.t("Проверьте, какие оригиналы вернуть", "Check which originals to give back")) } } }
         }
     }
 }
@@ -224,7 +230,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
         prints::list(&signed, &id),
         region::whereabouts(&signed, &case)
     );
-    let batch = batch::others(&signed, &case).await?;
+    let batch = if case.ledger.is_some() { batch::others(&signed, &case).await? } else { Vec::new() };
     let (printed, unloaded) = optional(printed, l.t("напечатанные бланки", "the printed forms"));
     let copied = printed.iter().any(|print| print.form == "paper-copy");
     let today = time::today(signed.office()?.utc_offset_minutes);
@@ -240,6 +246,8 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                     @if is_in_person(&case) { (note(l, false, rules::in_person(l))) }
                     (recipient::fields(l, &case.applicants, today))
                     (copies(l, &case))
+                    input type="hidden" name=(forms::SEEN) value=(digest(&case));
+                    (originals(&signed, &case, &batch))
                     @if batch.iter().any(|one| is_pending(one.state())) {
                         fieldset #batch {
                             legend { (l.t("Вместе с этим делом выдаются", "Handed out with this case")) }
@@ -272,7 +280,7 @@ struct HandOutForm {
     party: String,
     #[serde(flatten)]
     recipient: RecipientForm,
-    /// The boxes of the other cases of a batch.
+    /// The boxes of the originals and of the other cases of a batch.
     #[serde(flatten)]
     others: std::collections::BTreeMap<String, String>,
 }
@@ -305,18 +313,65 @@ async fn issue(signed: SignedIn, Path(id): Path<String>, Form(form): Form<HandOu
         return Err(PageError::new(l, "").with_field("party", text));
     }
     let step = Step::Issue(v1::IssueStep { received_by, paper_copy: !form.paper.is_empty(), party_id });
-    // This case comes last, so that its receipt lists the others. A repeated attempt skips those that are done.
-    for one in batch::others(&signed, &case).await? {
-        if is_ready(one.state()) && form.others.contains_key(&format!("with.{}", one.case_id)) {
-            let request =
-                v1::AdvanceCaseRequest { meta: None, case_id: one.case_id, step: Some(step.clone()) };
-            signed.call(request).await.map_err(|error| explain_conflict(l, error))?;
+    if let Some(seen) = form.others.get(forms::SEEN) {
+        forms::expect_seen(l, seen, &digest(&case))?;
+    }
+    let request = v1::TakeStepRequest {
+        meta: forms::meta(&form.request, 0),
+        advance: Some(v1::AdvanceCaseRequest { meta: None, case_id: id.clone(), step: Some(step) }),
+        with_case_ids: form
+            .others
+            .keys()
+            .filter_map(|name| Some(name.strip_prefix("with.")?.to_owned()))
+            .collect(),
+        returned: form.others.get("rest").map(|rest| v1::ReturnedPapers {
+            documents: papers::ticked(&form.others),
+            rest_kept: rest == "kept",
+        }),
+        needed: String::new(),
+    };
+    super::take_step(&signed, request).await.map_err(|error| explain_conflict(l, error))?;
+    Ok(Redirect::to(&format!("/cases/{id}/issued?print=1")).into_response())
+}
+
+/// Returns a digest of what the page says to hand out.
+fn digest(case: &v1::Case) -> String {
+    forms::digest(format!("{:?}", (case.outcome, &case.reference, &case.documents, &case.applicants)))
+}
+
+/// Renders a box for each original that lies with this case, or with a case of its batch that is ready too.
+fn originals(signed: &SignedIn, case: &v1::Case, batch: &[CaseSummary]) -> Markup {
+    let is_here = |one: &&v1::Paper| {
+        one.holder() == v1::PaperHolder::Centre
+            || batch.iter().any(|other| other.case_id == one.held_by && is_ready(other.state()))
+    };
+    let (l, all) = (
+        signed.l,
+        Vec::from_iter(
+            case.obligations
+                .iter()
+                .flat_map(|owed| &owed.papers)
+                .filter(|one| one.document > 0)
+                .filter(is_here),
+        ),
+    );
+    // The case does not know whose original each is.
+    let is_last = case.parties.iter().filter(|party| party.received_by.is_empty()).count() <= 1;
+    let rest = [
+        ("owed", l.t("Остаются в МФЦ, вернём позже", "They stay in the centre for now")),
+        ("kept", l.t("Ведомство оставило их у себя", "The authority has kept them")),
+    ];
+    html! {
+        @if !all.is_empty() && signed.has_level(crate::visit::LEDGERS_LEVEL) {
+            fieldset #originals {
+                legend { (l.t("Какие оригиналы возвращаете", "The originals that you give back")) }
+                (papers::boxes(case, all.into_iter(), |_| is_last))
+                (choice("rest", l.t("Неотмеченные", "The others"), "owed", rest))
+            }
+        } @else if signed.has_level(crate::visit::LEDGERS_LEVEL) && !batch.is_empty() {
+            input type="hidden" name="rest" value="owed";
         }
     }
-    let request =
-        v1::AdvanceCaseRequest { meta: forms::meta(&form.request, 0), case_id: id.clone(), step: Some(step) };
-    signed.call(request).await.map_err(|error| explain_conflict(l, error))?;
-    Ok(Redirect::to(&format!("/cases/{id}/issued?print=1")).into_response())
 }
 
 /// Renders the choice among the copies of several parties.

@@ -114,6 +114,7 @@ pub fn section(
         "noticed",
         "keys_listed",
         "copies_listed",
+        "ledger_changed",
         "comment_read",
     ];
     let visible = events.iter().filter(|event| !internal.contains(&event.kind.as_str()));
@@ -151,7 +152,15 @@ fn describe(
         "opened" => html! { p { (l.t("Дело открыто", "Case opened")) } },
         "document_added" => {
             let kinds = events.iter().filter_map(|event| event.details.get("kind"));
-            let names: Vec<_> = kinds.map(|kind| catalogue.document(kind)).collect();
+            let names: Vec<_> = kinds
+                .map(|kind| {
+                    if kind == "result" {
+                        l.t("Результат услуги", "Result of the service")
+                    } else {
+                        catalogue.document(kind)
+                    }
+                })
+                .collect();
             html! { p { (l.t("Добавлено в дело: ", "Added to the case: ")) (names.join(", ")) } }
         }
         "officer_set" if !detail("officer").is_empty() => {

@@ -15,6 +15,7 @@ mod internal;
 mod issued;
 pub mod list;
 mod page;
+pub mod papers;
 mod parties;
 mod recipient;
 mod remarks;
@@ -38,6 +39,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(answers::routes())
         .merge(from_answer::routes())
         .merge(fee::routes())
+        .merge(papers::routes())
         .merge(internal::routes())
         .merge(handing_out::routes())
         .merge(issued::routes())
@@ -49,6 +51,17 @@ pub const CASE_ROLES: &[&str] = &["officer", "head"];
 pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     let answer = signed.call(v1::GetCaseRequest { case_id: id.to_owned(), ..Default::default() }).await?;
     Ok(answer.case.unwrap_or_default())
+}
+
+/// Takes a step with all that it means for other cases. A node of the previous release can take it only for one case.
+pub async fn take_step(signed: &SignedIn, request: v1::TakeStepRequest) -> PageResult<()> {
+    match signed.call(request.clone()).await {
+        Err(error) if error.is("METHOD_UNKNOWN") && request.with_case_ids.is_empty() => signed
+            .call(v1::AdvanceCaseRequest { meta: request.meta, ..request.advance.unwrap_or_default() })
+            .await
+            .map(drop),
+        taken => taken.map(drop),
+    }
 }
 
 /// Returns the UTC offset of a case's office, in minutes. For an office where the user does not work, it is

@@ -71,7 +71,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
         if editable { offset(&signed, &case.office) } else { names::region_offset(&signed.visit).await? };
     let panels = match editable {
         true if case.blocked => Panels {
-            next: steps::section(&signed, &case, &catalogue, &html! {}),
+            next: html! { (steps::section(&signed, &case, &catalogue, &html! {})) (super::papers::section(&signed, &case)) },
             ..reading_panels(&signed, &case, &catalogue, &people, offset).await
         },
         true => Box::pin(working_panels(&signed, &case, &catalogue, &people, offset)).await?,
@@ -217,7 +217,12 @@ async fn working_panels(
             "Requests",
             html! { (asks::section(l, case, &asked, offset)) (requests(l, case, &asked, catalogue, people, offset)) },
         ),
-        tab("transfer", "Передача", "Transfer", html! { @if !draft { (handover) } (region) }),
+        tab(
+            "transfer",
+            "Передача",
+            "Transfer",
+            html! { (super::papers::section(signed, case)) @if !draft { (handover) } (region) },
+        ),
         tab(
             "forms",
             "Бланки",
@@ -267,6 +272,7 @@ fn warnings(l: Language, case: &v1::Case, offset: i32) -> Markup {
         @if !owed.awaited_requests.is_empty() && !case.blocked {
             p.note { (l.t("Нужен ответ на запрос: ", "A request must be answered: ")) @for kind in &owed.awaited_requests { a href={ "/cases/" (case.case_id) "/ask/" (kind) "/0" } { (kind) } " " } }
         }
+        @if owed.papers.iter().any(|one| one.due) { p.note { a href="#papers" { (l.t("Есть документы, которые нужно вернуть или дослать", "Some papers must be returned or sent")) } } }
         @if case.annulled && !case.blocked {
             @let fields = html! { input type="hidden" name="case" value=(case.case_id); input type="hidden" name="moving" value="true"; };
             (crate::ui::parts::action_form("/reception/again", l.t("Перенести участников, сканы и оплату в верную услугу", "Move the parties, scans and payment to the right service"), "", "second", fields))
@@ -320,7 +326,7 @@ fn facts(
             @if !case.reason.is_empty() { dt { (l.t("Причина", "Reason")) } dd { (case.reason) } }
             @if !case.received_by.is_empty() { dt { (l.t("Кто получил", "Received by")) } dd { (case.received_by) } }
             dt { (l.t("Ведёт", "Officer")) } dd #officer { @if case.officer.is_empty() { (l.t("никто", "nobody")) } @else { (name(&case.officer)) } }
-            @if case.fee.as_ref().is_some_and(|fee| fee.status() == FeeStatus::Due) { dt { (l.t("Пошлина", "Fee")) } dd { span.tag.late { (l.t("не оплачена", "not paid")) } } }
+            @if case.fee.as_ref().is_some_and(|fee| fee.status() == FeeStatus::Due) && documents::accepts_documents(case.state()) { dt { (l.t("Пошлина", "Fee")) } dd { span.tag.late { (l.t("не оплачена", "not paid")) } } }
             @if !case.old_number.is_empty() { dt { (l.t("Прежний номер", "Former number")) } dd #old-number { (case.old_number) } }
             @if !case.note.is_empty() { dt { (l.t("Заметка", "Note")) } dd { (case.note) } }
         }

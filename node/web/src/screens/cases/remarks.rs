@@ -14,7 +14,7 @@ fn wording(l: Language, warning: &str) -> Option<&'static str> {
             "The new party has the old one's document, date of birth or contacts. Correct them unless they are its own.",
         ),
         "PAYMENT_REUSED" => l.t(
-            "Этот платёж уже записан в другом деле. Проверьте, что его хватает на оба.",
+            "Этот платёж уже записан в другом деле. Проверьте, что его хватает на оба. Если он общий, впишите всю его сумму и долю каждого дела.",
             "Another case has this payment too. Check that it covers both.",
         ),
         "EXEMPTION_REMOVED" => l.t(
@@ -26,8 +26,8 @@ fn wording(l: Language, warning: &str) -> Option<&'static str> {
             "The payer has changed, and the case keeps the earlier payment. Check it on the Fee tab.",
         ),
         "PARTY_REPLACED" => l.t(
-            "Участник сменился. Выберите уведомления заново.",
-            "A party has changed. Choose the notices again.",
+            "Участник сменился. Выберите уведомления заново. В заявлении остались прежние ответы: исправьте их, прежде чем печатать.",
+            "A party has changed. Choose the notices again. The application still has the earlier answers: correct them before you print it.",
         ),
         _ => return None,
     })

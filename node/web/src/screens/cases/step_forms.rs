@@ -170,6 +170,7 @@ fn days(l: Language, term: &v1::Term) -> String {
 #[serde(default)]
 pub struct Fields {
     pub request: String,
+    pub needed: String,
     authority: String,
     subject: String,
     number: u32,
@@ -182,8 +183,7 @@ pub struct Fields {
 
 impl Fields {
     pub fn step(self, l: Language, step: &str, grounds: Vec<String>) -> PageResult<Step> {
-        let Self { authority, subject, number, reason, days, reference, note, received_by, request: _ } =
-            self;
+        let Self { authority, subject, number, reason, days, reference, note, received_by, .. } = self;
         Ok(match step {
             "accept" => Step::Accept(v1::AcceptStep {}),
             "request-interagency" => Step::RequestInteragency(v1::RequestInteragencyStep {

@@ -21,6 +21,10 @@ use crate::{
     ui::{Language, labels, page, parts::request},
     visit::SignedIn,
 };
+use crate::{
+    ui::parts::{Field, field},
+    visit::LEDGERS_LEVEL,
+};
 use axum::{
     Form, Router,
     extract::{Path, RawForm},
@@ -227,6 +231,9 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
             p { (case.service_name) }
             p.note { (consequence(l, step)) }
             (fields)
+            @if step == "suspend" && signed.has_level(LEDGERS_LEVEL) {
+                (field(Field { name: "needed", label: l.t("Что нужно от заявителя: он это прочтёт", "What is needed: the applicant reads this"), ..Field::default() }))
+            }
             div.onward {
                 button #confirm.danger[closes] data-next { (l.t("Подтвердить", "Confirm")) }
                 a href=(back) { (l.t("Вернуться к делу", "Go back to the case")) }
@@ -258,11 +265,12 @@ async fn advance(
         return Err(PageError::not_found(signed.l));
     }
     let tab = if step.contains("interagency") { "#requests" } else { "" };
+    let needed = fields.needed.clone();
     let step = fields.step(signed.l, &step, grounds)?;
     let explained = |error| explain_conflict(signed.l, error);
     if !delivery.record(&signed, meta.clone(), &id, &step).await.map_err(explained)? {
-        signed
-            .call(v1::AdvanceCaseRequest { meta, case_id: id.clone(), step: Some(step) })
+        let advance = Some(v1::AdvanceCaseRequest { meta: None, case_id: id.clone(), step: Some(step) });
+        super::take_step(&signed, v1::TakeStepRequest { meta, advance, needed, ..Default::default() })
             .await
             .map_err(explained)?;
     }

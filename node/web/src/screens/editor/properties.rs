@@ -313,6 +313,11 @@ const FEE: Section = Section {
                     "Sum for legal entities, roubles",
                 )
                 .hint("Пусто — та же", "Empty: the same"),
+                line(
+                    "assessed_above",
+                    "Пошлину считает специалист, если сумма в заявлении выше, руб.",
+                    "A clerk calculates the fee if a sum in the application exceeds, roubles",
+                ),
                 plain("name.ru", Kind::Long, "Назначение платежа", "Purpose of the payment"),
                 line("name.en", "Назначение платежа по-английски", "Purpose in English"),
             ],

@@ -86,8 +86,8 @@ fn refusal_text(l: Language, error: &PageError) -> String {
             "{}. {}",
             error.text,
             l.t(
-                "Если оно пришло из ведомства, отметьте его на странице «Передача»",
-                "If it came from an authority, check it off on the page of transfers",
+                "Если оно пришло из ведомства, отметьте его на странице «Передача», а пришедшее без реестра — в самом деле",
+                "If it came from an authority, check it off on the page of transfers, or in the case if it has no register",
             )
         ),
         "SET_INCOMPLETE" => l

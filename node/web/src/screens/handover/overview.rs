@@ -2,6 +2,7 @@
 //! that return from authorities.
 
 use super::{ReturnForm, ScanOutcome, check_off, offices, return_form, state_label, title};
+use crate::screens::cases::papers;
 use crate::{
     error::PageResult,
     forms,
@@ -62,8 +63,8 @@ pub async fn with_inherited(
     Ok(all)
 }
 
-async fn show(signed: SignedIn) -> PageResult<Markup> {
-    render(&signed, &ScanOutcome::default()).await
+async fn show(signed: SignedIn, Query(work): Query<papers::WorkPage>) -> PageResult<Markup> {
+    render_at(&signed, &ScanOutcome::default(), &work.papers).await
 }
 
 async fn back(signed: SignedIn, Form(back): Form<ReturnForm>) -> PageResult<Markup> {
@@ -88,6 +89,10 @@ pub async fn ready(
 }
 
 pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> {
+    render_at(signed, outcome, "").await
+}
+
+async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> PageResult<Markup> {
     signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = unfinished(office);
@@ -114,6 +119,7 @@ pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Mark
                 h2 { (l.t("Ждут передачи", "Ready to go")) }
                 (waiting(signed, &titles, &sets, &listed.transfers))
             }
+            (papers::work_list(signed, true, token).await?)
         }
         @if !unclaimed.is_empty() {
             section #unclaimed {

@@ -36,7 +36,22 @@ pub async fn check_off(signed: &SignedIn, id: &str, back: &ReturnForm) -> PageRe
 /// Enters the decision unless the case has it, and makes it ready if the form asks for that. Returns the case afterwards.
 async fn take_steps(signed: &SignedIn, mut case: v1::Case, back: &ReturnForm) -> PageResult<v1::Case> {
     let (l, reason, reference) = (signed.l, back.refusal.trim().to_owned(), back.reference.trim().to_owned());
+    let papers = case.obligations.iter().flat_map(|owed| &owed.papers);
+    let papers = Vec::from_iter(
+        papers.filter(|one| one.holder() == v1::PaperHolder::Authority).map(|one| one.document),
+    );
     match case.state() {
+        // The papers of a returned or withdrawn case come back without a decision.
+        CaseState::Accepted | CaseState::Withdrawn if !papers.is_empty() => {
+            let request = v1::MovePapersRequest {
+                meta: forms::meta(&back.request, DECISION_CALL),
+                case_id: case.case_id.clone(),
+                papers,
+                to: v1::PaperHolder::Centre.into(),
+                ..Default::default()
+            };
+            signed.call(request).await?;
+        }
         CaseState::AtAuthority => {
             let step = if reason.is_empty() {
                 Step::ReceiveResult(v1::ReceiveResultStep { reference, note: String::new() })

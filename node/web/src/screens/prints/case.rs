@@ -41,6 +41,7 @@ fn name(l: Language, form: &str) -> &str {
         "paper-copy" => l.t("Бумажный экземпляр", "Paper copy"),
         "fee" => l.t("Квитанция на оплату", "Payment slip for the fee"),
         "refund" => l.t("Заявление о возврате платы", "Application for a refund"),
+        "papers" => l.t("Акт передачи документов", "Act of a move of papers"),
         "payment" => l.t("Платёжный документ", "Payment document"),
         other => other,
     }
@@ -108,6 +109,7 @@ fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
         ("refund", case.obligations.as_ref().is_some_and(|owed| owed.refundable_kopecks > 0)),
         ("receipt", accepted && !case.annulled),
         ("issue", issued),
+        ("papers", case.ledger.as_ref().is_some_and(|ledger| ledger.has_act)),
         ("refusal", refused && !case.annulled),
     ];
     all.into_iter().filter(|(_, due)| *due).map(|(form, _)| form)
@@ -168,7 +170,8 @@ pub fn section(
                             (time::moment(one.at.as_ref(), offset))
                             @if let Some(by) = &one.by { br; small { (people.get(&by.id).unwrap_or(&by.id)) } }
                         }
-                        td.actions { a href=(print_url(one.file.as_ref(), &page)) { (l.t("Напечатать снова", "Print again")) } }
+                        td.actions { @if one.form == "refund" && case.ledger.as_ref().is_some_and(|ledger| !ledger.refunds.contains(&one.number)) { (l.t("отменено", "cancelled")) }
+                            @else { a href=(print_url(one.file.as_ref(), &page)) { (l.t("Напечатать снова", "Print again")) } } }
                     } } }
                 }
             }

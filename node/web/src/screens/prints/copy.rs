@@ -52,7 +52,9 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(Strin
     let accepted = case.steps.iter().find(|step| step.step == "accept").and_then(|step| step.time);
     let order = |time: Option<prost_types::Timestamp>| time.map(|time| (time.seconds, time.nanos));
     let (mut found, mut all_files) = (Vec::new(), Vec::new());
-    for document in case.documents.iter().rev().filter(|one| order(one.added_at) > order(accepted)) {
+    for document in
+        case.documents.iter().rev().filter(|one| order(one.added_at) > order(accepted) && !one.superseded)
+    {
         let Some(scan) =
             scans.scans.iter().find(|scan| scan.document == document.number && !scan.files.is_empty())
         else {

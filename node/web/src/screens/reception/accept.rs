@@ -108,6 +108,7 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
         _ => {}
     }
     expect_seen(&reception, &contents.chosen.service, &sent)?;
+    complex::expect_room(&reception.signed, contents.answers.len(), &sent.fields).await?;
     // The choice may be newer than its autosave, and an interrupted acceptance must show it again.
     if sent.fields.has(ISSUING_OFFICE) {
         reception.record([(ISSUING_OFFICE, sent.fields.get(ISSUING_OFFICE).to_owned())]).await?;
@@ -128,8 +129,8 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
             return exchange::send(&mut reception, &contents, kind, &sent.request).await;
         }
     }
-    // The first case comes last, so that its receipt lists the whole batch.
-    for (n, case) in stored.iter().enumerate().rev().filter(|(_, case)| case.state() == CaseState::Draft) {
+
+    for (n, case) in stored.iter().enumerate().filter(|(_, case)| case.state() == CaseState::Draft) {
         // On refusal the visitor takes the documents home, so no scans are attached. Acceptance freezes the case's contents, so a
         // refused scan stops it.
         if !is_refusal
@@ -142,7 +143,17 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
             }
             return Ok(Redirect::to(&format!("{}?lost=1", case::path(&case.case_id, lost))).into_response());
         }
-        if let Err(error) = take_step(&reception, &sent, &case.case_id, n as u32, step.clone()).await {
+        if !is_refusal && let Err(error) = choose(&reception, &sent, &case.case_id, n).await {
+            return opening::refused(&mut reception, error).await;
+        }
+    }
+    let drafts = Vec::from_iter(
+        stored.iter().filter(|case| case.state() == CaseState::Draft).map(|case| case.case_id.clone()),
+    );
+    // Below the level of ledgers, a node may not know how to take the step for a whole batch.
+    for (n, together) in drafts.chunks(if reception.has_ledgers() { usize::MAX } else { 1 }).enumerate().rev()
+    {
+        if let Err(error) = take_step(&reception, &sent, together, n as u32, step.clone()).await {
             return opening::refused(&mut reception, error).await;
         }
     }
@@ -154,31 +165,49 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
     Ok(receipt(&first, print))
 }
 
-/// Stores the choices of the final form in case `n` of the reception, and takes the step.
-async fn take_step(reception: &Reception, sent: &StepForm, id: &str, n: u32, step: Step) -> PageResult<()> {
-    let (signed, case_id) = (&reception.signed, id.to_owned());
-    if !matches!(step, Step::RefuseAcceptance(_)) {
-        // A batch joins no complex request, and only its first case sends notices.
-        let request = if n == 0 { sent.request.clone() } else { forms::new_id() };
-        if n == 0 {
-            complex::chosen(signed, &request, id, &sent.fields).await?;
-            notices::chosen(signed, &request, id, &sent.fields).await?;
-        }
-        crate::screens::region::chosen(
-            signed,
-            &request,
-            &visits::case(signed, id).await?,
-            sent.fields.get(ISSUING_OFFICE),
-        )
-        .await?;
+/// Stores the choices of the final form in case `n` of the reception. Only the first case of a batch sends notices.
+async fn choose(reception: &Reception, sent: &StepForm, id: &str, n: usize) -> PageResult<()> {
+    let (signed, request) = (&reception.signed, if n == 0 { sent.request.clone() } else { forms::new_id() });
+    complex::chosen(signed, &request, id, &sent.fields).await?;
+    if n == 0 {
+        notices::chosen(signed, &request, id, &sent.fields).await?;
     }
+    crate::screens::region::chosen(
+        signed,
+        &request,
+        &visits::case(signed, id).await?,
+        sent.fields.get(ISSUING_OFFICE),
+    )
+    .await
+}
+
+async fn take_step(
+    reception: &Reception,
+    sent: &StepForm,
+    cases: &[String],
+    n: u32,
+    step: Step,
+) -> PageResult<()> {
+    let (signed, id, case_id) = (&reception.signed, &cases[0], cases[0].clone());
     let meta = forms::meta(&sent.request, ACCEPTANCE_CALL + n);
     let taken = match step {
         Step::RefuseAcceptance(refusal) if !reception.has_services_level() => {
             let verdict = Some(Verdict::Refuse(Refuse { reason: refusal.reason }));
             signed.call(v1::ReviewApplicationRequest { meta, case_id, verdict }).await.map(drop)
         }
-        step => signed.call(v1::AdvanceCaseRequest { meta, case_id, step: Some(step) }).await.map(drop),
+        step => {
+            let advance = Some(v1::AdvanceCaseRequest { meta: None, case_id, step: Some(step) });
+            crate::screens::cases::take_step(
+                signed,
+                v1::TakeStepRequest {
+                    meta,
+                    advance,
+                    with_case_ids: cases[1..].to_vec(),
+                    ..Default::default()
+                },
+            )
+            .await
+        }
     };
     match taken {
         Err(error) if error.is("CASE_STEP_IMPOSSIBLE") || error.is("APPLICATION_NOT_WAITING") => {

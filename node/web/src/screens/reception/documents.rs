@@ -388,7 +388,7 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
     let (service, scans) = tokio::try_join!(service::chosen(&reception), Scans::of(&reception))?;
     let mut draft = reception.fields.clone();
     draft.merge(sent.fields.clone());
-    let wrong = fee::Payment::of(reception.l, &service, &draft).unwrap_or_default().errors;
+    let wrong = fee::Payment::of(reception.paying(), &service, &draft).unwrap_or_default().errors;
     let checked = taken(reception.l, &rows(&service, &draft, &scans))
         .and_then(|all| if wrong.is_empty() { Ok(all) } else { Err(wrong) });
     let more = sent.fields.has("more");
@@ -412,6 +412,14 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
     fields.set("step", next);
     fields.set("more", if more { "1" } else { "" });
     reception.save(&sent.base, &sent.request, fields).await?;
+    // The next page shows what the move brings.
+    if ["check", "fee"].contains(&next)
+        && reception.fields.has(super::moving::COPIED_FROM)
+        && let Ok(contents) = super::opening::Contents::of(&reception).await
+        && let Err(error) = super::opening::store(&mut reception, &contents).await
+    {
+        return super::opening::refused(&mut reception, error).await;
+    }
     match checked {
         Err(errors) if next == "documents" => Err(super::invalid_fields(&reception, errors)),
         _ => Ok(Redirect::to(&reception.path(next)).into_response()),

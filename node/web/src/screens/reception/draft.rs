@@ -97,7 +97,7 @@ impl Fields {
 }
 
 /// The draft's bookkeeping fields, which a form cannot overwrite.
-const RESERVED: [&str; 11] = [
+const RESERVED: [&str; 15] = [
     "asked_for",
     "base",
     "turn",
@@ -108,6 +108,10 @@ const RESERVED: [&str; 11] = [
     "submitted",
     "printed",
     "fee_reused",
+    "fee_sent",
+    "fee_digest",
+    "fee_other",
+    "fee_slip",
     "scans",
 ];
 
@@ -266,6 +270,10 @@ impl Reception {
     /// Returns true if the cluster takes batches.
     pub fn has_batches(&self) -> bool {
         self.signed.has_level(10)
+    }
+
+    pub fn has_ledgers(&self) -> bool {
+        self.signed.has_level(crate::visit::LEDGERS_LEVEL)
     }
 
     pub fn has_services_level(&self) -> bool {

@@ -40,23 +40,52 @@ pub struct Payment {
     pub reference: String,
     pub paid: u64,
     pub checked: bool,
+    /// The cases' other payments: a colleague's, a moved one, or one from before the last slip.
+    pub other: u64,
+    /// The fee of one case as the clerk has calculated it.
+    pub assessed: Option<u64>,
+    /// True if the flat sum does not apply, and no other is typed.
+    pub is_unassessed: bool,
     pub errors: FieldErrors,
 }
 
 impl Payment {
     /// Reads the draft's fields. It returns `None` if the service is free.
-    pub fn of(l: Language, service: &v1::Service, draft: &Fields) -> Option<Self> {
+    pub fn of((l, takes_parts): (Language, bool), service: &v1::Service, draft: &Fields) -> Option<Self> {
         let fee = service.fee.as_ref()?;
         let exemption = fee.exemptions.iter().find(|one| one.code == draft.get("fee_exemption"));
+        let assessed = fee.assessed_above.and(kopecks(draft.get("fee_assessed"))).filter(|sum| *sum > 0);
+        let full = assessed.unwrap_or(fee.kopecks);
         let mut payment = Self {
-            due: exemption.map_or(fee.kopecks, |one| one.kopecks.min(fee.kopecks))
-                * batch::count(draft, service),
+            other: draft.get("fee_other").parse().unwrap_or(0),
+            assessed,
+            is_unassessed: fee.assessed_above.is_some()
+                && full == 0
+                && exemption.is_none_or(|one| one.kopecks > 0),
+            due: exemption.map_or(full, |one| one.kopecks.min(full)) * batch::count(draft, service),
             exemption: exemption.map(|one| one.code.clone()).unwrap_or_default(),
             ..Self::default()
         };
         let (reference, typed) =
             (okno_application::typed::normalise(draft.get("fee_reference")), draft.get("fee_paid"));
-        let (name, error) = match if typed.is_empty() { Some(payment.due) } else { kopecks(typed) } {
+        // Nobody knows what a visitor has paid before a move has been counted.
+        let is_known =
+            !payment.is_unassessed && (draft.has("opened") || !draft.has(super::moving::COPIED_FROM));
+        let usual =
+            draft.get("fee_slip").parse().ok().or(Some(payment.unpaid()).filter(|sum| is_known && *sum > 0));
+        let (name, error) = match if typed.is_empty() { usual } else { kopecks(typed) } {
+            _ if fee.assessed_above.is_some() && draft.has("fee_assessed") && assessed.is_none() => (
+                "fee_assessed",
+                l.t("Впишите сумму. Пример: 5000,00", "Type a sum, such as 5000.00").to_owned(),
+            ),
+            _ if assessed.is_some() && draft.get("fee_basis") != basis(draft, service) => (
+                "fee_assessed",
+                l.t(
+                    "Заявление изменилось. Пересчитайте пошлину или сотрите её",
+                    "The application has changed. Calculate the fee again, or clear it",
+                )
+                .to_owned(),
+            ),
             _ if reference.is_empty() && typed.is_empty() => return Some(payment),
             _ if reference.is_empty() => (
                 "fee_reference",
@@ -73,7 +102,7 @@ impl Payment {
                 )
                 .to_owned(),
             ),
-            Some(paid) if paid < payment.due => (
+            Some(paid) if paid < payment.due && (!takes_parts || paid == 0) => (
                 "fee_paid",
                 format!("{} {}", l.t("Не хватает", "The payment is short by"), roubles(payment.due - paid)),
             ),
@@ -90,9 +119,13 @@ impl Payment {
         Some(payment)
     }
 
+    pub const fn unpaid(&self) -> u64 {
+        self.due.saturating_sub(self.paid.saturating_add(self.other))
+    }
+
     /// Returns the record for case `n` of `count`. The first case takes what is paid beyond the sum due.
     pub fn record(&self, n: usize, count: usize) -> v1::RecordFeeRequest {
-        let share = self.paid.min(self.due) / count as u64;
+        let share = self.paid.min(self.due.saturating_sub(self.other)) / count as u64;
         v1::RecordFeeRequest {
             exemption: self.exemption.clone(),
             reference: self.reference.clone(),
@@ -103,12 +136,101 @@ impl Payment {
     }
 }
 
+/// Returns a digest of the answers, for which a calculated fee holds.
+fn basis(draft: &Fields, service: &v1::Service) -> String {
+    forms::digest(format!("{:?}", super::application::typed(draft, service)))
+}
+
+impl Reception {
+    /// Returns the language, and whether the cluster takes part payments.
+    pub fn paying(&self) -> (Language, bool) {
+        (self.l, self.has_ledgers())
+    }
+}
+
+/// Stores the draft's payment in its cases, beside their other payments. What has not changed is not sent again, because a colleague may have corrected it.
+pub async fn store(reception: &mut Reception, contents: &Contents, cases: &[&str]) -> PageResult<()> {
+    let (signed, draft, none) = (&reception.signed, &reception.fields, Payment::default());
+    let payment = contents.payment.as_ref().filter(|payment| payment.errors.is_empty()).unwrap_or(&none);
+    let digest = forms::digest(format!(
+        "{:?}",
+        (payment.record(0, 1), payment.assessed, cases, &contents.applicants, &contents.answers)
+    ));
+    let (sent, is_stated) = (Fields::read(draft.get("fee_sent").as_bytes()), !std::ptr::eq(payment, &none));
+    let (mut paid, mut reused) = (0, draft.get("fee_reused").to_owned());
+    for (n, case_id) in cases.iter().map(|id| (*id).to_owned()).enumerate() {
+        let v1::RecordFeeRequest { reference, paid_kopecks, checked, exemption, .. } =
+            payment.record(n, cases.len());
+        let mut own = 0;
+        if is_stated && digest != draft.get("fee_digest") {
+            let total_kopecks = if cases.len() > 1 || sent.has("shared") { payment.paid } else { 0 };
+            let request = v1::PutPaymentRequest {
+                meta: None,
+                case_id: case_id.clone(),
+                payment: Some(v1::CasePayment { reference, paid_kopecks, total_kopecks, checked }),
+                replaces: sent.get("reference").to_owned(),
+                exemption: Some(exemption).filter(|own| !own.is_empty() || sent.has("exemption")),
+                assessed_kopecks: payment.assessed.or(sent.has("assessed").then_some(0)),
+            };
+            let stored = signed.call(request).await?;
+            (own, reused) = (
+                stored.paid_kopecks,
+                if stored.warnings.is_empty() { String::new() } else { payment.reference.clone() },
+            );
+        } else if is_stated {
+            own = super::visits::case(signed, &case_id).await?.fee.unwrap_or_default().paid_kopecks;
+        }
+        if draft.has(super::moving::COPIED_FROM) {
+            own = signed
+                .call(v1::MoveCaseRequest {
+                    meta: None,
+                    case_id: draft.get(super::moving::COPIED_FROM).to_owned(),
+                    draft_id: case_id,
+                })
+                .await?
+                .paid_kopecks;
+        }
+        paid += own;
+    }
+    if !is_stated {
+        return Ok(());
+    }
+    let mut sent = Fields::default();
+    sent.merge(Fields::from_iter([
+        ("reference", &*payment.reference),
+        ("exemption", &payment.exemption),
+        ("assessed", payment.assessed.map_or("", |_| "1")),
+        ("shared", if cases.len() > 1 { "1" } else { "" }),
+    ]));
+    let sent = String::from_utf8_lossy(&sent.compact()).into_owned();
+    reception
+        .record([
+            ("fee_sent", sent),
+            ("fee_digest", digest),
+            ("fee_reused", reused),
+            ("fee_other", paid.saturating_sub(payment.paid).to_string()),
+        ])
+        .await
+}
+
+/// Takes the draft's payment out of a case that the reception drops.
+pub async fn release(reception: &Reception, case_id: &str) -> PageResult<()> {
+    let replaces = Fields::read(reception.fields.get("fee_sent").as_bytes()).get("reference").to_owned();
+    if !replaces.is_empty() {
+        reception
+            .signed
+            .call(v1::PutPaymentRequest { case_id: case_id.to_owned(), replaces, ..Default::default() })
+            .await?;
+    }
+    Ok(())
+}
+
 /// Writes out the sum of a posted payment that has none, so that it does not follow a later change of the fee.
 pub fn fix_sum(reception: &Reception, service: &v1::Service, posted: &mut Fields) {
     let mut draft = reception.fields.clone();
     draft.merge(posted.clone());
-    if let Some(payment) =
-        Payment::of(reception.l, service, &draft).filter(|payment| payment.paid > 0 && !draft.has("fee_paid"))
+    if let Some(payment) = Payment::of(reception.paying(), service, &draft)
+        .filter(|payment| payment.paid > 0 && !draft.has("fee_paid"))
     {
         posted.set("fee_paid", typed_sum(payment.paid));
     }
@@ -116,17 +238,19 @@ pub fn fix_sum(reception: &Reception, service: &v1::Service, posted: &mut Fields
 
 /// Returns true if something is due, and no payment is typed yet.
 pub fn is_awaited(reception: &Reception, service: &v1::Service) -> bool {
-    Payment::of(reception.l, service, &reception.fields)
-        .is_some_and(|payment| payment.due > 0 && payment.reference.is_empty())
+    Payment::of(reception.paying(), service, &reception.fields)
+        .is_some_and(|payment| payment.unpaid() > 0 && payment.reference.is_empty())
 }
 
 /// Renders the sum due with the inputs for its payment and an exemption. With `focus`, an awaited payment gets the focus.
 pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Markup {
     let (l, draft) = (reception.l, &reception.fields);
-    let (Some(fee), Some(payment)) = (&service.fee, Payment::of(l, service, draft)) else { return html! {} };
+    let (Some(fee), Some(payment)) = (&service.fee, Payment::of(reception.paying(), service, draft)) else {
+        return html! {};
+    };
     // An exemption that a rule has overtaken is not offered.
     let exemptions =
-        fee.exemptions.iter().filter(|one| one.kopecks < fee.kopecks || one.code == payment.exemption);
+        fee.exemptions.iter().filter(|one| one.kopecks < fee.kopecks.max(1) || one.code == payment.exemption);
     let exemptions = Vec::from_iter(exemptions.map(|one| {
         (one.code.as_str(), format!("{} — {}", roubles(one.kopecks), service::text(l, one.name.as_ref())))
     }));
@@ -137,16 +261,35 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Mark
         let error = payment.errors.get(name).map_or("", String::as_str);
         field(Field { name, label, hint, value: draft.get(name), error, focus, ..Field::default() })
     };
+    let usual = match draft.get("fee_slip").parse() {
+        Ok(sum) => format!(
+            "{} {}",
+            l.t("Пусто — как в напечатанной квитанции:", "Empty: as on the printed slip:"),
+            roubles(sum)
+        ),
+        Err(_) => l.t("Пусто — ровно сколько нужно", "Empty: exactly the sum due").to_owned(),
+    };
     html! {
         fieldset #paying {
-            legend { (service::text(l, fee.name.as_ref())) ": " (roubles(fee.kopecks * batch::count(draft, service))) }
+            legend { (service::text(l, fee.name.as_ref())) ": " @match payment.assessed.unwrap_or(fee.kopecks) {
+                0 if fee.assessed_above.is_some() => (l.t("зависит от стоимости", "it depends on the value")),
+                full => (roubles(full * batch::count(draft, service))),
+            } }
+            @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Counted already: ")) (roubles(payment.other)) } }
+            @if fee.assessed_above.is_some() {
+                details open[fee.kopecks == 0 || draft.has("fee_assessed")] {
+                    summary { (l.t("Пошлину считают от стоимости", "The fee depends on the value")) }
+                    input type="hidden" name="fee_basis" value=(basis(draft, service));
+                    (input("fee_assessed", l.t("Рассчитанная пошлина, руб.", "The calculated fee, roubles"), "", false))
+                }
+            }
             div.row {
                 (input("fee_reference", l.t("УИН или номер квитанции", "УИН or the receipt's number"), "", focus && is_awaited(reception, service)))
                 @if !reception.signed.visit.is_offline() {
                     input type="hidden" name="fee_checked" value="";
                     label.one { input type="checkbox" name="fee_checked" value="1" checked[draft.has("fee_checked")]; (l.t("Сумма и получатель проверены", "The sum and the payee are checked")) }
                 }
-                (input("fee_paid", l.t("Уплачено, руб.", "Paid, in roubles"), l.t("Пусто — ровно сколько нужно", "Empty: exactly the sum due"), false))
+                (input("fee_paid", l.t("Уплачено, руб.", "Paid, in roubles"), &usual, false))
                 @if !exemptions.is_empty() { (choice("fee_exemption", l.t("Льгота и сумма с ней", "Exemption and the sum with it"), &payment.exemption, options)) }
             }
             (offline_note(reception))
@@ -158,7 +301,8 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Mark
 pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Markup {
     let l = reception.l;
     html! {
-        p { (service::text(l, fee.name.as_ref())) ": " strong { (roubles(payment.due)) } }
+        p { (service::text(l, fee.name.as_ref())) ": " strong { @if payment.is_unassessed { (l.t("не рассчитана", "not calculated")) } @else { (roubles(payment.due)) } } }
+        @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Counted already: ")) (roubles(payment.other)) } }
         @if let Some(exemption) = fee.exemptions.iter().find(|one| one.code == payment.exemption) {
             p { (l.t("Льгота: ", "Exemption: ")) (service::text(l, exemption.name.as_ref())) }
         }
@@ -167,8 +311,9 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Marku
         } @else if !payment.reference.is_empty() {
             p { (l.t("Оплачено: ", "Paid: ")) (roubles(payment.paid)) ", " (payment.reference) @if !payment.checked { " " span.tag.soon { (l.t("не проверено", "not checked")) } } }
             (offline_note(reception))
-        } @else if payment.due > 0 {
-            p.note role="status" { (l.t("Оплата не подтверждена.", "The payment is not confirmed.")) }
+        }
+        @if payment.errors.is_empty() && (payment.unpaid() > 0 || payment.is_unassessed) {
+            @if payment.paid == 0 { p.note role="status" { (l.t("Оплата не подтверждена.", "The payment is not confirmed.")) } }
             p { a.button.second href=(reception.path("fee")) { (l.t("Оформить оплату или льготу", "Record the payment or an exemption")) } }
         }
     }
@@ -280,7 +425,7 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
         return Ok(reception.redirect("fee"));
     }
     if sent.go.is_empty() {
-        let errors = Payment::of(reception.l, &service, &reception.fields).unwrap_or_default().errors;
+        let errors = Payment::of(reception.paying(), &service, &reception.fields).unwrap_or_default().errors;
         return if errors.is_empty() {
             Ok(reception.redirect("check"))
         } else {
@@ -297,8 +442,8 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
         contents.payment.as_ref().filter(|payment| sent.go == "print" && !payment.errors.is_empty())
     {
         let message = reception.l.t(
-            "Квитанция не напечатана: вписанный платёж не принят, и она была бы на всю сумму. Исправьте платёж. Недостающее заявитель доплачивает по реквизитам своей квитанции.",
-            "No slip was printed: the typed payment is not accepted, so it would ask for the whole sum. Correct the payment. The applicant pays any rest to the account on their receipt.",
+            "Квитанция не напечатана: вписанный платёж не принят, и она была бы на всю сумму. Исправьте платёж.",
+            "No slip was printed: the typed payment is not accepted, so it would ask for the whole sum. Correct the payment.",
         );
         return Err(PageError { fields: payment.errors.clone(), ..PageError::new(reception.l, message) });
     }
@@ -309,6 +454,18 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
     match sent.go.as_str() {
         "print" => {
             let (slips, notes) = prints::together(&reception.signed, &cases, &["fee"]).await?;
+            // The typed payment is in the cases now, and the fields are free for the one by this slip.
+            let payment = Payment::of(reception.paying(), &service, &reception.fields).unwrap_or_default();
+            reception.fields.retain(|name, _| !["fee_reference", "fee_paid", "fee_checked"].contains(&name));
+            let mut stored = Fields::read(reception.fields.get("fee_sent").as_bytes());
+            stored.retain(|name, _| name != "reference");
+            reception
+                .record([
+                    ("fee_sent", String::from_utf8_lossy(&stored.compact()).into_owned()),
+                    ("fee_slip", payment.unpaid().to_string()),
+                    ("fee_other", (payment.other + payment.paid).to_string()),
+                ])
+                .await?;
             page(&reception, html! { (notes) (prints::sheet(reception.l, &slips, true)) }).await
         }
         "ask" => {
@@ -336,7 +493,7 @@ mod tests {
         let fee = v1::Fee { kopecks: 200_000, exemptions: vec![half], ..Default::default() };
         let mut draft = Fields::default();
         typed.iter().for_each(|(name, text)| draft.set(*name, *text));
-        Payment::of(Language::Russian, &v1::Service { fee: Some(fee), ..Default::default() }, &draft)
+        Payment::of((Language::Russian, false), &v1::Service { fee: Some(fee), ..Default::default() }, &draft)
             .expect("a fee")
     }
 

@@ -149,7 +149,7 @@ async fn autosave_issuing_office(
 /// withdrawn.
 async fn discard(mut reception: Reception, Form(form): Form<StepForm>) -> PageResult {
     reception.check_base(&form.base)?;
-    opening::withdraw(&mut reception).await?;
+    opening::withdraw(&mut reception, false).await?;
     reception.signed.call(scans::removal(&reception)).await?;
     reception.remove(&form.request).await?;
     Ok(if parking::is_parked(&reception) {

@@ -1,4 +1,4 @@
-//! Moves the parties, documents, scans and payment of an annulled case into a reception of the right service.
+//! Moves the parties, documents and scans of an annulled case into a reception of the right service. `MoveCase` moves its money.
 
 use super::{
     documents,
@@ -10,16 +10,15 @@ use super::{
 use crate::{
     error::{PageError, PageResult},
     screens::scans::case::{self, RESULT},
-    ui::labels,
 };
 use okno_application::documents::APPLICATION;
-use okno_client::v1::{self, FeeStatus};
+use okno_client::v1;
 use std::collections::BTreeMap;
 
 /// The draft's field with the id of the annulled case, until a service is chosen.
 const FROM: &str = "moved_from";
 /// The field that has this id afterwards.
-const COPIED_FROM: &str = "copied_from";
+pub const COPIED_FROM: &str = "copied_from";
 
 /// Fails for a blocked case, because the new case would pass on its data without the block.
 pub fn expect_unblocked(reception: &Reception, case: &v1::Case) -> PageResult<()> {
@@ -45,14 +44,7 @@ pub fn begin(case: &v1::Case) -> Fields {
     for (n, party) in case.applicants.iter().enumerate() {
         fields.merge(people::write(party).under(&parties::prefix(n)));
     }
-    if let Some(fee) = case.fee.as_ref().filter(|fee| fee.paid_kopecks > 0) {
-        let checked = if fee.status() == FeeStatus::Paid { "1" } else { "" };
-        fields.merge(Fields::from_iter([
-            ("fee_reference", &*fee.reference),
-            ("fee_paid", &labels::typed_sum(fee.paid_kopecks)),
-            ("fee_checked", checked),
-        ]));
-    }
+
     fields
 }
 

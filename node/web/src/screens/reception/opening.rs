@@ -56,7 +56,7 @@ impl Contents {
             answers: answers.unwrap_or_default(),
             documents: documents::taken(l, &rows).map_err(|_| incomplete())?,
             rows: rows.into_iter().filter(|row| row.taken).map(|row| row.field).collect(),
-            payment: fee::Payment::of(l, service, fields),
+            payment: fee::Payment::of(reception.paying(), service, fields),
             chosen,
         })
     }
@@ -122,7 +122,11 @@ async fn submit(
         let request = v1::SubmitApplicationRequest {
             application: Some(application),
             documents: documents.clone(),
-            fee: contents.payment.as_ref().map(|payment| payment.record(n, count)),
+            fee: contents
+                .payment
+                .as_ref()
+                .filter(|_| !reception.has_ledgers())
+                .map(|payment| payment.record(n, count)),
             key: format!("{key}{}", object.map(|object| hex::encode(&object[..8])).unwrap_or_default()),
             // A draft of the previous release has its case, but no key.
             case_id: if key.is_empty() { reception.fields.get("opened") } else { "" }.to_owned(),
@@ -152,14 +156,14 @@ pub async fn store(
     if let Some(id) = withdrawn {
         let case = visits::case(&reception.signed, &id).await?;
         if case.state() == CaseState::Withdrawn && !case.acceptance_refused {
-            withdraw(reception).await?;
+            withdraw(reception, true).await?;
             reception.record([("key", forms::new_id())]).await?;
             stored = submit(reception, contents).await;
         }
     }
     let stored = stored?;
     let ids = Vec::from_iter(stored.iter().map(|one| one.case_id.as_str())).join(" ");
-    withdraw_except(reception, &ids).await?;
+    withdraw_except(reception, &ids, true).await?;
     let numbers =
         Vec::from_iter(stored[0].document_numbers.iter().take(contents.documents.len()).map(u32::to_string));
     let is_reused = stored.iter().flat_map(|one| &one.warnings).any(|warning| warning == "PAYMENT_REUSED");
@@ -169,6 +173,7 @@ pub async fn store(
         .filter(|_| is_reused)
         .map(|payment| payment.reference.clone())
         .unwrap_or_default();
+    let reused = if reception.has_ledgers() { reception.fields.get("fee_reused").to_owned() } else { reused };
     reception
         .record([
             ("opened", stored[0].case_id.clone()),
@@ -177,6 +182,10 @@ pub async fn store(
             ("fee_reused", reused),
         ])
         .await?;
+    if reception.has_ledgers() && stored.iter().all(|one| one.state() == CaseState::Draft) {
+        fee::store(reception, contents, &Vec::from_iter(stored.iter().map(|one| one.case_id.as_str())))
+            .await?;
+    }
     Ok(stored)
 }
 
@@ -185,32 +194,43 @@ pub fn is_own(draft: &Fields, id: &str) -> bool {
     has(draft.get("opened_all"), id) || draft.get("opened") == id
 }
 
-/// Withdraws the reception's draft cases that are not in the list `kept`.
-async fn withdraw_except(reception: &Reception, kept: &str) -> PageResult<()> {
+/// Withdraws the reception's draft cases that are not in the list `kept`. If the reception `goes_on`, it takes its payment along.
+async fn withdraw_except(reception: &Reception, kept: &str, goes_on: bool) -> PageResult<()> {
     let all = ["opened_all", "opened"]
         .map(|name| reception.fields.get(name))
         .into_iter()
         .find(|ids| !ids.is_empty());
     for case_id in all.unwrap_or_default().split_whitespace().filter(|id| !has(kept, id)) {
-        if visits::case(&reception.signed, case_id).await?.state() == CaseState::Draft {
+        let case = visits::case(&reception.signed, case_id).await?;
+        if goes_on && case.number.is_empty() {
+            fee::release(reception, case_id).await?;
+        }
+        if case.state() == CaseState::Draft {
             let step =
                 Some(Step::Withdraw(v1::WithdrawStep { reason: "Приём прерван".to_owned() }));
-            reception
-                .signed
-                .call(v1::AdvanceCaseRequest { meta: None, case_id: case_id.to_owned(), step })
-                .await?;
+            let advance = Some(v1::AdvanceCaseRequest { meta: None, case_id: case_id.to_owned(), step });
+            crate::screens::cases::take_step(
+                &reception.signed,
+                v1::TakeStepRequest { advance, ..Default::default() },
+            )
+            .await?;
         }
     }
     Ok(())
 }
 
 /// Withdraws the reception's draft cases, and forgets them.
-pub async fn withdraw(reception: &mut Reception) -> PageResult<()> {
+pub async fn withdraw(reception: &mut Reception, goes_on: bool) -> PageResult<()> {
     if !reception.fields.has("opened") {
         return Ok(());
     }
-    withdraw_except(reception, "").await?;
-    reception.record(["opened", "opened_all", "submitted", "printed"].map(|name| (name, String::new()))).await
+    withdraw_except(reception, "", goes_on).await?;
+    reception
+        .record(
+            ["opened", "opened_all", "submitted", "printed", "fee_other", "fee_sent"]
+                .map(|name| (name, String::new())),
+        )
+        .await
 }
 
 /// Handles a failed submission: it shows the errors of a refusal at the fields that caused them.

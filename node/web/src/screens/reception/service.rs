@@ -119,7 +119,8 @@ impl Chosen {
         let (service, draft, today) = (usable(reception, service), &reception.fields, reception.today());
         let answers = application::typed(draft, &service)
             .map(|typed| okno_application::validate(&form, &typed).answers);
-        let facts = answer_facts(&form, &answers.unwrap_or_default());
+        let answers = answers.unwrap_or_default();
+        let facts = answer_facts(&form, &answers);
         let all = parties::all(draft);
         let needs = rules::requirements(
             &service,
@@ -127,7 +128,15 @@ impl Chosen {
             &facts,
             today,
         );
-        Ok(Self { service: rules::applied(service, &needs), form, needs })
+        let mut service = rules::applied(service, &needs);
+        if let Some(fee) = service
+            .fee
+            .as_mut()
+            .filter(|fee| okno_application::rules::value_fact(&form, &answers, fee.assessed_above).is_some())
+        {
+            fee.kopecks = 0;
+        }
+        Ok(Self { service, form, needs })
     }
 }
 
@@ -373,7 +382,7 @@ pub async fn choose(mut reception: Reception, Form(form): Form<StepForm>) -> Pag
     let mut fields = Fields::default();
     if code != reception.fields.get("service") {
         // A case cannot change its service, and an exemption belongs to one fee.
-        opening::withdraw(&mut reception).await?;
+        opening::withdraw(&mut reception, true).await?;
         fields = moving::documents(&reception, &service).await?;
         fields.set("key", forms::new_id());
         fields.set("fee_exemption", "");

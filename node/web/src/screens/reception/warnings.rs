@@ -44,6 +44,18 @@ impl Warnings {
             .as_ref()
             .is_some_and(|payment| draft.has("fee_reused") && payment.reference == draft.get("fee_reused"));
         let is_stale = draft.has("printed") && draft.get("printed") != contents.signed();
+        if let Some(payment) =
+            contents.payment.as_ref().filter(|payment| payment.paid > 0 && payment.unpaid() > 0)
+        {
+            all.push(format!(
+                "{} {}",
+                l.t(
+                    "Уплачено меньше, чем нужно сейчас. Не хватает",
+                    "Less was paid than is due now. The payment is short by"
+                ),
+                labels::roubles(payment.unpaid())
+            ));
+        }
         let others = [
             (
                 is_reused,
@@ -199,8 +211,8 @@ pub async fn notes(reception: &Reception, contents: &Contents, is_immediate: boo
             }
         } }
         @if !missing.is_empty() { p.note role="status" { (l.t("Не принесли: ", "Missing: ")) (missing.join(", ")) } }
-        @if let Some(payment) = contents.payment.as_ref().filter(|payment| payment.due > 0 && payment.reference.is_empty()) {
-            p.note role="status" { (l.t("Не оплачено: ", "Not paid: ")) (labels::roubles(payment.due)) }
+        @if let Some(payment) = contents.payment.as_ref().filter(|payment| payment.unpaid() > 0 && payment.reference.is_empty()) {
+            p.note role="status" { (l.t("Не оплачено: ", "Not paid: ")) (labels::roubles(payment.unpaid())) }
         }
         @if !is_immediate && !parties.iter().any(|party| party.has("phone") || party.has("rep_phone")) {
             p.note role="status" { (l.t("Нет телефона: сообщить о готовности будет некуда.", "No telephone: nobody can be told when the result is ready.")) }

@@ -44,7 +44,7 @@ pub(super) const fn is_finished(state: CaseState) -> bool {
 }
 
 /// Names the place where the paper is.
-pub(super) fn place(l: Language, state: CaseState, location: &v1::CaseLocation, names: &Names) -> String {
+pub(super) fn place(l: Language, is_out: bool, location: &v1::CaseLocation, names: &Names) -> String {
     let holder = named(names, &location.holding_office);
     if !location.in_transit_to.is_empty() {
         format!(
@@ -54,7 +54,7 @@ pub(super) fn place(l: Language, state: CaseState, location: &v1::CaseLocation, 
         )
     } else if !location.transfer_id.is_empty() {
         format!("{holder}, {}", l.t("ждут курьера", "waiting for a courier"))
-    } else if state == CaseState::AtAuthority {
+    } else if is_out {
         format!("{} {holder}", l.t("В ведомстве. Вернутся в офис:", "With the authority. It returns to:"))
     } else {
         holder.to_owned()
@@ -67,7 +67,7 @@ pub async fn whereabouts(signed: &SignedIn, case: &v1::Case) -> String {
         Some(_) => office_names(signed).await.unwrap_or_default(),
         None => signed.me.works_in.iter().map(|own| (own.code.clone(), own.name.clone())).collect(),
     };
-    place(signed.l, case.state(), &location(&case.office, case.location.as_ref()), &names)
+    place(signed.l, case.set_at_authority, &location(&case.office, case.location.as_ref()), &names)
 }
 
 /// Returns true if the user cannot take the step with this name, because the paper is not where the step needs it.
@@ -86,7 +86,7 @@ pub fn blocks(signed: &SignedIn, case: &v1::Case, step: &str) -> bool {
 pub(super) fn facts(
     l: Language,
     owner: &str,
-    state: CaseState,
+    (state, is_out): (CaseState, bool),
     location: &v1::CaseLocation,
     names: &Names,
 ) -> Markup {
@@ -95,7 +95,7 @@ pub(super) fn facts(
         @if is_finished(state) {
             dt { (l.t("Дело закрыто", "Closed in")) } dd { (named(names, &location.holding_office)) }
         } @else {
-            dt { (l.t("Где документы", "The paper")) } dd #paper { (place(l, state, location, names)) }
+            dt { (l.t("Где документы", "The paper")) } dd #paper { (place(l, is_out, location, names)) }
             dt { (l.t("Офис выдачи", "Collected in")) } dd #issuer { (named(names, &location.issuing_office)) }
         }
     }
@@ -124,11 +124,11 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     let Some(names) = names else { return unloaded };
     let (l, location) = (signed.l, location(&case.office, case.location.as_ref()));
     let is_holder = works_in(signed, &location.holding_office);
-    let paper_state = if case.awaits_paper { CaseState::AtAuthority } else { case.state() };
+
     html! {
         section #offices.panel.handover {
             h2 { (l.t("Офисы", "Offices")) }
-            dl { (facts(l, &case.office, paper_state, &location, &names)) }
+            dl { (facts(l, &case.office, (case.state(), case.set_at_authority), &location, &names)) }
             @if !location.transfer_id.is_empty() && (is_holder || works_in(signed, &location.in_transit_to)) {
                 p { a href=(format!("/transfers/{}", location.transfer_id)) { (l.t("Открыть реестр", "Open the register")) } }
             } @else if is_collected && is_holder && location.holding_office != location.issuing_office {

@@ -70,7 +70,7 @@ async fn results(signed: &SignedIn, typed: &str) -> PageResult<Markup> {
                         td.phone { (labels::number(&case.number)) @if !case.old_number.is_empty() { br; small { (case.old_number) } } }
                         td { (titles.service(&case.service)) }
                         td { (labels::listed(l, case)) }
-                        td { (paper::place(l, case.state(), &location, &names)) }
+                        td { (paper::place(l, case.set_at_authority, &location, &names)) }
                     }
                 } }
             }
@@ -95,7 +95,7 @@ async fn card(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
                 dt { (l.t("Заявитель", "Applicant")) } dd { (case.applicant) }
                 dt { (l.t("Услуга", "Service")) } dd { (titles.service(&case.service)) }
                 @if let Some(deadline) = &case.deadline { dt { (l.t("Срок", "Due")) } dd { (time::day(&deadline.date)) } }
-                (paper::facts(l, &case.office, case.state(), &location, &names))
+                (paper::facts(l, &case.office, (case.state(), case.set_at_authority), &location, &names))
             }
             @if location.holding_office == *own || case.office == *own {
                 p { a.button href=(format!("/cases/{}", case.case_id)) { (l.t("Открыть дело", "Open the case")) } }

@@ -55,9 +55,9 @@ pub fn section(signed: &SignedIn, case: &v1::Case, comments: &[v1::CaseComment],
             h2 { (l.t("Комментарии", "Comments")) }
             @if !comments.is_empty() { ul.comments { @for comment in comments { li {
                 div { (body(l, comment, cases::offset(signed, &case.office))) }
-                @if can_write(signed) && comment.read_at.is_none() && duties.contains(&comment.addressee) { (read_button(l, &case.case_id, comment, false)) }
+                @if can_write(signed) && !case.blocked && comment.read_at.is_none() && duties.contains(&comment.addressee) { (read_button(l, &case.case_id, comment, false)) }
             } } } }
-            @if can_write(signed) {
+            @if can_write(signed) && !case.blocked {
                 form method="post" action=(format!("/cases/{}/comments", case.case_id)) {
                     (request())
                     div.field {

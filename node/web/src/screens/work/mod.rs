@@ -63,6 +63,6 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     };
     html! {
         @if can_write(signed) || !found.comments.is_empty() { (comments::section(signed, case, &found.comments, &team)) }
-        @if can_write(signed) && signed.is("head") && !is_finished(case.state()) { (assign::section(signed.l, case, &team)) }
+        @if can_write(signed) && signed.is("head") && !case.blocked && !is_finished(case.state()) { (assign::section(signed.l, case, &team)) }
     }
 }

@@ -151,7 +151,13 @@ async fn built_in(session: &Session) -> Result<Vec<CatalogueFile>, Failure> {
             return Ok(embedded::catalogue_files());
         }
         if !is_empty || started.elapsed() >= NEW_CLUSTER_WAIT {
-            let lacking = if level < embedded::FORMS_LEVEL { "forms, parties or fees" } else { "rules" };
+            let lacking = if level < embedded::FORMS_LEVEL {
+                "forms, parties or fees"
+            } else if level < embedded::RULES_LEVEL {
+                "rules"
+            } else {
+                "fees that a clerk calculates"
+            };
             eprintln!(
                 "the cluster is at feature level {level}, so the services have no {lacking}; run \
                  `oknoctl level raise` and load again to add them"

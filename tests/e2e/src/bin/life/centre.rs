@@ -26,11 +26,12 @@ use std::{
 };
 
 /// The name of each role in scripts, its account, and its role in the directory if the harness has no such person.
-pub const STAFF: [(&str, &str, &str); 11] = [
+pub const STAFF: [(&str, &str, &str); 12] = [
     ("clerk", people::OFFICER, ""),
     ("head", people::HEAD, ""),
     ("neighbour", "officer-01", ""),
     ("authority", "vedomstvo", "authority"),
+    ("police", "politsiya", "authority"),
     ("courier", "kurier", "courier"),
     ("operator", "telefon", "call-operator"),
     ("director", "direktor", "director"),
@@ -113,16 +114,17 @@ impl Centre {
         centre.coverage =
             Coverage::of(&http::get(cluster.entry(1).health, "/probe/routes").await.expect("routes"));
         centre.examples = catalogue::install(cluster).await;
-        for (_, id, role) in STAFF {
+        for (name, id, role) in STAFF {
             if !role.is_empty() {
                 let is_outside = role == "authority";
+                let authority = if name == "police" { "mvd" } else { "rosreestr" };
                 let person = v1::OfficePerson {
                     person_id: id.into(),
                     name: "Служащев Пример Примерович".into(),
                     role: role.into(),
                     offices: Vec::from_iter((!is_outside).then(|| people::QUIET_OFFICE.into())),
                     position: is_outside
-                        .then(|| v1::StaffPosition { authority: "rosreestr".into(), ..Default::default() }),
+                        .then(|| v1::StaffPosition { authority: authority.into(), ..Default::default() }),
                 };
                 centre
                     .admin()

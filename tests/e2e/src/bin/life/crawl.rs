@@ -27,8 +27,10 @@ pub struct Found {
 
 /// Follows each role's links, and guesses the addresses of the routes that have none.
 pub async fn routes(centre: &mut Centre, walk: &Walk) -> Found {
-    let staff =
-        centre::STAFF.map(|(role, ..)| (role, "/")).into_iter().filter(|(role, _)| *role != "neighbour");
+    let staff = centre::STAFF
+        .map(|(role, ..)| (role, "/"))
+        .into_iter()
+        .filter(|(role, _)| !["neighbour", "police"].contains(role));
     let homes = Vec::from_iter(
         [("applicant", "/public")].into_iter().chain(staff).chain([("kiosk", "/kiosk"), ("board", "/board")]),
     );

@@ -40,7 +40,11 @@ impl fmt::Display for Step {
 
 /// Reads a script. The line `use NAME` stands for the steps of that journey.
 pub fn parse(text: &str) -> Vec<Step> {
-    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let lines = text
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with('#'));
     lines
         .flat_map(|line| line.strip_prefix("use ").map_or_else(|| vec![Step::parse(line)], journey))
         .collect()

@@ -136,6 +136,7 @@ impl Typist<'_> {
             _ if sum_field(self.form, &control.name).is_some() && REFERENCES.contains(&choice) => {
                 Some(self.walk.ledger.reference(self.centre, choice))
             }
+            _ if choice == "?case" => self.walk.focus().map(|case| case.number.clone()),
             _ if choice == ANY => self.text(&control).filter(|text| !text.is_empty()),
             _ => Some(choice.replace(';', "\n")),
         };
@@ -195,6 +196,7 @@ impl Typist<'_> {
             "objects" => "42:00:0000001:1\n42:00:0000001:2".into(),
             "q" => "выписка".into(),
             "paid" | "fee_paid" | "further_paid" => "500".into(),
+            "total" | "assessed" | "fee_assessed" => "5000".into(),
             "days" | "sheets" | "term" => "2".into(),
             "until" | "valid_until" | "to" => day(5),
             "issued_on" => day(-30),

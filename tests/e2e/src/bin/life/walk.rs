@@ -117,7 +117,8 @@ impl Walk {
                 let page = centre.strip(role, &argument).await;
                 return Some(self.show(centre, &step.tab, page));
             }
-            (_, verb @ ("see" | "miss")) if !argument.is_empty() => {
+            (_, verb @ ("see" | "miss")) if !argument.is_empty() && step.choices.is_empty() => {
+                (!self.last_text.is_empty()).then_some(())?;
                 if self.last_text.contains(&argument) != (verb == "see") {
                     self.fail(format!("the last response contradicts `{step}`"));
                 }

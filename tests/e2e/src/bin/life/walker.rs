@@ -186,7 +186,10 @@ impl Walker<'_> {
             } else {
                 continue;
             };
-            choices.push((field.name.clone(), choice.to_owned()));
+            // An empty choice would clear even a required field.
+            if !choice.is_empty() || !field.has("required") && !field.has("aria-required") {
+                choices.push((field.name.clone(), choice.to_owned()));
+            }
         }
         choices
     }

@@ -108,7 +108,13 @@ impl Values {
             "ListErasures.sheets": true,
             "RegisterPrivacyRequest.kind": "access", "RegisterPrivacyRequest.reference": "1",
         });
-        let groups = [privacy, texts, words, scalars, messages, entries, reads, writes];
+        let ledgers = json!({
+            "TakeStep.advance": {"case_id": id, "resume": {}},
+            "CorrectBatch.correction": {"case_id": id, "applicants": [person], "reason": "Проверка"},
+            "MoveCase.draft_id": id, "MovePapers.papers": 999, "MovePapers.to": 1,
+            "ReturnResult.term": {"days": 1, "kind": 1},
+        });
+        let groups = [privacy, ledgers, texts, words, scalars, messages, entries, reads, writes];
         Self(
             groups
                 .iter()

@@ -130,7 +130,7 @@ impl Case {
         match &request.action {
             Action::Revoke { step } => self.revoke(*step, reason, context),
             Action::Annul => self.annul(reason, context),
-            Action::Extend(length) => self.extend_term(*length, reason, context),
+            Action::Extend(length) => self.extend_term(*length, reason, false, context),
             Action::CorrectDocument { document, edit } => {
                 self.correct_document(*document, edit, reason, context)
             }

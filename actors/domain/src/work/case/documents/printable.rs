@@ -71,6 +71,10 @@ impl Case {
             return Err(not_due("Эта услуга бесплатна", "a service with a fee"));
         };
         Err(match fee.status {
+            FeeStatus::Unassessed => not_due(
+                "Пошлину по этому делу считают от стоимости. Сначала впишите её сумму",
+                "a fee whose sum a clerk has entered",
+            ),
             FeeStatus::Exempt => not_due("По льготе платить не нужно", "a fee that is not waived"),
             FeeStatus::Paid | FeeStatus::Unchecked => {
                 not_due("Оплата уже записана в деле", "a fee that is not paid")
@@ -88,9 +92,9 @@ impl Case {
 
     /// Refuses an application for a refund unless something may be refunded.
     pub fn expect_refundable(&self, catalogue: &Catalogue) -> Result<(), Refusal> {
-        match self.refundable_kopecks(catalogue) {
+        match self.balance(catalogue).refundable {
             0 => Err(not_due(
-                "Возвращать нечего: дело не прекращено, и переплаты нет",
+                "Возвращать нечего: в деле нет неиспользованных денег",
                 "a paid case that was withdrawn or overpaid",
             )),
             _ => Ok(()),

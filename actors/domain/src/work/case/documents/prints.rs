@@ -38,6 +38,13 @@ pub struct Sheet {
     /// Files whose pages the form displays without embedding them, as a paper copy or a filled blank does. They are retained as
     /// long as the print.
     pub shows: Vec<FileId>,
+    /// The sum that an application for a refund asks for. Recording the print debits it.
+    #[serde(
+        default,
+        with = "crate::since::Since::<11>",
+        skip_serializing_if = "crate::since::Since::<11>::is_absent"
+    )]
+    pub kopecks: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,8 +79,13 @@ impl Case {
             known.file.id == sheet.file.id
                 || (once && known.form == sheet.form && known.applicants == sheet.applicants)
         };
-        if let Some((_, known)) = self.prints.iter().rfind(|(_, print)| same(&print.sheet)) {
+        if let Some((_, known)) =
+            self.prints.iter().rfind(|(_, print)| same(&print.sheet)).filter(|_| sheet.kopecks == 0)
+        {
             return Ok(done(Vec::new(), Reply::Printed(Arc::clone(known))));
+        }
+        if sheet.kopecks > 0 && sheet.kopecks > self.balance(context.catalogue).refundable {
+            return Err(crate::case::ledger::money::changed());
         }
         if self.prints.len() >= PRINTS_MAX {
             return Err(refuse(CASE_LIMIT).with("prints", format!("at most {PRINTS_MAX}")));

@@ -87,7 +87,10 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         // The most frequent command has no effect but on notices, so it is spared the copy of the case.
-        if let [Event::DocumentAdded(_)] = decision.events[..] {
+        if let [Event::DocumentAdded(_)] = decision.events[..]
+            && !self.is_at_authority()
+            && !self.state().is_over()
+        {
             decision.timers.extend(self.needs_round(&decision.events).then(|| notices::wake(context.now_ms)));
             return Ok(decision);
         }
@@ -111,6 +114,15 @@ impl Case {
             gate.merge(self.workload_change(&gate.after, context));
             gate.merge(self.line_change(&gate.after, command, context));
             gate.add(gate.after.record_copies(&gate.decision.sends, context));
+            if level::allows(context.level, level::LEDGERS) {
+                gate.add(
+                    command
+                        .map(|own| gate.after.subjects_of(own, context, self.root.requests_last))
+                        .unwrap_or_default(),
+                );
+                gate.add(self.implied_moves(&gate.after, command, context));
+                gate.add(gate.after.relist(context));
+            }
             gate.pass_on_restrictions();
             self.share_files(&mut gate.decision, context);
             gate.set_timers();

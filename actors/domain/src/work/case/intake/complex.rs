@@ -33,7 +33,7 @@ use std::sync::Arc;
 pub use crate::message::complex::{ComplexMessage, Progress, Status};
 
 /// The maximum number of cases in a complex request.
-pub const CASES_MAX: usize = 12;
+pub const CASES_MAX: usize = okno_application::limits::COMPLEX_MAX;
 /// The maximum number of cases that one case reports to. It leaves room for drafts that were abandoned.
 const FOLLOWERS_MAX: usize = 4 * CASES_MAX;
 pub(crate) const TIMER: &str = "followers";

@@ -3,7 +3,12 @@
 //! An unpaid fee never blocks acceptance, because the office may not demand proof of payment (210-ФЗ, article 7).
 
 use crate::{
-    case::{Case, Event, Lifecycle, Reply, State, check, decide::done, officer::is_done},
+    case::{
+        Case, Event, Reply, check,
+        decide::done,
+        ledger::money::{Payment, PaymentChange},
+        officer::is_done,
+    },
     catalogue::{Catalogue, Fee, Service},
     entity::{Context, Decision, Refusal},
     limits,
@@ -13,7 +18,7 @@ use crate::{
     typed,
     validators::expect_line,
 };
-use okno_application::rules::Requirements;
+use okno_application::rules::{HIGH_VALUE, Requirements};
 use serde::{Deserialize, Serialize};
 
 /// What an officer recorded about the fee. The default records nothing.
@@ -39,6 +44,8 @@ pub enum FeeStatus {
     Unchecked,
     /// The case was imported, and nothing has been recorded since.
     Unknown,
+    /// The flat sum does not apply, and no clerk has entered the right one.
+    Unassessed,
 }
 
 /// The state of a case's fee.
@@ -49,6 +56,19 @@ pub struct CaseFee {
     pub exemption: String,
     pub status: FeeStatus,
     pub reference: String,
+}
+
+impl Fee {
+    /// Returns the code of a typed exemption, or an empty text for none.
+    pub(crate) fn exemption(&self, typed: &str) -> Result<&str, Refusal> {
+        expect_line("exemption", typed, limits::CODE_MAX)?;
+        let codes = || self.exemptions.iter().map(|exemption| exemption.code.as_str());
+        match typed.trim() {
+            "" => Ok(""),
+            code => typed::resolve(code, codes())
+                .ok_or_else(|| typed::with_known(refuse(FEE_EXEMPTION_UNKNOWN), "exemption", code, codes())),
+        }
+    }
 }
 
 impl Case {
@@ -70,36 +90,28 @@ impl Case {
         self.root.fee.as_ref().map_or(0, |record| record.paid_kopecks)
     }
 
-    /// Returns the part of the fee that no recorded payment covers.
-    pub fn unpaid_kopecks(&self, catalogue: &Catalogue) -> u64 {
-        self.fee(catalogue).map_or(0, |fee| fee.kopecks.saturating_sub(self.paid_kopecks()))
-    }
-
-    /// Returns the sum whose refund the payer may apply for: an overpayment, or all of it if the case was withdrawn.
-    pub fn refundable_kopecks(&self, catalogue: &Catalogue) -> u64 {
-        if self.paid_kopecks() == 0 {
-            return 0;
-        }
-        let is_withdrawn = matches!(
-            self.root.life,
-            Lifecycle::Withdrawn { .. } | Lifecycle::Archived { after: State::Withdrawn }
-        );
-        let due = self.fee(catalogue).filter(|_| !is_withdrawn).map_or(0, |fee| fee.kopecks);
-        self.paid_kopecks().saturating_sub(due)
-    }
-
     fn fee_under(&self, service: &Service, needs: &Requirements) -> Option<CaseFee> {
         let none = FeeRecord::default();
-        Some(Self::assess(service.details.fee.as_ref()?, needs, self.root.fee.as_deref().unwrap_or(&none)))
+        Some(self.assess(service.details.fee.as_ref()?, needs, self.root.fee.as_deref().unwrap_or(&none)))
     }
 
     /// Calculates the sum due, and compares the record with it.
-    fn assess(fee: &Fee, needs: &Requirements, record: &FeeRecord) -> CaseFee {
+    fn assess(&self, fee: &Fee, needs: &Requirements, record: &FeeRecord) -> CaseFee {
         let exemption = fee.exemptions.iter().find(|exemption| exemption.code == record.exemption);
-        let kopecks = needs.fee(fee.kopecks, fee.legal_entity_kopecks, exemption.map(|one| one.kopecks));
+        let (left, fact) = (exemption.map(|one| one.kopecks), self.value_fact());
+        let assessed = self.ledger().money.assessed.as_ref().filter(|(basis, _)| basis == fact);
+        let is_unassessed = assessed.is_none() && !fact.is_empty() && left != Some(0);
+        let kopecks = match assessed {
+            Some((_, full)) => left.map_or(*full, |left| left.min(*full)),
+            None if is_unassessed => 0,
+            None => needs.fee(fee.kopecks, fee.legal_entity_kopecks, left),
+        };
+        let applied: u64 =
+            self.refunds().filter(|_| !self.is_withdrawn()).map(|print| print.sheet.kopecks).sum();
         let status = match (kopecks, record.checked) {
+            _ if is_unassessed => FeeStatus::Unassessed,
             (0, _) => FeeStatus::Exempt,
-            _ if record.paid_kopecks < kopecks => FeeStatus::Due,
+            _ if record.paid_kopecks.saturating_sub(applied) < kopecks => FeeStatus::Due,
             (_, true) => FeeStatus::Paid,
             (_, false) => FeeStatus::Unchecked,
         };
@@ -110,8 +122,38 @@ impl Case {
     /// Returns the warning for a case that is accepted under `service` while its fee is due.
     pub(crate) fn fee_warning(&self, service: &Service, needs: &Requirements) -> Option<String> {
         self.fee_under(service, needs)
-            .filter(|fee| fee.status == FeeStatus::Due)
+            .filter(|fee| matches!(fee.status, FeeStatus::Due | FeeStatus::Unassessed))
             .map(|_| FEE_UNPAID.code.to_owned())
+    }
+
+    /// Returns the fact which says that the flat fee does not apply, or an empty text.
+    pub(crate) fn value_fact(&self) -> &str {
+        self.answers()
+            .and_then(|own| own.notes.facts.iter().find(|fact| fact.starts_with(HIGH_VALUE)))
+            .map_or("", String::as_str)
+    }
+
+    pub(crate) fn listed_fee<'a>(&self, catalogue: &'a Catalogue) -> Result<(&'a Service, &'a Fee), Refusal> {
+        let service = self.fee(catalogue).and(self.service(catalogue));
+        service
+            .and_then(|service| Some((service, service.details.fee.as_ref()?)))
+            .ok_or_else(|| refuse(FEE_NONE))
+    }
+
+    /// Returns the payment of a record that is too small to replace the others, but covers the unpaid rest or repeats one of them.
+    pub(crate) fn top_up(&self, given: &FeeRecord, catalogue: &Catalogue) -> Option<Payment> {
+        let (fee, payments, balance) = (self.fee(catalogue)?, self.payments(), self.balance(catalogue));
+        let new = Payment {
+            reference: given.reference.trim().to_owned(),
+            share: given.paid_kopecks,
+            total: 0,
+            checked: given.checked,
+        };
+        let fits = match payments.iter().find(|own| own.is_same(&new)) {
+            Some(own) => payments.len() > 1 && own.share == new.share,
+            None => (1..=new.share).contains(&balance.unpaid),
+        };
+        (fits && new.share < fee.kopecks + balance.applied && given.exemption == fee.exemption).then_some(new)
     }
 
     pub(crate) fn record_fee(
@@ -122,20 +164,15 @@ impl Case {
         if is_done(self.state()) {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
-        let service = self.fee(context.catalogue).and(self.service(context.catalogue));
-        let (service, fee) = service
-            .and_then(|service| Some((service, service.details.fee.as_ref()?)))
-            .ok_or_else(|| refuse(FEE_NONE))?;
-        expect_line("exemption", &given.exemption, limits::CODE_MAX)?;
-        expect_line("reference", &given.reference, limits::CODE_MAX)?;
-        let codes = || fee.exemptions.iter().map(|exemption| exemption.code.as_str());
-        let exemption = match given.exemption.trim() {
-            "" => "",
-            code => typed::resolve(code, codes()).ok_or_else(|| {
-                typed::with_known(refuse(FEE_EXEMPTION_UNKNOWN), "exemption", code, codes())
-            })?,
-        };
-        let reference = given.reference.trim();
+        let (service, fee) = self.listed_fee(context.catalogue)?;
+        let (exemption, reference) = (fee.exemption(&given.exemption)?, given.reference.trim());
+        if self.root.fee.as_ref().is_none_or(|own| own.reference != reference) {
+            expect_line("reference", &given.reference, limits::CODE_MAX)?;
+        }
+        if let Some(payment) = self.top_up(given, context.catalogue) {
+            return self.pay(&PaymentChange { payment, ..PaymentChange::default() }, context);
+        }
+        self.expect_covered(given.paid_kopecks)?;
         if reference.is_empty() && given.paid_kopecks > 0 {
             return Err(refuse(FIELD_INVALID).with("reference", "the УИН or the number of the receipt"));
         }
@@ -145,7 +182,7 @@ impl Case {
             paid_kopecks: given.paid_kopecks,
             checked: given.checked && !reference.is_empty(),
         };
-        let assessed = Self::assess(
+        let assessed = self.assess(
             fee,
             &self.requirements_on(service, check::today(&self.root.office, context)),
             &record,

@@ -61,6 +61,13 @@ pub struct OldCase {
     /// The applicants after the first.
     #[serde(with = "crate::since::Since::<10>")]
     pub others: Vec<Applicant>,
+    /// The last day for the decision, if it is known.
+    #[serde(
+        default,
+        with = "crate::since::Since::<11>",
+        skip_serializing_if = "crate::since::Since::<11>::is_absent"
+    )]
+    pub decide_by: Option<Date>,
 }
 
 /// The state in which a case was imported.
@@ -117,6 +124,7 @@ impl OldCase {
             ("accepted_on", Some(self.accepted_on), true),
             ("state_since", self.since, true),
             ("deadline", self.deadline, false),
+            ("decide_by", self.decide_by, false),
             ("until", self.until, false),
         ];
         for (field, day, is_past) in dates {
@@ -198,8 +206,8 @@ impl OldCase {
         let deadlines = match self.deadline {
             Some(date) => {
                 let usual = counted.ok().filter(|own| own.ready.date == date).map(|own| own.execution.date);
-                let [execution, ready] =
-                    [usual.unwrap_or(date), date].map(|date| Deadline { date, provisional: None });
+                let [execution, ready] = [self.decide_by.or(usual).unwrap_or(date).min(date), date]
+                    .map(|date| Deadline { date, provisional: None });
                 ServiceDeadlines { execution, ready }
             }
             None => match counted {
@@ -313,11 +321,13 @@ impl Case {
         let office = office.ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", old.office.as_str()))?;
         let today = check::today(&old.office, context);
         // The service may no longer be offered, but its open cases must be finished.
-        let service = [old.accepted_on, today]
-            .into_iter()
-            .find_map(|day| catalogue.service_on(&old.service, day))
-            .or_else(|| catalogue.service(&old.service));
+        let service = catalogue.service_on(&old.service, today).or_else(|| catalogue.service(&old.service));
         let service = service.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", old.service.as_str()))?;
+        // The row's state belongs to today's route.
+        let service = catalogue
+            .service_as_of(&old.service, old.accepted_on)
+            .filter(|own| own.details.route == service.details.route)
+            .unwrap_or(service);
         let place = TermContext { catalogue, office, service };
         old.check(today, context)?;
         let mut opening = Opening::new(&old.office, &old.service, old.applicants().cloned());
@@ -372,7 +382,10 @@ impl Case {
             && (self.prints.is_empty()
                 && self.comments().all(|comment| comment.cause.is_some())
                 && self.exchanges().next().is_none())
-            && (self.restrictions.is_none() && self.handover.is_none() && self.links.is_none());
+            && (self.restrictions.is_none()
+                && self.handover.is_none()
+                && self.links.is_none()
+                && self.ledger.is_none());
         if is_untouched { Ok(()) } else { Err(refuse(IMPORT_IN_USE)) }
     }
 

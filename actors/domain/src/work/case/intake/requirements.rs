@@ -81,6 +81,7 @@ impl Case {
         let is_answered = |kinds: &[String]| {
             self.exchanges().any(|one| {
                 kinds.contains(&one.kind)
+                    && self.is_about_party(one.number)
                     && matches!(one.state, ExchangeState::Closed { outcome: Outcome::Answered, .. })
             })
         };

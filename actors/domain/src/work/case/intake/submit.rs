@@ -2,6 +2,8 @@
 //!
 //! A submission says what the draft must hold, so repeating it changes nothing.
 
+use crate::case::ledger;
+use crate::level;
 use crate::{
     case::{
         Case, Command, Document, DocumentForm, DocumentHandling, FeeRecord, Opening, Reply, State, check,
@@ -41,6 +43,21 @@ pub struct SubmittedDocument {
     pub files: Vec<FileRef>,
 }
 
+impl Submission {
+    fn digest(&self) -> [u8; 16] {
+        let Opening { office, service, applicants, details, answers, .. } = &*self.opening;
+        crate::replay::digest(&(
+            office,
+            service,
+            applicants,
+            details,
+            answers.as_ref().map(|own| &own.json),
+            &self.documents,
+            &self.fee,
+        ))
+    }
+}
+
 impl Case {
     /// Returns the commands that bring the case to a submission's contents, and the numbers that its documents will then have.
     pub fn plan(
@@ -52,6 +69,13 @@ impl Case {
         let (opening, mut commands) = (&submission.opening, Vec::new());
         if submission.documents.len() > BATCH_MAX {
             return Err(refuse(CASE_LIMIT).with("documents", format!("at most {BATCH_MAX}")));
+        }
+        // Staff may have worked on the case since, and a repeated order must not undo that.
+        if let Some((digest, numbers)) = &self.ledger().order
+            && *digest == submission.digest()
+            && (submission.is_final || self.state() != State::Draft)
+        {
+            return Ok((commands, numbers.clone()));
         }
         if !self.exists() {
             commands.push(Command::Open(Arc::clone(opening)));
@@ -164,6 +188,13 @@ impl Case {
             decision.sends.extend(next.sends);
             decision.timers.extend(next.timers);
             all.extend(next.reply.into_warnings());
+        }
+        if context.origin.principal.kind != "operator" && level::allows(context.level, level::LEDGERS) {
+            let order = (submission.digest(), documents.clone());
+            decision.events.extend(
+                (self.ledger().order.as_ref() != Some(&order))
+                    .then(|| ledger::Entry::Submitted(order).into()),
+            );
         }
         decision.reply = Reply::Submitted { state: case.state(), documents, warnings: all };
         Ok(decision)

@@ -42,6 +42,12 @@ impl Case {
             Event::ApplicantsCorrected(corrected) => self.apply_correction(corrected),
             Event::Handover(event) => self.apply_handover(event),
             Event::TimersSet => {}
+            Event::Ledger(entry) => {
+                self.apply_entry(entry);
+                if let crate::case::ledger::Entry::Listed(_) = **entry {
+                    return;
+                }
+            }
             Event::Complex(event) => self.links = Some(Arc::clone(&event.links)),
             Event::Amended(amended) => self.apply_amendment(amended),
             Event::Printed(print) => self.put_print(print),

@@ -56,6 +56,15 @@ impl Case {
                 .map(|key| rows::case_by_applicant(key, opened_ms))
                 .collect();
         }
+        if part.starts_with("ledger:") {
+            return self
+                .ledger()
+                .lists
+                .keys
+                .iter()
+                .map(|key| rows::case_by_further_applicant(key, opened_ms, 0))
+                .collect();
+        }
         if part.starts_with("complex:") {
             return self.complex_rows();
         }

@@ -1,5 +1,6 @@
 //! The commands, events and state of a case, and its limits and index rows.
 
+mod command;
 pub(super) mod evolve;
 pub mod life;
 pub(super) mod listing;

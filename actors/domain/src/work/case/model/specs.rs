@@ -1,5 +1,6 @@
 //! The method, callers, class and feature level of each command of a case.
 
+use crate::case::ledger;
 use crate::{
     case::Command,
     command::{begins, completes, rows},
@@ -45,7 +46,22 @@ rows! { Command {
     Self::PutAnswers(_) => completes(&[Method::PutAnswers]).since(level::SERVICES),
     Self::RecordFee(_) => completes(&[Method::RecordFee]).since(level::SERVICES),
     Self::Complex(_) => completes(&[Method::JoinComplexRequest, Method::StopWaiting]).since(level::SERVICES),
-    Self::Erase(_) => erasure::SPEC,
+    Self::Ledger(own) if matches!(**own, ledger::Command::Pay(_)) =>
+            completes(&[Method::PutPayment]).since(level::LEDGERS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::CancelRefund { .. }) =>
+            completes(&[Method::CancelRefund]).since(level::LEDGERS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::Give { .. } | ledger::Command::Take { .. }) =>
+            completes(&[Method::MoveCase]).since(level::LEDGERS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::Move { .. }) =>
+            completes(&[Method::MovePapers, Method::TakeStep]).since(level::LEDGERS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::Recall { .. }) =>
+            completes(&[Method::RecallPapers]).since(level::LEDGERS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::ReturnResult { .. }) =>
+            completes(&[Method::ReturnResult]).since(level::LEDGERS),
+        Self::Ledger(_) => completes(&[Method::TakeStep]).since(level::LEDGERS),
+        Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Suspend { .. }) =>
+            completes(&[Method::HandleAuthoritySet]).since(level::LEDGERS),
+        Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
     Self::Backfill(_) => begins(&[]).since(level::PARTIES),
     Self::Amend(request) if matches!(request.action, crate::case::amend::Action::Annul) =>

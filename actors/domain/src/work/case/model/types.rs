@@ -5,6 +5,7 @@
 //! `Event::DocumentAdded` and `Part::Document` have the same index, so a document part's bytes are contained
 //! in its event's bytes and a commit stores them once.
 
+use crate::case::ledger;
 use crate::{
     case::{
         CaseFee, Edition, FeeRecord, FormAnswers, Grounds, InternalRequest, StoredAnswers,
@@ -160,41 +161,17 @@ pub enum Command {
     /// An applicant downloads the result. The node has verified the receipt, and a code that it sent to this number.
     Collect {
         phone: String,
+        /// The files that were read for the applicant.
+        #[serde(
+            default,
+            with = "crate::since::Since::<11>",
+            skip_serializing_if = "crate::since::Since::<11>::is_absent"
+        )]
+        files: Vec<crate::file::FileId>,
     },
     /// A step that needs no officer. Issued by nodes. The reply is [`Reply::None`].
     Automate(Box<crate::case::automation::Command>),
-}
-
-impl Command {
-    /// Returns the command as it counts in an offline office, where nobody can check a payment.
-    #[must_use]
-    pub fn offline(mut self) -> Self {
-        match &mut self {
-            Self::RecordFee(record) => record.checked = false,
-            Self::Submit(submission) => submission.fee.iter_mut().for_each(|record| record.checked = false),
-            _ => {}
-        }
-        self
-    }
-
-    /// Returns the opening of a command that may create its case.
-    pub fn opening(&self) -> Option<&Opening> {
-        match self {
-            Self::Open(opening) => Some(opening),
-            Self::Submit(submission) => Some(&submission.opening),
-            _ => None,
-        }
-    }
-
-    /// Returns the answers that the command carries.
-    pub fn answers(&self) -> Option<&FormAnswers> {
-        match self {
-            Self::Open(_) | Self::Submit(_) => self.opening()?.answers.as_ref(),
-            Self::PutAnswers(answers) => Some(answers),
-            Self::CorrectApplicants { refilled: Some(refilled), .. } => Some(&refilled.answers),
-            _ => None,
-        }
-    }
+    Ledger(Box<ledger::Command>),
 }
 
 /// The data with which a case is opened. The command and its event share it.
@@ -474,6 +451,7 @@ pub enum Event {
     /// These members joined, moved or left.
     Identified(Vec<Arc<crate::privacy::Party>>),
     Copied(Arc<crate::case::copies::Recorded>),
+    Ledger(Box<ledger::Entry>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -684,4 +662,5 @@ pub enum Part {
     /// A member, named e.g. `party:0001` after its id.
     Party(Arc<crate::privacy::Party>),
     Copies(Arc<crate::case::copies::Recorded>),
+    Ledger(Arc<ledger::Ledger>),
 }

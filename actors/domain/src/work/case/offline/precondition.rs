@@ -7,6 +7,7 @@
 //! officer, the case number, the ticket link and the progress of exchanges. Replay reconciles those
 //! (`replay`).
 
+use crate::case::ledger;
 use crate::{
     case::{Case, Command, ExchangeState, Step, scans::Signature, signatures::Subject},
     level,
@@ -173,7 +174,17 @@ impl Case {
     /// Returns a digest of what a command hands out or overwrites, and of the people whom it concerns.
     fn basis_of(&self, command: &Command) -> Option<[u8; 8]> {
         Some(match command {
-            Command::Advance { step } if step.kind().hands_out() => {
+            Command::Ledger(own) if let ledger::Command::Pay(change) = &**own => {
+                let replaced = self
+                    .payments()
+                    .into_iter()
+                    .find(|own| own.reference == change.replaces)
+                    .map(|own| own.share);
+                let parties =
+                    change.exemption.iter().filter(|code| !code.is_empty()).flat_map(|_| self.parties());
+                digest(&(replaced, Vec::from_iter(parties.map(|party| party.name()))))
+            }
+            _ if command.step().is_some_and(|step| step.kind().hands_out()) => {
                 let steps = self
                     .history()
                     .map(|record| &record.step)

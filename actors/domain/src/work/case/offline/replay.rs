@@ -15,6 +15,7 @@
 //! - Markers, timers and notices are derived from the cluster's state of the case. No timer fires before the
 //!   rest of the journal has had time to arrive.
 
+use crate::case::ledger;
 use crate::{
     case::{
         Case, Command, Event, FeeRecord, Lifecycle, LinkAnswer, Marker, Reply, Root, State, Step, StepKind,
@@ -81,6 +82,14 @@ impl Case {
                 | Command::Hold(_),
             ) => return Err(invalid_entry("command")),
             Some(Command::Authority(_) | Command::Automate(_)) => return Err(invalid_entry("command")),
+            Some(Command::Ledger(own))
+                if !matches!(
+                    **own,
+                    ledger::Command::Pay(_) | ledger::Command::Move { .. } | ledger::Command::Step { .. }
+                ) =>
+            {
+                return Err(invalid_entry("command"));
+            }
             Some(Command::ChooseIssuer { .. }) => return Err(invalid_entry("command")),
             Some(command)
                 if !self.exists()
@@ -135,6 +144,7 @@ impl Case {
     ) -> Result<Replay<Self>, Refusal> {
         let nothing = || Replay::nothing(done.reply.as_ref());
         Ok(match command {
+            Command::RecordPrint { sheet, .. } if synced.repeated && sheet.kopecks > 0 => nothing(),
             // The visitor holds the sheet that the office printed, so record it. Identical bytes are still
             // recorded once.
             Command::RecordPrint { sheet, .. } => self.redecide(
@@ -180,6 +190,14 @@ impl Case {
                 let differs = self.root.fee.as_deref().is_none_or(|own| *own != with(own));
                 nothing().with_warning(differs.then(|| self.moved_warning(false, None)))
             }
+            Command::Ledger(_)
+                if command.step().is_none() && self.has_other_basis(command, &synced.entry.footing) =>
+            {
+                nothing().with_warning(Some(self.moved_warning(false, None)))
+            }
+            Command::Ledger(_) if binding_step(done).is_none() => {
+                self.redecide(command, done, synced, context)
+            }
             _ if synced.entry.footing.digest == self.precondition_of(None).digest => {
                 self.adopt(command, done, synced, context)?
             }
@@ -187,6 +205,13 @@ impl Case {
                 Some(fact) => self.apply_binding_step(fact, done, synced, context)?,
                 None => self.redecide(command, done, synced, context),
             },
+        })
+    }
+
+    /// Returns true if the cluster has checked this same payment.
+    pub(crate) fn has_checked(&self, record: &FeeRecord) -> bool {
+        self.root.fee.as_ref().is_some_and(|own| {
+            own.checked && (&own.reference, own.paid_kopecks) == (&record.reference, record.paid_kopecks)
         })
     }
 
@@ -206,9 +231,10 @@ impl Case {
                 applicants: *applicants,
                 officer: self.officer.clone().or(officer.clone()),
             }),
-            Event::FeeRecorded(record) => {
-                Some(Event::FeeRecorded(Box::new(FeeRecord { checked: false, ..FeeRecord::clone(record) })))
-            }
+            Event::FeeRecorded(record) => Some(Event::FeeRecorded(Box::new(FeeRecord {
+                checked: self.has_checked(record),
+                ..FeeRecord::clone(record)
+            }))),
             other => Some(other.clone()),
         }));
         for event in &decision.events {
@@ -265,7 +291,7 @@ impl Case {
             Command::Advance { step: Step::Resume { .. } } if paused_ms > context.now_ms => {
                 Err(refuse(CASE_STEP_IMPOSSIBLE).with("state", self.state().name()).with("step", "resume"))
             }
-            Command::Advance { .. } => {
+            _ if command.step().is_some() => {
                 self.decide_command(&command, &Context { now_ms: context.now_ms.max(paused_ms), ..*context })
             }
             Command::PutAnswers(answers) => {
@@ -288,7 +314,13 @@ impl Case {
                     (overwrites || self.corrected_here(done)).then(|| self.moved_warning(true, None));
                 Replay { decision, command: Some(command), warning }
             }
-            Err(_) if steps(done).next().is_some_and(|stepped| self.has_taken(&stepped.record)) => nothing(),
+            // A ledger's step says more than its record does.
+            Err(_)
+                if !matches!(command, Command::Ledger(_))
+                    && steps(done).next().is_some_and(|stepped| self.has_taken(&stepped.record)) =>
+            {
+                nothing()
+            }
             Err(refusal) => nothing().with_warning(Some(self.moved_warning(false, Some(refusal)))),
         }
     }
@@ -379,7 +411,8 @@ impl Case {
         decision.events.extend(self.withdraw_internal(context.now_ms));
         self.expect_valid_events(&decision.events, synced.office, true, context)?;
 
-        Ok(Replay::of(decision).with_warning(forced.then(|| self.moved_warning(true, None))))
+        Ok(Replay { command: done.command.clone(), ..Replay::of(decision) }
+            .with_warning(forced.then(|| self.moved_warning(true, None))))
     }
 
     /// Replays an answer that the case received from its queue while offline.
@@ -548,6 +581,6 @@ fn done_with(event: Option<Event>) -> Decision<Case> {
 fn is_derived(event: &Event, context: &Context<'_>) -> bool {
     let is_successor =
         |code: &str| context.directory.offices().any(|office| office.details.successor == code);
-    matches!(event, Event::Identified(_) | Event::Copied(_))
+    matches!(event, Event::Identified(_) | Event::Copied(_) | Event::Ledger(_))
         || event.located().is_some_and(|to| is_successor(&to.office))
 }

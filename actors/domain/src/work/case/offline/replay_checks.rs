@@ -125,7 +125,7 @@ impl Case {
                 (&stored.body.holder, stored.body.number) == (context.this, self.next_answers())
                     && stored.body.bytes as usize <= exchange::BODY_BYTES_MAX
             }
-            Event::FeeRecorded(record) => !record.checked,
+            Event::FeeRecorded(record) => !record.checked || self.has_checked(record),
             Event::ApplicantsReplaced(replaced) => {
                 (self.state() == State::Draft || self.is_correctable())
                     && replaced.before == self.applicants
@@ -141,6 +141,7 @@ impl Case {
             | Event::TimersSet
             | Event::Identified(_)
             | Event::Copied(_)
+            | Event::Ledger(_)
             | Event::Amended(_)
             | Event::NoticesChosen(_)
             | Event::Work(_)

@@ -1,5 +1,6 @@
 //! What an authority's own staff do with a case (R-C4). They reach it only while its set is with their authority.
 
+use crate::case::ledger;
 use crate::{
     access::{self, stamp},
     case::{
@@ -38,6 +39,11 @@ pub enum AuthorityAction {
         reference: String,
         file: ResultFile,
     },
+    /// Suspends the case on one of the service's grounds, and says what the applicant must do.
+    Suspend {
+        ground: String,
+        needed: String,
+    },
 }
 
 /// An authority's confirmation that a set has arrived.
@@ -56,7 +62,11 @@ impl Case {
 
     /// Returns the set as the authority has it: the files that a channel delivered, or else the paper with its scans.
     pub fn sent_set(&self, service: &Service) -> Set {
-        self.set(service, if self.is_set_taken() { Medium::Channel } else { Medium::Paper })
+        let mut set = self.set(service, if self.is_set_taken() { Medium::Channel } else { Medium::Paper });
+        set.documents.retain(|one| {
+            !one.files.is_empty() || !self.must_follow(ledger::custody::Item::Document(one.number))
+        });
+        set
     }
 
     /// Returns the latest step that sent the set to the authority.
@@ -94,6 +104,12 @@ impl Case {
         }
         let step = match action.clone() {
             AuthorityAction::Receive => return Ok(decision),
+            AuthorityAction::Suspend { ground, needed } => {
+                self.then_step(&mut decision, &Step::Suspend { reason: ground, term: None }, context)?;
+                return self
+                    .then_note(&mut decision, (ledger::Topic::Needed, &needed), context)
+                    .map(|()| decision);
+            }
             AuthorityAction::Resume => Step::Resume { note: String::new() },
             AuthorityAction::Return { reason } => Step::ReturnForCorrection { reason },
             AuthorityAction::Result { reference } => Step::ReceiveResult { reference, note: String::new() },

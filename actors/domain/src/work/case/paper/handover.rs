@@ -229,7 +229,7 @@ impl Case {
             (Purpose::Sets, state) => !leads_to(self.route(), state, StepKind::SendToAuthority).is_empty(),
             (Purpose::Office, state) => {
                 self.root.due.is_some()
-                    && !matches!(state, State::Issued | State::Archived)
+                    && (self.ledger().lists.owes_papers || !matches!(state, State::Issued | State::Archived))
                     && (!self.is_at_authority() || self.is_set_taken())
             }
             (Purpose::Unclaimed, State::Unclaimed) => true,
@@ -311,6 +311,8 @@ impl Case {
             (LineStatus::Out, _) if paper_follows || !self.is_at_authority() => return nothing,
             (LineStatus::Out, State::ResultReceived | State::Refused) => after.outcome_back(),
             (LineStatus::Out, State::Accepted) => LineStatus::PapersBack,
+            // A returned result travels without its set.
+            (_, _) if after.note(crate::case::ledger::Topic::Misprint).is_some() => return nothing,
             (stands, _) if !stands.holds() && after.is_at_authority() && after.sent_on().is_some() => {
                 LineStatus::Out
             }

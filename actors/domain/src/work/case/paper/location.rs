@@ -26,6 +26,13 @@ use crate::{
     rows,
     transfer::{LineStatus, Purpose},
 };
+use crate::{
+    case::{
+        amend::explained,
+        ledger::custody::{Holder, Item},
+    },
+    refusal::PAPER_CONFLICT,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -230,6 +237,15 @@ impl Case {
         match (step, self.route()) {
             // A download needs no paper.
             _ if step.hands_out() && context.origin.principal.kind == "portal" => Ok(()),
+            _ if step.hands_out()
+                && self.last_move(Item::Result).is_some_and(|last| last.to != Holder::Centre) =>
+            {
+                Err(explained(
+                    PAPER_CONFLICT,
+                    "Результат не числится в МФЦ. Сначала отметьте, что он поступил",
+                    "The centre does not hold the result: record its arrival first",
+                ))
+            }
             // The authority hands this result out, and the other two routes make theirs ready by themselves.
             (StepKind::Issue, Route::IssuedByAuthority)
             | (StepKind::MakeReady, Route::Automatic | Route::OnTheSpot) => Ok(()),

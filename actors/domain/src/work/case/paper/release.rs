@@ -134,8 +134,17 @@ impl Case {
     }
 
     /// Records the hand-out to the applicant who has this number. A repeated download records nothing.
-    pub(crate) fn collect(&self, phone: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        self.electronic_result(context.catalogue)?;
+    pub(crate) fn collect(
+        &self,
+        phone: &str,
+        files: &[FileId],
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        if !self.electronic_result(context.catalogue)?.iter().map(|file| &file.id).eq(files)
+            && !files.is_empty()
+        {
+            return Err(refuse(RESULT_NOT_ELECTRONIC));
+        }
         let (party, mut decision) = (self.party_by_phone(phone)?, done(Vec::new(), Reply::None));
         if self.hand_out_to(party.id).is_none() && self.state() != State::Issued {
             let received_by = format!("{} (скачано по коду из СМС)", party.name());

@@ -1,6 +1,7 @@
 //! A case's document set (R-C4): the documents that go to the authority, and what is missing according to the
 //! catalogue.
 
+use crate::case::ledger::custody::{Holder, Item};
 use crate::{
     case::{Case, Document, DocumentForm, DocumentHandling, get, scans::Scan},
     catalogue::{self, DocumentKind, DocumentNeed, InSet, Service},
@@ -83,8 +84,18 @@ impl Case {
     /// document that was only shown has no paper, so it can travel only as a scan.
     pub fn set(&self, service: &Service, medium: Medium) -> Set {
         let goes = |kind: &str| service.document(kind).is_none_or(|listed| listed.set != InSet::Never);
+        // An original that has gone back or is lost leaves only its copy, if it has one.
+        let is_gone = |document: &Document| {
+            medium == Medium::Paper
+                && self.awaits_transfer()
+                && matches!(
+                    self.holder(Item::Document(document.number)),
+                    Some(Holder::Recipient | Holder::Lost)
+                )
+        };
         let is_held = |document: &Document| {
             document.handling != DocumentHandling::Shown
+                && (!is_gone(document) || document.handling == DocumentHandling::OriginalAndCopy)
                 || (medium == Medium::Channel && get(&self.scans, document.number).is_some())
         };
         let documents: Vec<_> = self
@@ -93,7 +104,7 @@ impl Case {
             .map(|document| SetDocument {
                 number: document.number,
                 kind: document.kind.clone(),
-                form: document.form,
+                form: if is_gone(document) { DocumentForm::Copy } else { document.form },
                 sheets: document.sheets,
                 reference: document.reference.clone(),
                 files: get(&self.scans, document.number).map(|scan| files_of(scan)).unwrap_or_default(),

@@ -147,6 +147,7 @@ impl Case {
             traffic,
             links,
             recorded,
+            ledger,
             // The people are exported field by field, and the parts that hold files are counted.
             applicants: _,
             parties: _,
@@ -212,9 +213,27 @@ impl Case {
                 );
             }
         }
+        if let Some(ledger) = ledger {
+            let texts =
+                ledger.moves.iter().map(|one| &one.note).chain(ledger.notes.iter().map(|one| &one.text));
+            (1..).zip(texts).for_each(|(n, text): (u32, _)| {
+                all.text(format!("papers.{n}"), "Запись о документах", text, SoleApplicant)
+            });
+            for former in ledger
+                .money
+                .payments
+                .iter()
+                .filter(|one| fee.iter().all(|fee| !fee.reference.contains(&one.reference)))
+            {
+                former
+                    .reference
+                    .split(", ")
+                    .for_each(|one| all.text("fee.former", "Прежний платёж", one, Payer));
+            }
+        }
         if let Some(fee) = fee {
             all.text("fee.exemption", "Льгота", &fee.exemption, Payer);
-            all.text("fee.reference", "Платёж", &fee.reference, Payer);
+            fee.reference.split(", ").for_each(|one| all.text("fee.reference", "Платёж", one, Payer));
         }
         for record in prior.iter().chain(steps.iter().chain(revoked).map(|(_, record)| &**record)) {
             let key = |name| format!("steps.{}.{name}", record.number);
@@ -367,7 +386,7 @@ impl Event {
     /// Returns true if the stored event holds a text that is not meant for people outside the centre.
     pub fn has_internal_text(&self) -> bool {
         match self {
-            Self::Work(_) | Self::Restricted(_) => true,
+            Self::Ledger(_) | Self::Work(_) | Self::Restricted(_) => true,
             Self::Stepped(stepped) => stepped.request.iter().any(|request| request.is_for_staff()),
             Self::Exchanged(update) => update.requests.iter().any(|request| request.is_for_staff()),
             Self::DocumentAdded(_)

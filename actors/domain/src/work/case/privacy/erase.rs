@@ -104,7 +104,7 @@ impl Case {
         parts.extend(self.work.part_names());
         parts.extend(self.parties.iter().map(|(id, _)| part_name("party", *id)));
         parts.extend(self.stored_choices().map(|choice| part_name("choice", choice.slot())));
-        let single = ["officer", "handover", "copies", "complex", "restrictions", "imported"]
+        let single = ["officer", "handover", "copies", "ledger", "complex", "restrictions", "imported"]
             .map(|kind| part_name(kind, 1));
         parts.extend(single.into_iter().chain(roles::key_parts()).filter(|name| self.part(name).is_some()));
         parts

@@ -3,6 +3,7 @@
 //! A blocked case sends nothing out: it recalls its open requests and notices, and joins no transfer register. It
 //! still stores the answers that arrive (R-I2), and its deadlines run on.
 
+use crate::case::ledger;
 use crate::{
     case::{Case, Command, Event, Reply, State, Step, decide::known},
     entity::{Context, Decision, EntityRef, Refusal, decision_of},
@@ -18,6 +19,7 @@ impl Case {
     /// Returns what decides the case's retention term, or `None` while the case is in progress.
     pub fn age(&self) -> Option<Age<'_>> {
         let (class, since_ms) = match self.state() {
+            _ if self.ledger().lists.owes_papers => return None,
             State::Draft => (RecordClass::Draft, self.root.changed_ms),
             // An unclaimed result may still be handed out later, and the term then begins again.
             state if state.is_over() => (RecordClass::Case, self.ended_ms().unwrap_or(self.root.changed_ms)),
@@ -42,7 +44,7 @@ impl Case {
             | Command::Recount
             | Command::NoteCheck(_) => Ok(()),
             Command::Amend(request) if request.action == crate::case::amend::Action::Annul => Ok(()),
-            _ => self.restrictions().expect_unblocked(),
+            Command::RecordPrint { sheet, .. } if sheet.form == "papers" => Ok(()), Command::Ledger(own) if matches!(**own, ledger::Command::Move { .. }) => Ok(()), _ => self.restrictions().expect_unblocked(),
         }
     }
 

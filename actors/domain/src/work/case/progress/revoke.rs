@@ -9,6 +9,7 @@
 //! - `Case::steps` holds only the steps in force. Revoked steps and their revocations are in `Case::revoked`.
 //! - Nothing is revoked that a signed paper, an electronic signature or an outside system confirms.
 
+use crate::case::ledger::custody::Cause;
 use crate::{
     access::{self, stamp},
     case::{
@@ -79,7 +80,7 @@ impl Case {
         };
         if last.step.kind() == StepKind::Accept {
             return barred(
-                "Приём документов отменить нельзя: у заявителя расписка. Если заявитель передумал, оформите отзыв. Дело, заведённое по ошибке, аннулирует руководитель",
+                "Приём документов отменить нельзя: у заявителя расписка. Если дело не нужно, оформите отзыв заявления",
                 "An acceptance cannot be revoked, because the applicant has a receipt: withdraw the case instead",
             );
         }
@@ -142,6 +143,14 @@ impl Case {
                 (format!("Шаг отменить нельзя: {russian}"), format!("The step cannot be revoked: {english}"));
             Err(explained(PAPER_LEFT, russian, english))
         };
+        let mut acts =
+            self.ledger().moves.iter().filter(|one| one.cause == Cause::Clerk && one.step >= last.number);
+        if last.step.kind() == StepKind::Withdraw && acts.next().is_some() {
+            return left(
+                "после отзыва документы уже переданы по акту. Примите их заново",
+                "papers have moved since the withdrawal, so accept them again",
+            );
+        }
         let kind = last.step.kind();
         let register = match kind {
             StepKind::SendToAuthority => self.sent_on(),
@@ -248,6 +257,30 @@ impl Case {
                 self.expect_paper(context)?;
             }
         }
+        self.undo(last, reason, context)
+    }
+
+    /// Appends the revocation of the last step, whatever has confirmed it.
+    pub(crate) fn then_undo(
+        &self,
+        decision: &mut Decision<Self>,
+        reason: &str,
+        context: &Context<'_>,
+    ) -> Result<(), Refusal> {
+        let case = self.after(decision, context);
+        decision.events.extend(
+            case.undo(case.last_taken().ok_or_else(|| refuse(STEP_IRREVOCABLE))?, reason, context)?.events,
+        );
+        Ok(())
+    }
+
+    fn undo(
+        &self,
+        last: &StepRecord,
+        reason: &str,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let of = last.step.kind();
         let request = self
             .request_of_step(last)
             .filter(|_| !mutants::is_active(Fault::KeepRevokedRequest))

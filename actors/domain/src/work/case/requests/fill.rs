@@ -145,7 +145,7 @@ fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = 
     let all = case.service(catalogue).into_iter().flat_map(|service| service.interagency_documents());
     all.filter(|document| case.documents().all(|supplied| supplied.kind != document.code)).filter(
         |document| {
-            document.code != "fee"
+            !["fee", "payment"].contains(&document.code.as_str())
                 || case
                     .fee(catalogue)
                     .is_none_or(|fee| !matches!(fee.status, FeeStatus::Paid | FeeStatus::Exempt))

@@ -160,7 +160,9 @@ impl Case {
     fn takes_report(&self, new: &FeeRecord, context: &Context<'_>) -> bool {
         let old = self.root.fee.as_deref().cloned().unwrap_or_default();
         access::rights(context).is_some_and(|grant| grant.allows(Action::ReportPayments))
-            && !(new.checked || old.checked || new.reference.is_empty())
+            && !(new.checked || new.reference.is_empty())
+            && (self.payments().iter().all(|own| !own.checked)
+                || self.top_up(new, context.catalogue).is_some())
             && new.exemption == old.exemption
     }
 

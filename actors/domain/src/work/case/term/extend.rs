@@ -32,6 +32,7 @@ impl Case {
         &self,
         length: Length,
         ground: &str,
+        was_in_time: bool,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let state = self.state();
@@ -52,7 +53,7 @@ impl Case {
         let place = self.term_context(context.catalogue, context.directory)?;
         let (today, current) = (place.date(context.now_ms), due.deadlines.execution.date);
         // The extension takes the delay out of the reports.
-        if today > due.deadlines.ready.date {
+        if today > due.deadlines.ready.date && !was_in_time {
             self.expect_head_for(
                 ("Срок уже нарушен. Продлить его", "extend the term of an overdue case"),
                 context,

@@ -203,6 +203,11 @@ async fn erase_all(session: &Session, request: String, despite_hold: bool) -> Re
     }
     let names: Vec<_> =
         found.records.iter().filter_map(|one| Some(one.record.as_ref()?.record.clone())).collect();
+    if names.is_empty() {
+        return Err(Failure::Declined(
+            "nothing was erased: the request names no record. If the person has only a booking or a parked reception, its office must delete it".to_owned(),
+        ));
+    }
     let mut all = Vec::<v1::PrivacyRecord>::new();
     for record in names.iter().cloned() {
         let mut more =

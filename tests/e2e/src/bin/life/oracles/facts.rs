@@ -12,6 +12,7 @@ enum Fact {
     Refundable,
     Holder,
     Issuer,
+    Applied,
 }
 
 const LABELS: [(&str, Fact); 12] = [
@@ -23,7 +24,7 @@ const LABELS: [(&str, Fact); 12] = [
     ("осталось заплатить", Fact::Unpaid),
     ("уплачено", Fact::Paid),
     ("о возврате", Fact::Refundable),
-    ("Прошу вернуть", Fact::Refundable),
+    ("Прошу вернуть", Fact::Applied),
     ("Где документы", Fact::Holder),
     ("Офис выдачи", Fact::Issuer),
     ("Где получить результат", Fact::Issuer),
@@ -64,6 +65,12 @@ pub fn disagreeing(coverage: &mut Coverage, text: &str, case: &v1::Case) -> Vec<
             Fact::Unpaid => sum(owed.unpaid_kopecks),
             Fact::Paid => sum(case.fee.as_ref().map_or(0, |fee| fee.paid_kopecks)),
             Fact::Refundable => sum(owed.refundable_kopecks),
+            // An application leaves nothing to refund. A later one asks only for what has been paid since.
+            Fact::Applied => match &case.ledger {
+                Some(ledger) if ledger.refunds.len() > 1 => continue,
+                Some(ledger) if ledger.applied_kopecks > 0 => sum(ledger.applied_kopecks),
+                _ => sum(owed.refundable_kopecks),
+            },
             Fact::Holder => case.location.as_ref().map_or(&case.office, |at| &at.holding_office).clone(),
             Fact::Issuer => case.location.as_ref().map_or(&case.office, |at| &at.issuing_office).clone(),
         };

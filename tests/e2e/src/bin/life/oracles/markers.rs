@@ -114,8 +114,9 @@ impl Walk {
 
     /// Finds the markers in a view of `case` to which its reader is not entitled.
     pub fn disclosed(&self, role: &str, route: &str, view: &str, case: Option<&v1::Case>) -> Vec<String> {
+        let (role, services) = if role == "police" { ("authority", "mvd") } else { (role, "rosreestr") };
         let is_open_to = |one: &&v1::Case| match role {
-            "authority" => one.service.starts_with("rosreestr") && one.state() != v1::CaseState::Draft,
+            "authority" => one.service.starts_with(services) && one.state() != v1::CaseState::Draft,
             "portal" => {
                 one.opened_by.as_ref().is_some_and(|actor| actor.kind == "portal") && Some(*one) == case
             }
@@ -202,8 +203,19 @@ impl Walk {
             let search = v1::FindPersonRecordsRequest { read: None, person: people::snils(person) };
             let records = centre.admin().call(search).await.expect("a search");
             is_kept |= records.copies.iter().any(|copy| copy.kept);
-            if records.records.len() + records.copies.len() > 0 {
+            if !records.records.is_empty() {
                 found.push(person);
+            } else if !records.copies.is_empty() {
+                // Only its office can delete the reception of somebody without a case, and the erasure must say so.
+                let added = add("erasure", person).await.done();
+                let erase = ["privacy", "request", "erase", added["request"]["id"].as_str()?, "--yes"];
+                if !oknoctl(&centre.cluster, &erase)
+                    .await
+                    .result()
+                    .is_err_and(|error| error.contains("parked reception"))
+                {
+                    self.fail("an erasure leaves a reception and does not say so");
+                }
             } else if let Some(kind) = Self::holders(centre, &surname(person))
                 .await
                 .iter()

@@ -37,6 +37,7 @@ impl Walk {
         };
         let subject = self.cases.iter().find(is_subject).cloned();
         let mut broken = self.disclosed(role, &route, &page.source(), subject.as_ref());
+        self.ledger.note_slip(&page.printed_text());
         if let Some(case) = subject {
             // A stored printout keeps the facts of its day.
             if page.trail[0].0 == "POST" || page.printed_text().is_empty() {

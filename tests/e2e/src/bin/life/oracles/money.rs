@@ -13,6 +13,8 @@ pub struct Ledger {
     payments: Vec<(String, u64)>,
     /// The sum in the last application for a refund that each case printed.
     refunds: BTreeMap<String, u64>,
+    /// The sum of the last printed slip, which a reception takes for an empty one.
+    slip: u64,
 }
 
 fn fee(case: &v1::Case) -> v1::CaseFee {
@@ -39,16 +41,21 @@ impl Ledger {
         let value = |form: &Form, name: &str| {
             form.controls.iter().find(|one| one.name == name).map(|one| one.value.clone())
         };
+        self.refunds.retain(|case, _| !typed.action.path().ends_with(&format!("{case}/fee/cancel-refund")));
         for field in &typed.controls {
             if let Some(paid) = sum_field(typed, &field.name).filter(|paid| {
                 [paid, &field.name].iter().any(|name| value(blank, name) != value(typed, name))
             }) {
                 self.note_payment(
                     &field.value,
-                    value(typed, &paid).and_then(|sum| kopecks(&sum)).unwrap_or(0),
+                    value(typed, &paid).and_then(|sum| kopecks(&sum)).unwrap_or(self.slip),
                 );
             }
         }
+    }
+
+    pub fn note_slip(&mut self, text: &str) {
+        self.slip = value_after(text, "К оплате").and_then(|sum| kopecks(&sum)).unwrap_or(self.slip);
     }
 
     pub fn note_printout(&mut self, text: &str, case: &v1::Case) {
@@ -77,7 +84,9 @@ impl Ledger {
         });
         let refundable =
             |case: &v1::Case| case.obligations.as_ref().map_or(0, |owed| owed.refundable_kopecks);
-        let spent: u64 = served.map(|case| fee(case).paid_kopecks.saturating_sub(refundable(case))).sum();
+        let applied = |case: &v1::Case| case.ledger.as_ref().map_or(0, |ledger| ledger.applied_kopecks);
+        let spent: u64 =
+            served.map(|case| fee(case).paid_kopecks.saturating_sub(refundable(case) + applied(case))).sum();
         let printed: u64 = self.refunds.values().sum();
         if spent > paid {
             broken.push("more is spent than was paid".into());
@@ -88,7 +97,7 @@ impl Ledger {
         } else if let Some(case) = cases
             .iter()
             .rfind(|case| refundable(case) > 0)
-            .filter(|_| spent + cases.iter().map(refundable).sum::<u64>() > paid)
+            .filter(|_| spent + printed + cases.iter().map(refundable).sum::<u64>() > paid)
         {
             broken.push(format!("more is refundable than is left ({})", state(case)));
         }

@@ -1,0 +1,237 @@
+//! A case's ledger, the part `ledger:0001`: payments, moves of papers and the subjects of requests (ADR 0030).
+//!
+//! Each fact has one reader, which also answers for a case without a ledger. A replay never adopts an office's entries: it decides
+//! their commands again, and the gate derives the rest.
+
+pub mod custody;
+pub mod money;
+mod moves;
+pub mod plans;
+pub mod subject;
+
+use crate::{
+    case::{
+        self, Case, Event, Reply, Step, StepKind, check,
+        copies::payment_key,
+        decide::{done, known},
+    },
+    catalogue::Term,
+    entity::{Context, Decision, Refusal},
+    people::hidden_key,
+    refusal::{CASE_LIMIT, refuse},
+    rows::ApplicantKey,
+    validators::expect_line,
+};
+use custody::{Holder, Item, Move, Ticks};
+use money::{Money, Payment, PaymentChange};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, sync::Arc};
+
+/// The number of moves and notes after which staff can add no further one.
+const ENTRIES_MAX: usize = 100;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Sets one payment. The reply is [`Reply::FeeRecorded`].
+    Pay(PaymentChange),
+    /// Cancels the application for a refund that has this print number.
+    CancelRefund { print: u32 },
+    /// Sets the shares that an annulled case gives to the case `to`.
+    Give { to: String, shares: Vec<Payment> },
+    /// Sets the shares that a draft takes from the annulled case `from`.
+    Take { from: String, shares: Vec<Payment> },
+    /// Records who holds some papers now. `seen` is the number of moves that the caller knew.
+    Move { items: Vec<Item>, to: Holder, note: String, seen: Option<u32> },
+    /// Asks the authority to send back the papers that it holds.
+    Recall { reason: String },
+    /// Takes the decision out of force, so that the authority corrects its result within the term.
+    ReturnResult { reason: String, term: Term },
+    /// Takes a step, with the originals that a hand-out returns, or with what a suspension needs. The reply is [`Reply::Advanced`].
+    Step { step: Step, ticks: Option<Ticks>, needed: String },
+}
+
+impl From<Command> for case::Command {
+    fn from(command: Command) -> Self {
+        Self::Ledger(Box::new(command))
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Topic {
+    /// Why the papers are ordered back.
+    Recall,
+    /// What the authority must correct in its result.
+    Misprint,
+    /// What the applicant must do to end a suspension.
+    Needed,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    pub topic: Topic,
+    /// The number of the case's last step at that time.
+    pub step: u32,
+    pub text: String,
+}
+
+/// A list of cases, which shares the index of applicants.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum List {
+    /// An office's ended cases with papers that their owners must get back.
+    ToReturn,
+    /// An office's cases with papers that must follow their set.
+    ToSend,
+    /// The cases whose papers an authority must send back.
+    Recalled,
+    Batch,
+}
+
+impl List {
+    /// Returns the index key for an office, an authority or a batch.
+    pub fn key(self, owner: &str) -> ApplicantKey {
+        // A key ignores punctuation and case, which tell codes apart.
+        let owner = String::from_iter(owner.bytes().map(|byte| format!("{byte:03}")));
+        hidden_key(&format!("list{}{owner}", self as u8)).unwrap_or_default()
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Lists {
+    /// The index keys of the case's lists, and of its payments after the first.
+    pub keys: BTreeSet<ApplicantKey>,
+    /// True if the case has ended with papers to return, so that its retention term waits.
+    pub owes_papers: bool,
+}
+
+/// The digest of an outside system's last submission, and the numbers that its documents got.
+pub type Order = ([u8; 16], Vec<u32>);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Entry {
+    Money(Money),
+    Moved(Move),
+    Noted(Note),
+    Asked(subject::About),
+    Submitted(Order),
+    Listed(Lists),
+}
+
+impl From<Entry> for Event {
+    fn from(entry: Entry) -> Self {
+        Self::Ledger(Box::new(entry))
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Ledger {
+    pub money: Money,
+    pub moves: Vec<Move>,
+    pub notes: Vec<Note>,
+    pub subjects: Vec<subject::About>,
+    pub order: Option<Order>,
+    pub lists: Lists,
+}
+
+impl Case {
+    pub fn ledger(&self) -> &Ledger {
+        static NONE: std::sync::LazyLock<Ledger> = std::sync::LazyLock::new(Ledger::default);
+        self.ledger.as_deref().unwrap_or(&NONE)
+    }
+
+    pub(crate) fn apply_entry(&mut self, entry: &Entry) {
+        let ledger = Arc::make_mut(self.ledger.get_or_insert_default());
+        match entry.clone() {
+            Entry::Money(money) => ledger.money = money,
+            Entry::Moved(moved) => ledger.moves.push(moved),
+            Entry::Noted(note) => ledger.notes.push(note),
+            Entry::Asked(about) => ledger.subjects.push(about),
+            Entry::Submitted(order) => ledger.order = Some(order),
+            Entry::Listed(lists) => ledger.lists = lists,
+        }
+    }
+
+    /// Returns the text on a topic, until a later step settles it.
+    pub fn note(&self, topic: Topic) -> Option<&str> {
+        let note = self.ledger().notes.iter().rfind(|note| note.topic == topic)?;
+        let mut later = self.steps().filter(|record| record.number > note.step && record.from != record.to);
+        let holds = match topic {
+            Topic::Misprint => {
+                self.is_at_authority() && later.all(|record| record.step.result_details().is_none())
+            }
+            Topic::Needed => later.next().is_none() && self.state() == case::State::Suspended,
+            Topic::Recall => {
+                later.next().is_none() && self.papers().any(|(_, holder)| holder == Holder::Authority)
+            }
+        };
+        holds.then_some(&note.text)
+    }
+
+    fn expect_room(&self, field: &str, text: &str) -> Result<(), Refusal> {
+        if self.ledger().moves.len() + self.ledger().notes.len() >= ENTRIES_MAX {
+            return Err(refuse(CASE_LIMIT).with("moves", format!("at most {ENTRIES_MAX}")));
+        }
+        expect_line(field, text, check::LINE_MAX)
+    }
+
+    /// Appends a note, unless its text is empty.
+    pub(crate) fn then_note(
+        &self,
+        decision: &mut Decision<Self>,
+        (topic, text): (Topic, &str),
+        context: &Context<'_>,
+    ) -> Result<(), Refusal> {
+        if !text.is_empty() {
+            self.expect_room(if topic == Topic::Needed { "needed" } else { "reason" }, text)?;
+            let step = self.after(decision, context).root.steps_last;
+            decision.events.push(Entry::Noted(Note { topic, step, text: text.to_owned() }).into());
+        }
+        Ok(())
+    }
+
+    pub(crate) fn decide_ledger(
+        &self,
+        command: &Command,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        known(self)?;
+        match command {
+            Command::Pay(change) => self.pay(change, context),
+            Command::CancelRefund { print } => self.cancel_refund(*print, context),
+            Command::Give { to, shares } => self.give(to, shares, context),
+            Command::Take { from, shares } => self.take(from, shares, context),
+            Command::Move { items, to, note, seen } => self.move_papers(items, to, note, *seen, context),
+            Command::Recall { reason } => self.recall(reason, context),
+            Command::ReturnResult { reason, term } => self.return_result(reason, term, context),
+            Command::Step { step, needed, .. } => {
+                let mut decision = self.with_upgrade(self.decide_step(step, context)?, context);
+                if step.kind() == StepKind::Suspend {
+                    self.then_note(&mut decision, (Topic::Needed, needed), context)?;
+                }
+                Ok(decision)
+            }
+        }
+    }
+
+    /// Returns the entry that puts the case on the lists on which it belongs.
+    pub(crate) fn relist(&self, context: &Context<'_>) -> Option<Event> {
+        let (office, batch) = (self.holding_office(), &self.root.details.batch);
+        let owes_papers = self.state().is_over() && self.papers().any(|(item, _)| self.is_owed(item));
+        let sends = self.is_at_authority() && self.papers().any(|(item, _)| self.must_follow(item));
+        let authority = self.service(context.catalogue).map_or("", |service| &service.authority);
+        let lists = [
+            (List::ToReturn, office, owes_papers),
+            (List::ToSend, office, sends),
+            (List::Recalled, authority, self.is_recalled()),
+            (List::Batch, batch, !batch.is_empty()),
+        ];
+        let references =
+            self.root.fee.iter().flat_map(|fee| fee.reference.split(',').take(money::PAYMENTS_MAX).skip(1));
+        let keys = lists.into_iter().filter(|(_, _, is_on)| *is_on).map(|(list, owner, _)| list.key(owner));
+        let lists = Lists { keys: keys.chain(references.filter_map(payment_key)).collect(), owes_papers };
+        (lists != self.ledger().lists).then(|| Entry::Listed(lists).into())
+    }
+}
+
+fn nothing() -> Decision<Case> {
+    done(Vec::new(), Reply::None)
+}

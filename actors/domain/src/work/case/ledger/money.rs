@@ -1,0 +1,381 @@
+//! A case's payments, and the balance from which every sum comes.
+//!
+//! Invariants:
+//!
+//! - paid = used + refundable + applied for + moved.
+//! - `Root::fee` is the sum of the payments. After `RecordFee` has replaced it, it is the only payment.
+
+use super::{Entry, nothing};
+use crate::{
+    case::{
+        Case, Event, FeeRecord, FeeStatus, Reply, State, amend::explained, copies::payment_key, prints::Print,
+    },
+    catalogue::Catalogue,
+    entity::{Context, Decision, Refusal},
+    level, limits,
+    mutants::{self, Fault},
+    refusal::{CASE_CLOSED, CASE_LIMIT, FIELD_INVALID, PAYMENT_CONFLICT, PRINT_UNKNOWN, refuse},
+    rows::ApplicantKey,
+    validators::expect_line,
+};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum number of a case's payments. Each has an index row, of which a part has at most 9.
+pub const PAYMENTS_MAX: usize = 6;
+/// The sum above which a payment counts as mistyped: a billion roubles.
+const KOPECKS_MAX: u64 = 100_000_000_000;
+/// The code of the printed application for a refund.
+pub const REFUND_FORM: &str = "refund";
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Payment {
+    pub reference: String,
+    /// This case's part of the payment, in kopecks.
+    pub share: u64,
+    /// The whole payment, or 0 if nobody has stated it.
+    pub total: u64,
+    pub checked: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct PaymentChange {
+    /// The reference of the payment that this one corrects or removes, or empty.
+    pub replaces: String,
+    /// The payment, which is left out if its share is 0.
+    pub payment: Payment,
+    /// `None` keeps the exemption.
+    pub exemption: Option<String>,
+    /// The fee as the clerk has calculated it. `None` keeps it, and 0 removes it.
+    pub assessed: Option<u64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Money {
+    pub payments: Vec<Payment>,
+    /// The fee that a clerk entered, with the fact of the answers that it was calculated for.
+    pub assessed: Option<(String, u64)>,
+    /// The print numbers of the cancelled applications for a refund.
+    pub cancelled: BTreeSet<u32>,
+    /// The shares that other cases have taken, by their ids.
+    pub given: BTreeMap<String, Vec<Payment>>,
+    /// The annulled case that this one continues, and the references of the payments taken from it.
+    pub taken: Option<(String, Vec<String>)>,
+}
+
+/// A case's sums, in kopecks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Balance {
+    pub paid: u64,
+    pub unpaid: u64,
+    pub refundable: u64,
+    /// The sum of the applications for a refund.
+    pub applied: u64,
+    pub moved: u64,
+}
+
+impl Payment {
+    /// Returns the index keys. A record from below feature level 11 may list several references.
+    pub fn keys(&self) -> impl Iterator<Item = ApplicantKey> {
+        self.reference.split(',').filter_map(payment_key)
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.reference == other.reference || self.keys().any(|own| other.keys().any(|key| key == own))
+    }
+}
+
+pub(super) fn sum<'a>(payments: impl IntoIterator<Item = &'a Payment>) -> u64 {
+    payments.into_iter().fold(0, |sum, one| sum.saturating_add(one.share))
+}
+
+fn joined(payments: &[Payment], exemption: &str) -> FeeRecord {
+    FeeRecord {
+        exemption: exemption.to_owned(),
+        reference: Vec::from_iter(payments.iter().map(|one| one.reference.as_str())).join(", "),
+        paid_kopecks: sum(payments),
+        checked: !payments.is_empty() && payments.iter().all(|one| one.checked),
+    }
+}
+
+impl Case {
+    pub fn payments(&self) -> Vec<Payment> {
+        let Some(record) = self.root.fee.as_deref().filter(|record| !record.reference.is_empty()) else {
+            return Vec::new();
+        };
+        let mut stored = self.ledger().money.payments.clone();
+        let whole = joined(&stored, "");
+        if (&whole.reference, whole.paid_kopecks) != (&record.reference, record.paid_kopecks) {
+            return vec![Payment {
+                reference: record.reference.clone(),
+                share: record.paid_kopecks,
+                total: 0,
+                checked: record.checked,
+            }];
+        }
+        if whole.checked != record.checked {
+            stored.iter_mut().for_each(|one| one.checked = record.checked);
+        }
+        stored
+    }
+
+    /// Returns the applications for a refund that stand.
+    pub fn refunds(&self) -> impl Iterator<Item = &Print> {
+        self.prints().filter(|print| {
+            print.sheet.form == REFUND_FORM && !self.ledger().money.cancelled.contains(&print.number)
+        })
+    }
+
+    /// Returns the balance for a fee of `due` kopecks.
+    pub(crate) fn balance_for(&self, due: u64) -> Balance {
+        let (paid, moved) = (self.paid_kopecks(), sum(self.ledger().money.given.values().flatten()));
+        let used = |is_withdrawn: bool| if is_withdrawn { 0 } else { due };
+        let applied = self.refunds().filter(|_| !mutants::is_active(Fault::RefundTwice)).fold(
+            0,
+            |applied: u64, print| match print.sheet.kopecks {
+                // A print from below feature level 11 has no sum. It asked for all that was refundable.
+                0 => paid
+                    .saturating_sub(used(self.is_withdrawn() && self.ended_ms() <= Some(print.stamp.at_ms)))
+                    .max(applied),
+                kopecks => applied.saturating_add(kopecks),
+            },
+        );
+        let (held, used) = (paid.saturating_sub(applied).saturating_sub(moved), used(self.is_withdrawn()));
+        Balance {
+            paid,
+            unpaid: used.saturating_sub(held),
+            refundable: held.saturating_sub(used),
+            applied,
+            moved,
+        }
+    }
+
+    pub fn balance(&self, catalogue: &Catalogue) -> Balance {
+        match self.fee(catalogue) {
+            Some(fee) if fee.status == FeeStatus::Unassessed => {
+                Balance { unpaid: 0, ..self.balance_for(u64::MAX) }
+            }
+            fee => self.balance_for(fee.map_or(0, |fee| fee.kopecks)),
+        }
+    }
+
+    /// Returns what the case has left of a payment after its moves.
+    pub(super) fn kept_of(&self, payment: &Payment) -> u64 {
+        payment.share.saturating_sub(sum(self
+            .ledger()
+            .money
+            .given
+            .values()
+            .flatten()
+            .filter(|one| one.is_same(payment))))
+    }
+
+    /// Returns the other cases together with which this one claims more of a payment than was paid. Without a total, only a batch may share one.
+    pub fn rivals<'a>(&self, others: &'a [Self], catalogue: &Catalogue) -> Vec<&'a Self> {
+        let mut rivals = Vec::new();
+        for own in self.payments().iter().filter(|own| self.kept_of(own) > 0) {
+            let (mut total, mut claimed, mut sharers) = (own.total, self.kept_of(own), Vec::new());
+            for other in others.iter().filter(|other| other.id != self.id) {
+                for payment in other.payments().iter().filter(|one| one.is_same(own)) {
+                    // A mistaken case or an abandoned draft claims only what it has promised to refund.
+                    let is_void = other.is_annulled() || other.is_withdrawn() && other.root.due.is_none();
+                    let share = other.kept_of(payment).min(if is_void {
+                        other.balance(catalogue).applied
+                    } else {
+                        u64::MAX
+                    });
+                    (total, claimed) = (total.max(payment.total), claimed.saturating_add(share));
+                    sharers.extend((share > 0).then_some(other));
+                }
+            }
+            rivals.extend(
+                sharers
+                    .into_iter()
+                    .filter(|other| claimed > total && (total > 0 || !self.shares_batch_with(other))),
+            );
+        }
+        rivals
+    }
+
+    /// Refuses a paid sum that would not cover what has been applied for or moved.
+    pub(crate) fn expect_covered(&self, paid: u64) -> Result<(), Refusal> {
+        let applied = self.refunds().fold(0, |all: u64, print| all.saturating_add(print.sheet.kopecks));
+        if paid
+            < self
+                .paid_kopecks()
+                .min(applied.saturating_add(sum(self.ledger().money.given.values().flatten())))
+        {
+            return Err(explained(
+                PAYMENT_CONFLICT,
+                "Эти деньги уже перенесены в другое дело или заявлены к возврату. Заявление о возврате отменяет руководитель",
+                "This money has moved to another case, or its refund was applied for. A head can cancel that application",
+            ));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn money(&self) -> Money {
+        Money { payments: self.payments(), ..self.ledger().money.clone() }
+    }
+
+    /// Returns the decision that stores the money, and its sum in the root.
+    pub(crate) fn store_money(
+        &self,
+        money: Money,
+        exemption: Option<&str>,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        if money.payments.len() > PAYMENTS_MAX {
+            return Err(refuse(CASE_LIMIT).with("payments", format!("at most {PAYMENTS_MAX}")));
+        }
+        let old = self.root.fee.as_deref().cloned().unwrap_or_default();
+        let (record, mut decision) =
+            (joined(&money.payments, exemption.unwrap_or(&old.exemption)), nothing());
+        self.expect_covered(record.paid_kopecks)?;
+        decision.events.extend((record != old).then(|| Event::FeeRecorded(Box::new(record))));
+        if level::allows(context.level, level::LEDGERS) && money != self.after(&decision, context).money() {
+            decision.events.push(Entry::Money(money).into());
+        }
+        decision.reply =
+            self.after(&decision, context).fee(context.catalogue).map_or(Reply::None, Reply::FeeRecorded);
+        Ok(decision)
+    }
+
+    pub(crate) fn pay(
+        &self,
+        change: &PaymentChange,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let (mut money, mut new) = (self.money(), change.payment.clone());
+        let (_, fee) = self.listed_fee(context.catalogue)?;
+        let exemption = change.exemption.as_ref().map(|code| fee.exemption(code)).transpose()?;
+        let invalid =
+            |field, russian, english| Err(explained(FIELD_INVALID, russian, english).with(field, english));
+        if [new.share, new.total, change.assessed.unwrap_or(0)].iter().any(|sum| *sum > KOPECKS_MAX) {
+            return invalid(
+                "paid_kopecks",
+                "Проверьте сумму: она больше миллиарда рублей",
+                "at most a billion roubles",
+            );
+        }
+        if (1..new.share).contains(&new.total) {
+            return invalid(
+                "total_kopecks",
+                "Весь платёж не может быть меньше доли этого дела",
+                "a total of at least this case's share",
+            );
+        }
+        if new.share > 0 && money.payments.iter().all(|own| own.reference != new.reference) {
+            expect_line("reference", &new.reference, limits::CODE_MAX)?;
+            if new.keys().next().is_none() {
+                return invalid(
+                    "reference",
+                    "Впишите УИН или номер квитанции",
+                    "the УИН or the number of the receipt",
+                );
+            }
+        }
+        let replaced = Payment { reference: change.replaces.clone(), ..Payment::default() };
+        if let Some(own) = money.payments.iter().find(|own| own.is_same(&new)) {
+            if own.share != new.share && !own.is_same(&replaced) {
+                return Err(explained(
+                    PAYMENT_CONFLICT,
+                    "Этот платёж уже записан в деле с другой суммой. Исправьте его на вкладке «Пошлина»",
+                    "The case has this payment with another sum: correct that one",
+                ));
+            }
+            let is_taken = money.taken.iter().any(|(_, references)| references.contains(&own.reference));
+            if is_taken && new.share > own.share && self.state() != State::Draft {
+                return Err(explained(
+                    PAYMENT_CONFLICT,
+                    "Перенесённую долю увеличить нельзя. Остаток возвращают по заявлению в аннулированном деле, а доплату вносят отдельным платежом",
+                    "A moved share cannot grow. The annulled case refunds the rest, and a top-up is a payment of its own",
+                ));
+            }
+            new.checked |= own.checked && own.share == new.share;
+            new.total = if new.total == 0 && own.share == new.share { own.total } else { new.total };
+        }
+        let is_old = |own: &Payment| own.is_same(&replaced) || own.is_same(&new);
+        let place = money.payments.iter().position(is_old).unwrap_or(money.payments.len());
+        money.payments.retain(|own| !is_old(own));
+        money.payments.splice(place..place, (new.share > 0).then_some(new));
+        match change.assessed {
+            Some(1..) if fee.assessed_above.is_none() => {
+                return invalid(
+                    "assessed_kopecks",
+                    "У этой услуги твёрдая пошлина",
+                    "no sum: this service has a flat fee",
+                );
+            }
+            Some(kopecks) => money.assessed = (kopecks > 0).then(|| (self.value_fact().to_owned(), kopecks)),
+            None => {}
+        }
+        self.store_money(money, exemption, context)
+    }
+
+    pub(super) fn cancel_refund(&self, print: u32, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        self.expect_head_for(
+            ("Отменить заявление о возврате", "cancel an application for a refund"),
+            context,
+        )?;
+        let mut money = self.money();
+        money.cancelled.insert(
+            self.prints()
+                .find(|one| one.number == print && one.sheet.form == REFUND_FORM)
+                .ok_or_else(|| refuse(PRINT_UNKNOWN))?
+                .number,
+        );
+        self.store_money(money, None, context)
+    }
+
+    pub(super) fn give(
+        &self,
+        to: &str,
+        shares: &[Payment],
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let mut money = self.money();
+        let before = money.given.remove(to).unwrap_or_default();
+        if sum(shares).saturating_sub(sum(&before)) > self.balance(context.catalogue).refundable {
+            return Err(changed());
+        }
+        money.given.extend((!shares.is_empty()).then(|| (to.to_owned(), shares.to_vec())));
+        self.store_money(money, None, context)
+    }
+
+    /// Returns the payments that were not taken from an annulled case.
+    pub(super) fn own_payments(&self) -> Vec<Payment> {
+        let taken = &self.ledger().money.taken;
+        self.payments()
+            .into_iter()
+            .filter(|own| taken.iter().all(|(_, references)| !references.contains(&own.reference)))
+            .collect()
+    }
+
+    pub(super) fn take(
+        &self,
+        from: &str,
+        shares: &[Payment],
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        if self.state() != State::Draft {
+            return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
+        }
+        let own =
+            self.own_payments().into_iter().filter(|own| !shares.iter().any(|share| share.is_same(own)));
+        let taken = Some((from.to_owned(), shares.iter().map(|one| one.reference.clone()).collect()));
+        self.store_money(
+            Money { payments: shares.iter().cloned().chain(own).collect(), taken, ..self.money() },
+            None,
+            context,
+        )
+    }
+}
+
+pub(crate) fn changed() -> Refusal {
+    explained(
+        PAYMENT_CONFLICT,
+        "Суммы в деле только что изменились. Обновите страницу и повторите",
+        "The case's sums have just changed: read it again and repeat",
+    )
+}

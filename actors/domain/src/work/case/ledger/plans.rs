@@ -1,0 +1,267 @@
+//! Operations on several cases. A plan lists the commands that lead from a snapshot to the intended state.
+//!
+//! A plan is not atomic. Its last command is the one that the caller asked for, and planning again after a cut gives only the rest.
+
+use super::{
+    Command as Ledger,
+    custody::{Holder, Item, Ticks},
+    money::{Payment, sum},
+    moves::conflict,
+};
+use crate::{
+    case::{Case, Command, State, Step, StepKind, amend::explained, notices::Addresses},
+    catalogue::Catalogue,
+    entity::Refusal,
+    refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
+};
+
+/// Commands with the ids of their cases.
+pub type Plan = Vec<(String, Command)>;
+
+/// A step, with what the clerk has chosen beside it.
+#[derive(Debug, Clone)]
+pub struct Intent {
+    pub step: Step,
+    /// The other cases of the batch that are accepted or handed out too.
+    pub with: Vec<String>,
+    pub ticks: Option<Ticks>,
+    pub needed: String,
+}
+
+impl Case {
+    pub fn shares_batch_with(&self, other: &Self) -> bool {
+        self.id != other.id
+            && !self.root.details.batch.is_empty()
+            && (&self.root.details.batch, &self.root.office)
+                == (&other.root.details.batch, &other.root.office)
+    }
+
+    /// Returns the id of the annulled case that this one continues.
+    pub fn moved_from(&self) -> Option<&str> {
+        self.ledger().money.taken.as_ref().map(|(from, _)| from.as_str())
+    }
+
+    fn order(&self, command: impl Into<Command>) -> (String, Command) {
+        (self.id.to_string(), command.into())
+    }
+
+    /// Plans the move of a paper, unless it has that holder.
+    fn place(&self, item: Item, to: Holder) -> Option<(String, Command)> {
+        (self.holder(item)? != to)
+            .then(|| self.order(Ledger::Move { items: vec![item], to, note: String::new(), seen: None }))
+    }
+
+    /// Pairs this case's originals with the rows that list the same papers in another.
+    fn twins_in(&self, other: &Self) -> Vec<(Item, Item)> {
+        let mut left = Vec::from_iter(other.documents().filter(|one| one.is_returnable()));
+        let pairs = self.documents().filter(|one| one.is_returnable()).filter_map(|own| {
+            let find =
+                |kind: &str| left.iter().position(|one| one.kind == kind && one.reference == own.reference);
+            let at = find(&own.kind).or_else(|| find(crate::case::check::OTHER))?;
+            Some((Item::Document(own.number), Item::Document(left.remove(at).number)))
+        });
+        pairs.collect()
+    }
+
+    /// Plans that another case accounts for the originals which lie with its own set. For the others, it refers to this case.
+    fn pass_originals(&self, to: &Self) -> Plan {
+        let mut plan = Plan::new();
+        for (own, twin) in self.twins_in(to).into_iter().filter(|_| !self.is_blocked() && !to.is_blocked()) {
+            match self.holder(own) {
+                Some(holder) if holder == to.set_holder() && self.paper_lies_in(to.holding_office()) => plan
+                    .extend(
+                        to.place(twin, holder)
+                            .into_iter()
+                            .chain(self.place(own, Holder::Case(to.id.to_string()))),
+                    ),
+                Some(Holder::Centre | Holder::Authority) => {
+                    plan.extend(to.place(twin, Holder::Case(self.id.to_string())))
+                }
+                _ => {}
+            }
+        }
+        plan
+    }
+
+    /// Plans a step. `related` are the other cases of the batch, and the case that this one continues.
+    pub fn plan_step(&self, intent: Intent, related: &[Self]) -> Result<Plan, Refusal> {
+        let (Intent { step, with, ticks, needed }, mut plan) = (intent, Plan::new());
+        let mut returned =
+            ticks.iter().flat_map(|own| &own.returned).map(|number| self.holder(Item::Document(*number)));
+        if returned.any(|holder| match holder {
+            Some(Holder::Case(id)) => !with.contains(&id),
+            holder => matches!(holder, Some(Holder::Authority | Holder::Kept | Holder::Lost)),
+        }) {
+            return conflict(
+                "Одного из отмеченных оригиналов нет в выдаваемых делах. Обновите страницу и проверьте, где он",
+                "One of these originals is not with the cases that are handed out: read the case again",
+            );
+        }
+        for id in &with {
+            let other = related.iter().find(|one| one.id() == id && self.shares_batch_with(one));
+            let other = other.ok_or_else(|| {
+                explained(
+                    FIELD_INVALID,
+                    "Одного из дел больше нет в этом приёме. Обновите страницу",
+                    "A case is not of this batch",
+                )
+                .with("with_case_ids", "cases of the same batch")
+            })?;
+            if step.kind().hands_out() {
+                plan.extend(self.plan_copies(other, &step)?);
+            } else if other.state() == State::Draft {
+                if step == Step::Accept {
+                    plan.extend(
+                        self.twins_in(other)
+                            .into_iter()
+                            .filter_map(|(_, twin)| other.place(twin, Holder::Case(self.id.to_string()))),
+                    );
+                }
+                plan.push(other.order(Command::Advance { step: step.clone() }));
+            }
+        }
+        if step.kind() == StepKind::Withdraw {
+            plan.extend(self.plan_leaving(related));
+        } else if self.state() == State::Draft && step.kind() != StepKind::RefuseAcceptance {
+            for old in related.iter().filter(|old| Some(old.id()) == self.moved_from()) {
+                let is_gone = |item| {
+                    old.last_move(item)
+                        .is_some_and(|last| matches!(last.to, Holder::Recipient | Holder::Lost))
+                };
+                if old.twins_in(self).into_iter().any(|(own, _)| is_gone(own)) {
+                    return conflict(
+                        "По аннулированному делу оригиналы уже возвращены или утрачены. Уберите их на шаге «Документы». Если их принесли снова, запишите в том деле «Поступили в МФЦ»",
+                        "The annulled case has returned or lost some of these originals: leave them out, or record their arrival there",
+                    );
+                }
+                plan.extend(old.pass_originals(self));
+            }
+        }
+        let is_plain = ticks.is_none() && needed.is_empty();
+        plan.push(if is_plain {
+            self.order(Command::Advance { step })
+        } else {
+            self.order(Ledger::Step { step, ticks, needed })
+        });
+        Ok(plan)
+    }
+
+    /// Plans the hand-out of another case's copies to the people whom a step serves in this one. Their ids may differ there.
+    fn plan_copies(&self, other: &Self, step: &Step) -> Result<Plan, Refusal> {
+        let (Step::Issue { received_by, paper_copy } | Step::HandOut { received_by, paper_copy, .. }) = step
+        else {
+            return Ok(Plan::new());
+        };
+        let served = Vec::from_iter(
+            self.owed()
+                .into_iter()
+                .filter(|one| !matches!(step, Step::HandOut { party, .. } if *party != one.id)),
+        );
+        let mut parties = other.parties();
+        parties.retain(|party| served.iter().any(|one| one.is_same(party)));
+        if parties.is_empty() && !served.is_empty() {
+            let number = other.root.number.map(|number| number.to_string()).unwrap_or_default();
+            return conflict(
+                &format!("В деле {number} другой заявитель. Снимите его отметку: ничего не выдано"),
+                &format!("Case {number} has another applicant: leave it out"),
+            );
+        }
+        let mut plan = if served.is_empty() { Plan::new() } else { other.pass_originals(self) };
+        for party in parties.iter().filter(|party| other.hand_out_to(party.id).is_none()) {
+            plan.push(other.order(Command::Advance {
+                step: Step::HandOut {
+                    party: party.id,
+                    received_by: received_by.clone(),
+                    paper_copy: *paper_copy,
+                },
+            }));
+        }
+        Ok(plan)
+    }
+
+    /// Plans what precedes a withdrawal or an annulment. A draft gives back the money that it took, and the next case of a batch
+    /// takes over the originals and the notices.
+    pub fn plan_leaving(&self, related: &[Self]) -> Plan {
+        let mut usable =
+            related.iter().filter(|one| !one.is_blocked() && !self.is_blocked() && self.is_open());
+        if self.state() == State::Draft {
+            return usable
+                .find(|old| Some(old.id()) == self.moved_from())
+                .map(|old| old.plan_shares(self, Vec::new()))
+                .unwrap_or_default();
+        }
+        let Some(next) = usable
+            .find(|one| self.shares_batch_with(one) && one.is_open() && one.applicants == self.applicants)
+        else {
+            return Plan::new();
+        };
+        let mut plan = self.pass_originals(next);
+        for other in usable.filter(|one| self.shares_batch_with(one) && one.is_open()) {
+            let refers = other.papers().filter(|(_, holder)| *holder == Holder::Case(self.id.to_string()));
+            plan.extend(refers.filter_map(|(item, _)| other.place(item, Holder::Case(next.id.to_string()))));
+        }
+        if next.choice().is_none() && self.restrictions().last_withdrawal_ms().is_none() {
+            let common = self.choices().into_iter().find(|choice| choice.to.party == 0);
+            plan.extend(
+                common
+                    .map(|choice| next.order(Command::ChooseNotices(Box::new(Addresses::clone(&choice.to))))),
+            );
+        }
+        plan
+    }
+
+    /// Returns the other cases of the batch that a correction of this one's parties also concerns.
+    pub fn corrected_with<'a>(&self, related: &'a [Self]) -> impl Iterator<Item = &'a Self> {
+        related
+            .iter()
+            .filter(|one| self.shares_batch_with(one) && one.is_open() && one.applicants == self.applicants)
+    }
+
+    /// Plans that a draft has these shares of this case's payments. Wherever it is cut, no sum counts in both cases.
+    fn plan_shares(&self, draft: &Self, shares: Vec<Payment>) -> Plan {
+        let take = |shares| draft.order(Ledger::Take { from: self.id.to_string(), shares });
+        let is_given = self.ledger().money.given.get(draft.id()).map_or(&[][..], Vec::as_slice) == shares;
+        let mut plan = Plan::new();
+        if !is_given {
+            plan.extend([
+                take(Vec::new()),
+                self.order(Ledger::Give { to: draft.id.to_string(), shares: shares.clone() }),
+            ]);
+        }
+        plan.push(take(shares));
+        plan
+    }
+
+    /// Plans that a draft continues this annulled case. It takes as much money as it needs, if both fees have the same payee.
+    pub fn plan_move(&self, draft: &Self, catalogue: &Catalogue) -> Result<Plan, Refusal> {
+        self.restrictions().expect_unblocked()?;
+        if !self.is_annulled() || draft.moved_from().is_some_and(|from| from != self.id()) {
+            return Err(explained(
+                CORRECTION_IMPOSSIBLE,
+                "Черновик может продолжить только одно аннулированное дело",
+                "A draft can continue only one annulled case",
+            ));
+        }
+        let fits = self.listed_fee(catalogue).ok().zip(draft.listed_fee(catalogue).ok()).is_some_and(
+            |((old, from), (new, to))| match (&from.payee, &to.payee) {
+                (Some(from), Some(to)) => (&from.inn, &from.kbk) == (&to.inn, &to.kbk),
+                _ => old.authority == new.authority,
+            },
+        );
+        let (payments, given) =
+            (self.payments(), self.ledger().money.given.get(draft.id()).cloned().unwrap_or_default());
+        let own = sum(draft.own_payments().iter().filter(|own| !payments.iter().any(|one| one.is_same(own))));
+        let due = draft
+            .fee(catalogue)
+            .filter(|_| fits && self.shares_party_with(draft))
+            .map_or(0, |fee| fee.kopecks);
+        let mut wanted = due.saturating_sub(own).min(self.balance(catalogue).refundable + sum(&given));
+        let shares = payments.iter().filter_map(|one| {
+            let share = wanted.min(self.kept_of(one) + sum(given.iter().filter(|own| own.is_same(one))));
+            wanted -= share;
+            let total = if self.root.details.batch.is_empty() { one.total.max(one.share) } else { one.total };
+            (share > 0).then(|| Payment { share, total, ..one.clone() })
+        });
+        Ok(self.plan_shares(draft, shares.collect()))
+    }
+}

@@ -1,0 +1,257 @@
+//! Payments, refunds, moves of papers, and the plans for several cases.
+
+use super::cases::{document, start};
+use crate::clients::fixtures::SUSPENSION;
+use crate::histories::{
+    checks::Invariant::{Custody, Money, Offered, Plans},
+    region::working,
+    services::FEE,
+    world::World,
+};
+use okno_domain::{
+    case::{
+        self, Case, Opening, State, Step,
+        amend::Action,
+        ledger::{
+            Command,
+            custody::{Holder, Ticks},
+            money::{Payment, PaymentChange, REFUND_FORM},
+            plans::{Intent, Plan},
+        },
+        prints::Sheet,
+        submit::Submission,
+    },
+    entity::Refusal,
+    file::Media,
+};
+use std::sync::Arc;
+
+super::verbs! {
+    offline { put_payment Fee 8, take_step Papers 10, }
+    online { refund Fee 8, move_case Cancellation 3, move_papers Papers 6, recall Papers 3, return_result Papers 6, step_with_batch Batches 14, }
+}
+
+fn current(w: &World) -> Option<Arc<Case>> {
+    w.case().filter(|_| w.has_ledgers())
+}
+
+impl World {
+    /// Returns the history's other cases.
+    pub fn others(&self, case: &Case) -> Vec<Case> {
+        self.cases
+            .iter()
+            .filter_map(|one| one.seen.as_deref())
+            .filter(|one| one.id() != case.id())
+            .cloned()
+            .collect()
+    }
+
+    /// Runs a plan for the current case, which the planner gets first. On copies, it also cuts the plan after each command and plans again.
+    fn run_plan(&mut self, planner: impl Fn(&[Case]) -> Result<Plan, Refusal>) -> Option<()> {
+        let (case, world) = (self.case()?, self.cluster.world());
+        let (cases, by) =
+            ([vec![Case::clone(&case)], self.others(&case)].concat(), self.head_of(case.holding_office()));
+        let apply = |w: &Self, mut cases: Vec<Case>, plan: &[(String, case::Command)]| {
+            for (id, command) in plan {
+                let own = cases.iter_mut().find(|own| own.id() == id)?;
+                *own = w.applied_by(by.clone(), own, command).ok()?;
+            }
+            Some(cases)
+        };
+        let view = |cases: Vec<Case>| {
+            Vec::from_iter(cases.iter().map(|one| {
+                (
+                    one.state(),
+                    one.balance(&world.catalogue),
+                    Vec::from_iter(one.papers()),
+                    one.copies_left(),
+                    one.choices().len(),
+                )
+            }))
+        };
+        let money = |cases: &[Case]| {
+            cases
+                .iter()
+                .map(|one| one.balance(&world.catalogue))
+                .map(|own| own.paid.saturating_sub(own.moved))
+                .sum::<u64>()
+        };
+        let plan = planner(&cases).ok()?;
+        let uncut = view(apply(self, cases.clone(), &plan)?);
+        for cut in 1..plan.len() {
+            let half = apply(self, cases.clone(), &plan[..cut])?;
+            self.expect(money(&half) <= money(&cases), Plans, "a cut plan counts a sum twice", &cut);
+            let repeated = planner(&half).ok().and_then(|rest| apply(self, half, &rest)).map(view);
+            self.expect(
+                repeated.as_ref() == Some(&uncut),
+                Plans,
+                "a repeated plan ends differently",
+                &(cut, &repeated, &uncut),
+            );
+        }
+        for (id, command) in plan {
+            let (told, listeners) =
+                (matches!(command, case::Command::ChooseNotices(_)), self.tracked().listeners.clone());
+            self.send::<Case>(&by, &id, command)?;
+            let other = self.cases.iter_mut().find(|one| one.id == id)?;
+            other.listeners.extend(listeners.into_iter().filter(|_| told));
+            other.twin = None;
+        }
+        Some(())
+    }
+}
+
+fn put_payment(w: &mut World) -> Option<()> {
+    let (case, share) = (current(w)?, w.one_of([FEE / 2, FEE, 2 * FEE])?);
+    let old = w.maybe(|_| case.payments().pop()).unwrap_or_default();
+    let payment = Payment {
+        reference: w.text(),
+        share,
+        total: w.maybe(|_| 2 * share),
+        checked: w.varies() && !w.offline,
+    };
+    let change = PaymentChange {
+        replaces: old.reference,
+        payment,
+        exemption: w.maybe(|_| Some(String::new())),
+        assessed: w.maybe(|_| Some(FEE + 1)),
+    };
+    w.give(Command::Pay(change).into())?;
+    w.tracked().paid = (!w.cluster.is_cut).then_some(case.paid_kopecks() + share - old.share);
+    Some(())
+}
+
+/// Prints the application for what the case shows as refundable, or cancels one.
+fn refund(w: &mut World) -> Option<()> {
+    let case = current(w).filter(|case| !case.is_blocked())?;
+    let kopecks = case.balance(&w.cluster.world().catalogue).refundable;
+    if kopecks == 0 {
+        let print = *w.tracked().refunds.keys().next()?;
+        w.give(Command::CancelRefund { print }.into())?;
+        return w.tracked().refunds.remove(&print).map(drop);
+    }
+    let sheet = Sheet {
+        form: REFUND_FORM.into(),
+        version: 0,
+        of_service: false,
+        applicants: [0; 32],
+        file: w.file(Media::Html),
+        shows: Vec::new(),
+        kopecks,
+    };
+    let command = case::Command::RecordPrint { sheet: Box::new(sheet), once: false };
+    let is_printed = w.give(command.clone()).is_some();
+    w.expect(is_printed, Offered, "an offered refund is refused", &kopecks);
+    w.tracked().refunds.insert(case.prints().last().map_or(1, |last| last.number + 1), kopecks);
+    let is_repeated = w.give(command).is_some();
+    w.expect(!is_repeated, Money, "a second tab prints the same refund", &kopecks);
+    Some(())
+}
+
+/// Annuls the case, and lets a new draft continue it.
+fn move_case(w: &mut World) -> Option<()> {
+    let (case, free) = (
+        current(w).filter(|case| case.head().due.is_some() || case.paid_kopecks() > 0)?,
+        w.cases.iter().position(|tracked| tracked.id.is_empty())?,
+    );
+    w.run_plan(|cases| {
+        Ok([
+            cases[0].plan_leaving(&cases[1..]),
+            vec![(case.id().to_owned(), Action::Annul.because("ошибка"))],
+        ]
+        .concat())
+    })?;
+    let opening =
+        Arc::new(Opening::new(&case.head().office, &case.head().service, case.applicants().cloned()));
+    let submission = Submission {
+        opening,
+        documents: vec![document("passport", "")],
+        fee: None,
+        case_bytes_max: u64::MAX,
+        is_final: false,
+    };
+    let (own, by) = (std::mem::replace(&mut w.slot, free), w.head_of(&case.head().office));
+    let opened = start(w, &by, case::Command::Submit(Box::new(submission)));
+    w.slot = own;
+    opened?;
+    w.settle();
+    // The references of the payments outlive the annulled case.
+    let references = case.payments();
+    w.tracked().texts.retain(|text| references.iter().all(|one| !one.reference.contains(text)));
+    let (id, world) = (w.cases[free].id.clone(), w.cluster.world());
+    w.run_plan(|cases| {
+        cases[0].plan_move(cases.iter().find(|one| one.id() == id).unwrap_or(&cases[0]), &world.catalogue)
+    })
+}
+
+fn move_papers(w: &mut World) -> Option<()> {
+    let case = current(w)?;
+    let (item, _) = w.one_of(case.papers())?;
+    // A result goes only where it can come back from.
+    let to = w
+        .one_of([Holder::Centre, Holder::Authority, Holder::Recipient, Holder::Kept, Holder::Lost])
+        .filter(|to| *to == Holder::Centre || case.document_of(item).is_some() || case.must_follow(item))?;
+    let (note, seen) = (w.text(), u32::try_from(case.ledger().moves.len()).ok());
+    w.give(Command::Move { items: vec![item], to: to.clone(), note, seen }.into())?;
+    let after = w.cluster.read::<Case>(case.id())?;
+    let expected = case.papers().map(|(own, holder)| (own, if own == item { to.clone() } else { holder }));
+    w.expect(after.papers().eq(expected), Custody, "a paper is not where it was put", &(item, &to));
+    Some(())
+}
+
+fn recall(w: &mut World) -> Option<()> {
+    let reason = current(w).map(|_| w.text())?;
+    w.give(Command::Recall { reason }.into())
+}
+
+fn return_result(w: &mut World) -> Option<()> {
+    let (reason, kind) = (current(w).map(|_| w.text())?, working(w.one_of([3, 30])?));
+    w.give(Command::ReturnResult { reason, term: kind }.into())
+}
+
+/// Suspends the case with a text for its applicant, or hands out its result with some of its originals.
+fn take_step(w: &mut World) -> Option<()> {
+    let (case, text) = (current(w)?, w.text());
+    if !case.has_result() {
+        return w.give(
+            Command::Step {
+                step: Step::Suspend { reason: SUSPENSION.into(), term: Some(working(3)) },
+                ticks: None,
+                needed: text,
+            }
+            .into(),
+        );
+    }
+    let ticks = Ticks { returned: w.maybe(|_| vec![1]), rest_kept: w.varies() };
+    w.give(
+        Command::Step {
+            step: Step::Issue { received_by: text, paper_copy: false },
+            ticks: Some(ticks),
+            needed: String::new(),
+        }
+        .into(),
+    )
+}
+
+/// Accepts, hands out or withdraws a case, with all that this means for the related ones.
+fn step_with_batch(w: &mut World) -> Option<()> {
+    let case = current(w)?;
+    let mut others = w.others(&case);
+    others.retain(|one| case.shares_batch_with(one));
+    (!others.is_empty() || case.moved_from().is_some()).then_some(())?;
+    let (step, with) = match case.state() {
+        State::Draft | State::Accepted | State::AtAuthority if w.pick(4) == 3 => {
+            (Step::Withdraw { reason: w.text() }, Vec::new())
+        }
+        state => {
+            let step = if state == State::Draft {
+                Step::Accept
+            } else {
+                Step::Issue { received_by: "лично".into(), paper_copy: false }
+            };
+            (step, others.iter().filter(|one| one.state() == state).map(|one| one.id().to_owned()).collect())
+        }
+    };
+    let intent = Intent { step, with, ticks: None, needed: String::new() };
+    w.run_plan(|cases| cases[0].plan_step(intent.clone(), &cases[1..]))
+}

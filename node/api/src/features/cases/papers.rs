@@ -1,0 +1,196 @@
+//! The handlers that move and list a case's papers, and their descriptions.
+
+use super::{convert::summary, obligations::with_papers};
+use crate::{
+    backend::WriteRequest,
+    event_text::{EventText, event_text},
+    failure::{Failure, Language},
+    lookup::case_ref,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    wire::term_from,
+};
+use okno_domain::{
+    case::{
+        Case,
+        ledger::{
+            Command, Entry, List, Topic,
+            custody::{Cause, Holder, Item},
+        },
+    },
+    catalogue::Catalogue,
+    typed,
+};
+use okno_proto::v1::{self, PaperHolder};
+use okno_runtime::CaseFilter;
+use std::sync::Arc;
+
+const PAGE: (u32, u32) = (50, 50);
+/// The holders that a clerk may name.
+const HOLDERS: [(PaperHolder, Holder); 5] = [
+    (PaperHolder::Centre, Holder::Centre),
+    (PaperHolder::Authority, Holder::Authority),
+    (PaperHolder::Kept, Holder::Kept),
+    (PaperHolder::Recipient, Holder::Recipient),
+    (PaperHolder::Lost, Holder::Lost),
+];
+
+pub(crate) fn name(case: &Case, item: Item, catalogue: &Catalogue) -> String {
+    match case.document_of(item) {
+        Some(document) => case.document_name(document, catalogue),
+        None if case.complex_status() == okno_domain::case::complex::Status::Refused => {
+            "Уведомление об отказе".to_owned()
+        }
+        None => "Результат услуги".to_owned(),
+    }
+}
+
+pub(super) fn papers(case: &Case, catalogue: &Catalogue) -> Vec<v1::Paper> {
+    let paper = |(item, holder): (Item, Holder)| {
+        let known =
+            HOLDERS.iter().find(|(_, own)| *own == holder).map_or(PaperHolder::Unknown, |(wire, _)| *wire);
+        let (holder, held_by) = match holder {
+            Holder::Case(id) => (PaperHolder::Case, id),
+            Holder::Centre if case.in_transit_to().is_some() => (PaperHolder::Courier, String::new()),
+            _ => (known, String::new()),
+        };
+        v1::Paper {
+            document: case.document_of(item).map_or(0, |one| one.number),
+            name: name(case, item, catalogue),
+            holder: holder.into(),
+            held_by,
+            due: case.is_owed(item) || case.must_follow(item),
+        }
+    };
+    case.papers().map(paper).collect()
+}
+
+/// Says in Russian and English what a move to this holder is.
+pub(crate) const fn direction(to: &Holder) -> (&'static str, &'static str) {
+    match to {
+        Holder::Centre => ("Поступило в МФЦ", "received by the centre"),
+        Holder::Authority => ("Передано в ведомство", "sent to the authority"),
+        Holder::Kept => ("Оставлено ведомством у себя", "kept by the authority"),
+        Holder::Recipient => ("Возвращено заявителю", "returned to the applicant"),
+        Holder::Case(_) => ("Учтено в другом деле", "accounted for in another case"),
+        Holder::Lost | Holder::Unknown => ("Утрачено", "lost"),
+    }
+}
+
+pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
+    let (kind, (russian, english), text) = match entry {
+        Entry::Moved(moved) if moved.cause == Cause::Clerk => {
+            let items = moved.items.iter().map(|item| match item {
+                Item::Result => language.t("результат", "the result").to_owned(),
+                Item::Document(number) => format!("{} {number}", language.t("документ №", "document")),
+            });
+            (
+                "papers_moved",
+                direction(&moved.to),
+                Vec::from_iter(items.chain((!moved.note.is_empty()).then(|| moved.note.clone()))).join("; "),
+            )
+        }
+        Entry::Noted(note) => (
+            "papers_noted",
+            match note.topic {
+                Topic::Recall => ("Документы запрошены из ведомства", "the papers were recalled"),
+                Topic::Misprint => ("В результате нужно исправить", "the result must be corrected"),
+                Topic::Needed => ("Что нужно для возобновления", "needed to resume"),
+            },
+            note.text.clone(),
+        ),
+        _ => {
+            return event_text(
+                "ledger_changed",
+                language,
+                "Обновлён учёт платежей и документов".into(),
+                "the ledger changed".into(),
+                [],
+            );
+        }
+    };
+    event_text(kind, language, format!("{russian}: {text}"), format!("{english}: {text}"), [])
+}
+
+pub(super) async fn move_papers(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::MovePapersRequest,
+) -> Result<v1::MovePapersResponse, Failure> {
+    let items = message
+        .papers
+        .iter()
+        .map(|number| if *number == 0 { Item::Result } else { Item::Document(*number) })
+        .collect();
+    let command = Command::Move {
+        items,
+        to: HOLDERS
+            .into_iter()
+            .find(|(wire, _)| *wire == message.to())
+            .map_or(Holder::Unknown, |(_, holder)| holder),
+        note: typed::line(&message.note),
+        seen: message.seen_moves,
+    };
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    Ok(v1::MovePapersResponse { meta })
+}
+
+pub(super) async fn recall(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RecallPapersRequest,
+) -> Result<v1::RecallPapersResponse, Failure> {
+    let command = Command::Recall { reason: typed::line(&message.reason) };
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    Ok(v1::RecallPapersResponse { meta })
+}
+
+pub(super) async fn return_result(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::ReturnResultRequest,
+) -> Result<v1::ReturnResultResponse, Failure> {
+    let command = Command::ReturnResult {
+        reason: typed::line(&message.reason),
+        term: term_from("term", &message.term.unwrap_or_default())?,
+    };
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    Ok(v1::ReturnResultResponse { meta })
+}
+
+pub(super) async fn list(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListPaperWorkRequest,
+) -> Result<v1::ListPaperWorkResponse, Failure> {
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let office = backend.readable_office(&context, &message.office).await?;
+    backend.record_read(&context, &format!("list papers office={office}"))?;
+    let key = if message.to_send { List::ToSend } else { List::ToReturn }.key(&office);
+    let page = backend.page(&context, 0, PAGE, &key, &message.page_token)?;
+    let after = page.after.as_deref().map(super::cursor_from).transpose()?;
+    let (found, world) = (
+        backend.blocking_read(|| {
+            backend.query.list_cases(&CaseFilter::Applicant(key), after.as_ref(), page.size)
+        })?,
+        backend.query.world(),
+    );
+    let cases = found.cases.iter().map(|read| v1::CaseSummary {
+        obligations: with_papers(&read.value, &world.catalogue),
+        ..summary(&read.value)
+    });
+    Ok(v1::ListPaperWorkResponse {
+        meta: backend.read_meta_at(found.applied_index),
+        cases: cases.collect(),
+        next_page_token: found
+            .next
+            .map(|next| backend.next_page(&context, &key, &super::cursor_bytes(&next)))
+            .unwrap_or_default(),
+    })
+}

@@ -1,0 +1,179 @@
+//! Runs the domain's plans for several cases (`okno_domain::case::ledger::plans`).
+
+use super::{convert, submit::further};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    lookup::case_ref,
+    middleware::CallContext,
+    preview::as_caller,
+};
+use okno_application::limits::BATCH_MAX;
+use okno_domain::{
+    case::{
+        Case, Command, Reply,
+        ledger::{
+            List,
+            custody::Ticks,
+            plans::{Intent, Plan},
+        },
+    },
+    entity::{Entity, EventMeta, Refusal},
+    exchange::sha256,
+    level, typed,
+};
+use okno_proto::v1;
+use okno_runtime::CaseFilter;
+use std::{collections::BTreeMap, sync::Arc};
+
+impl Backend {
+    /// Returns the other cases of a case's batch. Those from below feature level 11 are found by their first applicant.
+    pub(crate) fn batch_beside(&self, case: &Case) -> Result<Vec<Case>, Failure> {
+        let (head, mut found) = (case.head(), BTreeMap::new());
+        let keys = [Some(List::Batch.key(&head.details.batch)), head.applicant_keys.first().copied()];
+        for key in keys.into_iter().flatten().filter(|_| !head.details.batch.is_empty()) {
+            let mut after = None;
+            loop {
+                let page = self.blocking_read(|| {
+                    self.query.list_cases(&CaseFilter::Applicant(key), after.as_ref(), BATCH_MAX)
+                })?;
+                let members =
+                    page.cases.into_iter().map(|read| read.value).filter(|one| case.shares_batch_with(one));
+                found.extend(members.map(|one| ((convert::number(&one), one.id().to_owned()), one)));
+                after = page.next;
+                if after.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(found.into_values().collect())
+    }
+
+    /// Loads a case that the caller works on, followed by the cases that its plans may change.
+    pub(crate) async fn with_related(&self, context: &CallContext, id: &str) -> Result<Vec<Case>, Failure> {
+        let id = case_ref(id)?.id;
+        self.read_barrier(context, None).await?;
+        let case = self.unchecked_case(context, &id)?.value;
+        self.check_case(context, &case)?;
+        let (mut cases, scope) = (self.batch_beside(&case)?, self.scope(context)?);
+        if let Some(old) = case.moved_from().filter(|_| self.platform.office().is_none()) {
+            cases.extend(self.blocking_read(|| self.query.case(old))?.map(|read| read.value));
+        }
+        cases.retain(|one| scope.covers_case(one));
+        cases.insert(0, case);
+        Ok(cases)
+    }
+
+    /// Tries a plan on copies of its cases, and then sends it. The last command has the call's own request id, and gives the reply.
+    pub(crate) async fn run_plan(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        mut cases: Vec<Case>,
+        mut plan: Plan,
+    ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
+        let last = plan.pop().ok_or_else(crate::backend::unexpected_reply)?;
+        plan.retain(|(_, command)| level::allows(self.platform.level(), command.row().level));
+        // A repeated call has only its last command left, which must get its remembered reply.
+        for (id, command) in plan.iter().chain([&last]).filter(|_| !plan.is_empty()) {
+            let Some(case) = cases.iter_mut().find(|case| case.id() == id) else { continue };
+            as_caller(self, context, &case_ref(id)?, |domain| {
+                let decided = case.authorise(command, domain).and_then(|()| case.decide(command, domain));
+                let is_own = *id == last.0 || case.head().due.is_none();
+                let events =
+                    decided.map_err(|refusal| if is_own { refusal } else { naming(case, refusal) })?.events;
+                let meta = EventMeta { time_ms: domain.now_ms, origin: domain.origin.clone() };
+                events.iter().for_each(|event| case.evolve(event, &meta));
+                Ok(())
+            })?;
+        }
+        for (id, command) in plan {
+            let hash = sha256(format!("{id} {command:?}").as_bytes());
+            let own = WriteRequest {
+                hash,
+                ..further(&request, u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]))
+            };
+            self.command_to::<Case>(context, own, case_ref(&id)?, command).await?;
+        }
+        self.command_to::<Case>(context, request, case_ref(&last.0)?, last.1).await
+    }
+}
+
+/// Says which other case refuses. Its details would be taken for those of the caller's own case.
+fn naming(case: &Case, refusal: Refusal) -> Refusal {
+    let (number, state) = (convert::number(case), case.state());
+    Refusal {
+        text_ru: format!(
+            "Ничего не изменено: мешает дело {number} ({}). {}. Повторите без него",
+            state.text_ru(),
+            refusal.text_ru
+        ),
+        text_en: format!(
+            "Nothing was changed, because case {number} ({}) refuses. {}. Repeat without it",
+            state.name(),
+            refusal.text_en
+        ),
+        details: Default::default(),
+        ..refusal
+    }
+}
+
+pub(super) async fn take_step(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::TakeStepRequest,
+) -> Result<v1::TakeStepResponse, Failure> {
+    let (advance, mut with) = (message.advance.unwrap_or_default(), message.with_case_ids);
+    with.sort();
+    with.dedup();
+    let ticks = message.returned.map(|own| Ticks { returned: own.documents, rest_kept: own.rest_kept });
+    let intent =
+        Intent { step: convert::step_from(advance.step)?, with, ticks, needed: typed::line(&message.needed) };
+    backend.require_level(&context, intent.step.level()).await?;
+    let cases = backend.with_related(&context, &advance.case_id).await?;
+    let plan = cases[0].plan_step(intent, &cases[1..]).map_err(Failure::Refused)?;
+    Ok(v1::TakeStepResponse { meta: backend.run_plan(&context, request, cases, plan).await?.1 })
+}
+
+pub(super) async fn correct_batch(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CorrectBatchRequest,
+) -> Result<v1::CorrectBatchResponse, Failure> {
+    let correction = message.correction.unwrap_or_default();
+    let (cases, mut plan, mut remarks) =
+        (backend.with_related(&context, &correction.case_id).await?, Plan::new(), Vec::new());
+    for case in cases[0].corrected_with(&cases[1..]).chain([&cases[0]]) {
+        // The ids of the parties are those of the named case alone.
+        let party_ids = if case.id() == cases[0].id() { correction.party_ids.clone() } else { Vec::new() };
+        let command: Command;
+        (command, remarks) = backend
+            .correction(Some(case), v1::CorrectApplicantsRequest { party_ids, ..correction.clone() })?;
+        plan.push((case.id().to_owned(), command));
+    }
+    let (reply, meta) = backend.run_plan(&context, request, cases, plan).await?;
+    Ok(v1::CorrectBatchResponse { meta, warnings: [reply.into_warnings(), remarks].concat() })
+}
+
+pub(super) async fn move_case(
+    backend: Arc<crate::node_backend::NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::MoveCaseRequest,
+) -> Result<v1::MoveCaseResponse, Failure> {
+    let mut cases = Vec::new();
+    backend.read_barrier(&context, None).await?;
+    for id in [&message.case_id, &message.draft_id] {
+        let case = backend.unchecked_case(&context, &case_ref(id)?.id)?.value;
+        backend.check_case(&context, &case)?;
+        cases.push(case);
+    }
+    let plan = cases[0].plan_move(&cases[1], &backend.query.world().catalogue).map_err(Failure::Refused)?;
+    let (_, meta) = backend.run_plan(&context, request, cases, plan).await?;
+    Ok(v1::MoveCaseResponse {
+        paid_kopecks: backend.case_after(&message.draft_id, meta.as_ref()).await?.paid_kopecks(),
+        meta,
+    })
+}

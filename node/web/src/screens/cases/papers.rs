@@ -1,0 +1,257 @@
+//! Where a case's papers are, in the same words for every reader, and the forms that move them.
+
+use super::CASE_ROLES;
+use crate::{
+    error::{PageError, PageResult},
+    forms,
+    routing::post,
+    screens::{prints, region},
+    server::App,
+    ui::{
+        Language, labels, page,
+        parts::{Field, choice, field, request},
+    },
+    visit::{LEDGERS_LEVEL, SignedIn},
+};
+use axum::{Form, Router, extract::Path, response::Redirect};
+use maud::{Markup, html};
+use okno_client::v1::{self, PaperHolder};
+use std::{collections::BTreeMap, sync::Arc};
+
+type Posted = BTreeMap<String, String>;
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route("/cases/{id}/papers", post(record))
+        .route("/cases/{id}/papers/recall", post(recall))
+        .route("/cases/{id}/papers/misprint", post(return_result))
+        .route("/cases/{id}/papers/act", crate::routing::get(act))
+}
+
+fn place(l: Language, holder: PaperHolder) -> &'static str {
+    match holder {
+        PaperHolder::Centre => l.t("в МФЦ", "in the centre"),
+        PaperHolder::Courier => l.t("в пути между офисами", "on the way between offices"),
+        PaperHolder::Authority => l.t("в ведомстве", "with the authority"),
+        PaperHolder::Kept => l.t("остаётся в ведомстве", "kept by the authority"),
+        PaperHolder::Recipient => l.t("у заявителя", "with the applicant"),
+        PaperHolder::Case => l.t("в связанном деле", "in a related case"),
+        PaperHolder::Lost => l.t("числится утрата", "recorded as lost"),
+        PaperHolder::Unknown | PaperHolder::Unspecified => l.t("место не записано", "not recorded"),
+    }
+}
+
+/// Renders a suspension's ground and the holder of each paper. It names no person.
+pub fn whereabouts(l: Language, owed: Option<&v1::Obligations>) -> Markup {
+    let Some(owed) = owed else { return html! {} };
+    html! {
+        @if owed.suspension_ground.is_some() { p { (l.t("Основание: ", "Ground: ")) (labels::text(l, owed.suspension_ground.as_ref())) } }
+        @if !owed.needed.is_empty() { p { (l.t("Что нужно: ", "What is needed: ")) (owed.needed) } }
+        @if owed.correcting { p { (l.t("В результате нашли ошибку, ведомство её исправит.", "The result has a mistake, which the authority will correct.")) } }
+        @for one in &owed.papers { p.paper { (one.name) " — " strong { (place(l, one.holder())) } } }
+        @if owed.recalled { p { (l.t("МФЦ ждёт возврата документов из ведомства.", "The centre awaits the papers' return from the authority.")) } }
+    }
+}
+
+/// Renders a box for each paper, which [`ticked`] reads.
+pub fn boxes<'a>(
+    case: &v1::Case,
+    papers: impl Iterator<Item = &'a v1::Paper>,
+    is_ticked: impl Fn(&v1::Paper) -> bool,
+) -> Markup {
+    html! {
+        @for one in papers {
+            @let row = case.documents.iter().find(|row| row.number == one.document && !row.reference.is_empty());
+            label.one { input type="checkbox" name={ "paper." (one.document) } value="1" checked[is_ticked(one)]; (one.name) @if let Some(row) = row { ", " (row.reference) } }
+        }
+    }
+}
+
+pub fn ticked(form: &Posted) -> Vec<u32> {
+    form.keys().filter_map(|name| name.strip_prefix("paper.")?.parse().ok()).collect()
+}
+
+fn move_form(l: Language, case: &v1::Case, owed: &v1::Obligations, seen: u32) -> Markup {
+    use PaperHolder::{Authority, Centre, Kept, Lost, Recipient};
+    let first = owed
+        .papers
+        .iter()
+        .filter(|one| one.due && (one.document > 0 || one.holder() == Authority || owed.correcting))
+        .min_by_key(|one| one.holder);
+    let usual = match first.map(v1::Paper::holder) {
+        Some(Centre) if super::documents::accepts_documents(case.state()) => Authority,
+        Some(Centre) => Recipient,
+        _ => Centre,
+    };
+    let ways = [
+        (Centre, l.t("Поступили в МФЦ", "They have arrived in the centre")),
+        (Recipient, l.t("Возвращены заявителю", "They go back to the applicant")),
+        (Authority, l.t("Переданы в ведомство", "They go to the authority")),
+        (Kept, l.t("Ведомство оставило их у себя", "The authority has kept them")),
+        (Lost, l.t("Утрачены", "They are lost")),
+    ];
+    let ways = ways.into_iter().filter(|(to, _)| *to != Authority || !case.blocked);
+    html! {
+        details.unprinted open[first.is_some()] {
+            summary { (l.t("Передать, вернуть или принять документы", "Send, return or receive papers")) }
+            form method="post" action={ "/cases/" (case.case_id) "/papers" } {
+                (request())
+                input type="hidden" name="seen" value=(seen);
+                (boxes(case, owed.papers.iter(), |one| one.due && first.is_some_and(|first| first.holder == one.holder && first.document <= one.document)))
+                (choice("holder", l.t("Что с ними", "What happens to them"), usual.as_str_name(), ways.map(|(to, text)| (to.as_str_name(), text))))
+                (field(Field { name: "taker", label: l.t("Кто получил и по какому документу, или пояснение", "Who takes them and on which document, or a remark"), ..Field::default() }))
+                button.second { (l.t("Записать и напечатать акт", "Record and print the act")) }
+            }
+        }
+    }
+}
+
+/// Renders the panel of a case's page.
+pub fn section(signed: &SignedIn, case: &v1::Case) -> Markup {
+    let (l, Some(owed), Some(ledger)) = (signed.l, &case.obligations, &case.ledger) else { return html! {} };
+    let (path, may_change) = (
+        format!("/cases/{}/papers", case.case_id),
+        signed.has_level(LEDGERS_LEVEL) && !signed.visit.is_offline(),
+    );
+    let (is_here, related) = (
+        !region::blocks(signed, case, "send-to-authority"),
+        owed.papers.iter().find(|one| !one.held_by.is_empty()),
+    );
+    html! {
+        @if !case.number.is_empty() && (!owed.papers.is_empty() || owed.recalled || owed.suspension_ground.is_some()) {
+            section #papers.panel {
+                h2 { (l.t("Оригиналы и результат", "Originals and the result")) }
+                (whereabouts(l, Some(owed)))
+                @if let Some(one) = related { p { a href={ "/cases/" (one.held_by) "#papers" } { (l.t("Открыть связанное дело", "Open the related case")) } } }
+                @if may_change && is_here && !owed.papers.is_empty() { (move_form(l, case, owed, ledger.moves)) }
+                @if may_change && !case.blocked && !owed.recalled && owed.papers.iter().any(|one| one.holder() == PaperHolder::Authority) {
+                    details.unprinted {
+                        summary { (l.t("Запросить документы из ведомства", "Order the papers back")) }
+                        form method="post" action={ (path) "/recall" } {
+                            (request())
+                            (field(Field { name: "recall", label: l.t("Что и зачем вернуть: это прочтёт ведомство", "What to send back, and why: the authority reads this"), required: true, ..Field::default() }))
+                            button.second { (l.t("Запросить возврат", "Order them back")) }
+                        }
+                    }
+                }
+                @if may_change && is_here && !case.blocked && ledger.result_returnable {
+                    details.unprinted {
+                        summary { (l.t("В результате ошибка", "The result has a mistake")) }
+                        form method="post" action={ (path) "/misprint" } {
+                            (request())
+                            (field(Field { name: "misprint", label: l.t("Что исправить: это прочтёт ведомство", "What to correct: the authority reads this"), required: true, ..Field::default() }))
+                            (field(Field { name: "days", id: "misprint-days", label: l.t("Срок, рабочих дней", "Term in working days"), value: "5", digits: true, required: true, ..Field::default() }))
+                            button.second { (l.t("Вернуть результат на исправление", "Return the result for correction")) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Renders an office's cases whose papers must be sent or returned. `?papers=` pages through them.
+pub async fn work_list(signed: &SignedIn, to_send: bool, token: &str) -> PageResult<Markup> {
+    if !signed.has_level(LEDGERS_LEVEL) || signed.visit.is_offline() {
+        return Ok(html! {});
+    }
+    let (l, office) = (signed.l, signed.office()?.code.clone());
+    let found = signed
+        .call(v1::ListPaperWorkRequest { read: None, office, to_send, page_token: token.to_owned() })
+        .await?;
+    Ok(html! {
+        @if !found.cases.is_empty() {
+            section #paper-work {
+                h2 { (if to_send { l.t("Дослать в ведомство", "To send after their sets") } else { l.t("Вернуть заявителям", "To return to applicants") }) }
+                table {
+                    thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Документы", "Papers")) } } }
+                    tbody { @for case in &found.cases { tr {
+                        th scope="row" { a href={ "/cases/" (case.case_id) "#papers" } { (labels::number(&case.number)) } }
+                        td { (case.applicant) }
+                        td { @for one in case.obligations.iter().flat_map(|owed| &owed.papers).filter(|one| one.due) { div { (one.name) " — " (place(l, one.holder())) } } }
+                    } } }
+                }
+                @if !found.next_page_token.is_empty() { p { a href={ "?papers=" (found.next_page_token) "#paper-work" } { (l.t("Показать следующие", "Show the next ones")) } } }
+            }
+        }
+    })
+}
+
+/// The page of [`work_list`].
+#[derive(serde::Deserialize, Default)]
+#[serde(default)]
+pub struct WorkPage {
+    pub papers: String,
+}
+
+fn text(form: &Posted, name: &str) -> String {
+    form.get(name).cloned().unwrap_or_default()
+}
+
+async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Posted>) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
+    let (meta, to) = (
+        forms::meta(&text(&form, "request"), 0),
+        PaperHolder::from_str_name(&text(&form, "holder")).unwrap_or_default().into(),
+    );
+    signed
+        .call(v1::MovePapersRequest {
+            meta,
+            case_id: id.clone(),
+            papers: ticked(&form),
+            to,
+            note: text(&form, "taker"),
+            seen_moves: text(&form, "seen").parse().ok(),
+        })
+        .await?;
+    Ok(Redirect::to(&format!("/cases/{id}/papers/act")))
+}
+
+async fn act(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
+    let (l, sheet) = (signed.l, prints::stored_sheet(&signed, &id, "papers", true).await?);
+    let title = l.t("Акт передачи документов", "Act of the move");
+    let content = html! {
+        h1.unseen { (title) }
+        p.after.unprinted { (prints::button(l.t("Напечатать", "Print"))) " " a href={ "/cases/" (id) "#papers" } { (l.t("К делу", "To the case")) } }
+        (sheet)
+    };
+    Ok(page::full(&signed, title, content))
+}
+
+async fn recall(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Posted>) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
+    signed
+        .call(v1::RecallPapersRequest {
+            meta: forms::meta(&text(&form, "request"), 0),
+            case_id: id.clone(),
+            reason: text(&form, "recall"),
+        })
+        .await?;
+    Ok(Redirect::to(&format!("/cases/{id}#papers")))
+}
+
+async fn return_result(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<Posted>,
+) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
+    let invalid = |_| {
+        PageError::new(signed.l, "")
+            .with_field("days", signed.l.t("Число дней, например 5", "A number of days, such as 5"))
+    };
+    let term = Some(v1::Term {
+        days: text(&form, "days").trim().parse().map_err(invalid)?,
+        kind: v1::DayKind::Working.into(),
+    });
+    signed
+        .call(v1::ReturnResultRequest {
+            meta: forms::meta(&text(&form, "request"), 0),
+            case_id: id.clone(),
+            reason: text(&form, "misprint"),
+            term,
+        })
+        .await?;
+    Ok(Redirect::to(&format!("/cases/{id}#papers")))
+}
