@@ -28,6 +28,7 @@ fn every_shipped_form_prints_its_example() {
         "Все результаты будут готовы до",
         "Жалоба будет рассмотрена до",
         "Приносим извинения",
+        "Акт передачи документов",
     ];
     assert_eq!(Form::ALL.len(), words.len());
     for (form, words) in Form::ALL.iter().zip(words) {

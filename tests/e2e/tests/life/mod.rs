@@ -54,7 +54,7 @@ fn a_mistyped_script_does_not_hold() {
         ),
         ("text", "clerk open /cases\nclerk see Этого нет"),
         ("try", "clerk open /reception\nclerk try «Найти» | q=паспорт"),
-        ("status", "use paid\nuse views\napplicant see Результат будет готов"),
+        ("status", "use start part paid\nuse views\napplicant see Результат будет готов"),
     ];
     scripts.iter().for_each(|(name, text)| std::fs::write(folder.path().join(name), text).unwrap());
     let output = Command::new(sibling("life"))

@@ -6,13 +6,19 @@ use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people};
 use std::collections::BTreeMap;
 
 /// Raises the feature level, and waits for the backfill and for a recount by today's rules. Data that was
-/// recorded at the newest level has nothing to backfill.
+/// recorded at feature level 10 or later has nothing to backfill.
 pub async fn survive_the_migrations(cluster: &Cluster, recorded_level: u32) {
-    let deadlines = async || {
-        BTreeMap::from_iter(cases(cluster).await.into_iter().map(|case| (case.case_id, case.deadline)))
+    let views = async || {
+        let (admin, mut all) = (cluster.admin(), BTreeMap::new());
+        for row in cases(cluster).await {
+            let read = v1::GetCaseRequest { case_id: row.case_id.clone(), ..Default::default() };
+            let case = admin.call(read).await.expect("a case").case.unwrap_or_default();
+            all.insert(row.case_id, (row.deadline, case.obligations, case.fee, case.ledger));
+        }
+        all
     };
     let completed = |what| cluster.log(1).matches(&format!("every case has it what=\"{what}")).count();
-    let (admin, before, recounts) = (cluster.admin(), deadlines().await, completed("days"));
+    let (admin, before, recounts) = (cluster.admin(), views().await, completed("days"));
     let status = cluster.status(1).await.expect("it serves");
     if status.level < status.members[0].feature_level {
         admin.call(v1::RaiseLevelRequest::default()).await.expect("the only member knows the level");
@@ -20,12 +26,12 @@ pub async fn survive_the_migrations(cluster: &Cluster, recorded_level: u32) {
     // A new office makes the leader recount all open cases.
     let office = Some(v1::Office { code: "new".into(), kiosks: Vec::new(), ..people::offices().remove(0) });
     admin.call(v1::PutOfficeRequest { office, ..Default::default() }).await.expect("an office");
-    let is_newest = recorded_level == status.members[0].feature_level;
+
     eventually("both migrations end", PATIENCE, async || {
-        (completed("days") > recounts && (is_newest || completed("what came") > 0))
+        (completed("days") > recounts && (recorded_level >= 10 || completed("what came") > 0))
             .then_some(())
             .ok_or_else(|| cluster.log(1))
     })
     .await;
-    assert_eq!(deadlines().await, before);
+    assert_eq!(views().await, before);
 }
