@@ -23,9 +23,10 @@ verify() {
     done
 }
 
-# Runs a command until it succeeds, for a minute at most.
+# Runs a command until it succeeds. On a host whose clock is not synchronized, the first write waits five minutes
+# (docs/runbooks/clock-deviates.md).
 eventually() {
-    deadline=$(($(date +%s) + 60))
+    deadline=$(($(date +%s) + 360))
     until "$@" >"$work/output" 2>&1; do
         [ "$(date +%s)" -lt "$deadline" ] || fail "$*: $(cat "$work/output"; tail -n 5 "$work"/rel/node-*/node.log)"
         sleep 1
