@@ -159,7 +159,9 @@ impl Case {
                 Some(Holder::Centre) => {
                     item != Item::Result || self.state() == State::Unclaimed && self.last_move(item).is_some()
                 }
-                Some(Holder::Authority) => !is_uncollected() || self.note(Topic::Recall).is_some(),
+                Some(Holder::Authority) => {
+                    self.is_withdrawn() || !is_uncollected() || self.note(Topic::Recall).is_some()
+                }
                 _ => false,
             }
     }
