@@ -289,9 +289,9 @@ bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 
 bench-growth: dist-measure ## measure writes, memory and background work with 100,000 and 1,000,000 cases on disk
 	$(DIST)/measure archive
 
-bench-day: dist ## replay a large region's day in 15 minutes
+bench-day: dist ## replay an hour of a large region's day in 15 minutes
 	@sh scripts/setup.sh python
-	python3 scripts/bench.py $(DIST) day
+	python3 scripts/bench.py $(DIST) day --visitors 10000 --cases 6000
 
 dist-measure: setup-source setup-test ## build the shipped programs and the measurement tools, optimised
 	$(OPTIMISED) cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next

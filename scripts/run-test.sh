@@ -13,6 +13,8 @@ if [ "$NEXTEST_BINARY_ID" = okno-e2e::e2e ]; then
         cc -shared -fPIC -O2 -fno-builtin -o "$library.$$" "$source" -ldl
         mv "$library.$$" "$library"
     fi
+    # The certificates in tests/inputs begin in 2027.
+    case $NEXTEST_TEST_NAME in *::verdicts::*) TEST_TIME=2027-01-12T10:00+07:00 ;; esac
     # The default is a Tuesday morning in the test offices.
     start=$(date -d "${TEST_TIME:-2026-12-15T10:00+07:00}" +%s)
     export SKEW_BASE_SECONDS=$((start - $(date +%s))) TEST_LOGS="$target/failed-tests"

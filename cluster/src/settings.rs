@@ -98,10 +98,11 @@ section! {
         /// `election_min`.
         election_max: Duration = Duration::from_millis(1_000);
         /// How long the log is retained for an unreachable member. A member that is away for longer catches
-        /// up from a snapshot of the database.
-        keep_log_for: Duration = Duration::from_secs(600);
-        /// The approximate maximum size of the log retained for lagging members.
-        keep_log_bytes: Bytes = Bytes(4 << 30);
+        /// up from a snapshot of the database. Unless it is set, it is a week, and ten minutes during a purge.
+        keep_log_for: Option<Duration> = None;
+        /// The approximate maximum size of the log retained for lagging members. Unless it is set, it is a tenth
+        /// of the disk's free space, and at least 4 GiB.
+        keep_log_bytes: Option<Bytes> = None;
         /// The number of most recent log entries that are always retained.
         keep_log_entries: u64 ["entries"] = 10_000, at_least(1);
         /// The rate limit for sending a database snapshot to another member.
@@ -131,9 +132,21 @@ fn check_timings(raft: &RaftSection) -> Result<(), InvalidSetting> {
 }
 
 impl RaftSection {
-    /// Returns the log retention limits.
-    pub fn retention(&self) -> Retention {
-        Retention { tail: self.keep_log_entries, bytes_max: self.keep_log_bytes.0 }
+    /// Returns the log retention limits on a disk with this much free space.
+    pub fn retention(&self, free_bytes: u64) -> Retention {
+        Retention {
+            tail: self.keep_log_entries,
+            bytes_max: self.keep_log_bytes.map_or((free_bytes / 10).max(4 << 30), |bytes| bytes.0),
+        }
+    }
+
+    /// Returns how long the log waits for an absent member.
+    pub fn absence(&self, is_purging: bool) -> Duration {
+        self.keep_log_for.unwrap_or(if is_purging {
+            Duration::from_mins(10)
+        } else {
+            Duration::from_hours(7 * 24)
+        })
     }
 
     /// Converts a duration to ticks, rounding up, with a minimum of one.

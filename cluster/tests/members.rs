@@ -31,14 +31,20 @@ use std::{
 /// Returns settings that retain so little log that a joining node needs a snapshot.
 fn short() -> ClusterSettings {
     let mut short = settings();
-    short.raft.keep_log_for = Duration::from_secs(1);
+    short.raft.keep_log_for = Some(Duration::from_secs(1));
     short.raft.keep_log_entries = 40;
-    short.raft.keep_log_bytes = okno_settings::Bytes(4_000);
+    short.raft.keep_log_bytes = Some(okno_settings::Bytes(4_000));
     short
 }
 
 fn metric(node: &TestNode, name: &str) -> f64 {
     node.handle.metrics().into_iter().find(|(n, _)| *n == name).map_or(-1.0, |(_, value)| value)
+}
+
+/// Waits for a node's first snapshot, and returns their number. A snapshot's state is visible before it is counted.
+async fn installed(node: &TestNode) -> u64 {
+    eventually("a snapshot is installed", || metric(node, "snapshots_installed_total") >= 1.0).await;
+    metric(node, "snapshots_installed_total") as u64
 }
 
 /// Starts a single-node cluster at a feature level that allows membership changes.
@@ -117,7 +123,7 @@ async fn one_becomes_three_and_one_again() {
         change_members(&one, add(2, &second)).await,
         Err(ChangeError::Refused(MemberRefusal::Already(2)))
     );
-    assert_eq!(metric(&two, "snapshots_installed_total") as u64, 1, "it lacked what was cut");
+    assert_eq!(installed(&two).await, 1, "it lacked what was cut");
     equal(&[&one, &two]).await;
 
     // The third node joins under load.
@@ -198,10 +204,13 @@ async fn a_lagging_member_gets_a_snapshot_and_starts_from_it() {
     eventually("one of the two leads", || one.leads() || two.leads()).await;
     let (mut leader, two) = if one.leads() { (one, two) } else { (two, one) };
     work(&mut leader, 1, 300).await;
-    eventually("the log is cut", || metric(&leader, "raft_log_first_index") > 200.0).await;
+    // Either member may lead when the third returns.
+    for node in [&leader, &two] {
+        eventually("the log is cut", || metric(node, "raft_log_first_index") > 200.0).await;
+    }
     let back = TestNode::start_home(&third, short()).await;
     equal(&[&leader, &two, &back]).await;
-    assert!(metric(&back, "snapshots_installed_total") >= 1.0);
+    installed(&back).await;
     back.stop().await;
 
     // The node restarts from the database that `identity` now names.
@@ -276,7 +285,7 @@ async fn a_snapshot_corrupted_at_its_sender_is_not_resent_forever() {
         MemberChange::AddLearner { node_id: 2, peer_address: second.address.clone(), incarnation: None };
     change_members(&one, change).await.expect("added");
     eventually("the second is a voter", || voters(&one) == [1, 2] && voters(&two) == [1, 2]).await;
-    assert_eq!(metric(&two, "snapshots_installed_total") as u64, 1);
+    assert_eq!(installed(&two).await, 1);
     assert!(metric(&one, "snapshots_failed_total") >= 1.0 && metric(&one, "snapshots_taken_total") >= 2.0);
     equal(&[&one, &two]).await;
     for node in [one, two] {

@@ -240,7 +240,7 @@ impl Runtime {
             clock,
             budget,
         );
-        let query = Query::new(reader, worlds, watchers);
+        let query = Query::new(reader, worlds, watchers).with_cache();
         let channels = ChannelTracker::new(TrackerParts {
             proposer: Arc::clone(&proposer),
             forwarder,

@@ -106,7 +106,7 @@ pub const REDACTION_ENTITY: &str = "sys/redaction";
 /// The system entities that record events in the journal.
 pub const WITH_EVENTS: [&str; 4] = [QUARANTINE_ENTITY, DEAD_LETTER_ENTITY, LEVEL_ENTITY, POWER_ENTITY];
 const DEAD_LETTER_ENTITY: &str = "sys/bury";
-const LEVEL_ENTITY: &str = "sys/level";
+pub(crate) const LEVEL_ENTITY: &str = "sys/level";
 
 const FOUNDING: &str = "sys/founding";
 

@@ -181,7 +181,10 @@ fn load(reader: &StateReader, cached: &World, heads: Heads) -> Result<(World, He
     ))
 }
 
-fn load_one<E: Registered>(
+/// The number of commits up to which folding their events into a copy is preferred to loading all parts.
+const FOLDED_MAX: usize = 64;
+
+fn load_one<E: Registered + Clone>(
     view: &StateView,
     id: &str,
     cached: &Arc<E>,
@@ -189,9 +192,28 @@ fn load_one<E: Registered>(
 ) -> Result<(Arc<E>, Option<u64>), StorageError> {
     let this = EntityRef { kind: E::KIND, id: id.to_owned() };
     if let (Some(head), Ok(key)) = (head, entity_key(&this))
-        && view.root(&key)?.is_some_and(|(stored, _)| stored == head)
+        && let Some((stored, _)) = view.root(&key)?
     {
-        return Ok((Arc::clone(cached), Some(head)));
+        if stored == head {
+            return Ok((Arc::clone(cached), Some(head)));
+        }
+        let commits = view.history(&key, head, FOLDED_MAX)?;
+        if commits.last().is_some_and(|last| last.index == stored) {
+            let mut state = E::clone(cached);
+            for row in &commits {
+                let meta = okno_domain::entity::EventMeta {
+                    time_ms: row.decided_ms,
+                    origin: crate::query::origin(row),
+                };
+                for event in crate::query::events(E::KIND, &key, row)?
+                    .into_iter()
+                    .filter_map(|event| E::event_from(event).ok())
+                {
+                    state.evolve(&event, &meta);
+                }
+            }
+            return Ok((Arc::new(state), Some(stored)));
+        }
     }
     Ok(match load_state::<E>(view, &this)? {
         Some(loaded) => (Arc::new(loaded.state), Some(loaded.head_index)),

@@ -201,7 +201,7 @@ impl From<StorageError> for DigestError {
 
 fn digest(hub: &Hub, view: &StateView) -> Result<[u8; 32], DigestError> {
     let (mut passed, mut since) = (0, system::monotonic());
-    view.digest_with(&mut |bytes| {
+    view.marker_digest(&mut |bytes| {
         passed += bytes;
         if passed < DIGEST_CHUNK_BYTES {
             return Ok(());

@@ -433,9 +433,12 @@ impl Hub {
 
     /// Returns the log indexes after which entries are still needed: the applied index of each recently seen
     /// member, and the archived index.
-    pub fn positions(&self) -> Vec<u64> {
-        let within = u64::try_from(self.settings.raft.keep_log_for.as_millis()).unwrap_or(u64::MAX);
-        let mut all = self.peers.lock().positions(self.now_ms(), within);
+    pub fn positions(&self, is_purging: bool) -> Vec<u64> {
+        let (within, now_ms, peers) =
+            (crate::limits::ms(self.settings.raft.absence(is_purging)), self.now_ms(), self.peers.lock());
+        let mut all = peers.positions(now_ms, within);
+        // A restart forgets how far an absent member has come.
+        all.extend((!is_purging && now_ms <= within && peers.has_unheard()).then_some(0));
         all.extend(Some(self.archived.load(Acquire)).filter(|archived| *archived != u64::MAX));
         all
     }

@@ -88,6 +88,11 @@ impl Peers {
         self.fresh(now_ms, within_ms).map(|(_, applied)| applied).collect()
     }
 
+    /// Returns true if another member has not reported since this node started.
+    pub fn has_unheard(&self) -> bool {
+        self.members.iter().flatten().any(|node| *node != self.own && !self.applied.contains_key(node))
+    }
+
     /// Yields the members heard from within `within_ms`, with their applied index. Nodes that are about to
     /// join also gossip, but are excluded.
     fn fresh(&self, now_ms: u64, within_ms: u64) -> impl Iterator<Item = (NodeId, u64)> + '_ {
@@ -185,6 +190,32 @@ impl Peers {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_log_waits_ten_hours_and_200_000_commits_unless_a_purge_or_a_setting_says_otherwise() {
+        use crate::core::retention::{LogPositions, truncate_through};
+        let (mut peers, mut raft) =
+            (Peers::new(1, 3, &Limits::default()), crate::settings::ClusterSettings::default().raft);
+        peers.on_gossip(2, &Gossip { applied: 5_000, ..Default::default() }, 0);
+        let cuts = [(None, false), (None, true), (Some(std::time::Duration::from_mins(10)), false)].map(
+            |(set, is_purging)| {
+                raft.keep_log_for = set;
+                let others = &peers.positions(36_000_000, crate::limits::ms(raft.absence(is_purging)));
+                truncate_through(
+                    raft.retention(0),
+                    LogPositions {
+                        first_index: 1,
+                        last_index: 205_000,
+                        applied: 205_000,
+                        others,
+                        pinned: None,
+                        entry_bytes: 4_000,
+                    },
+                )
+            },
+        );
+        assert_eq!(cuts, [5_000, 195_000, 195_000]);
+    }
 
     #[test]
     fn a_slow_link_is_not_a_wrong_clock() {

@@ -149,8 +149,11 @@ impl Shell for ThreadShell {
     }
 
     fn retention(&self) -> (Retention, Vec<u64>) {
-        let (mut retention, mut positions) = (self.hub.settings.raft.retention(), self.hub.positions());
-        let purged = self.hub.purged.load(std::sync::atomic::Ordering::Acquire);
+        let purged = self.hub.purged.load(Acquire);
+        let (mut retention, mut positions) = (
+            self.hub.settings.raft.retention(self.hub.snapshots.free_bytes()),
+            self.hub.positions(purged != 0),
+        );
         if purged != 0 {
             // The usual tail still bounds the truncation beyond the purged index.
             positions.push(purged.max(self.hub.reader.applied().0.saturating_sub(retention.tail)));

@@ -68,6 +68,11 @@ pub struct Snapshots {
 }
 
 impl Snapshots {
+    /// Returns the free space of the data directory, or 0 if it is unknown.
+    pub fn free_bytes(&self) -> u64 {
+        self.home.as_ref().and_then(|home| home.free_bytes().ok()).unwrap_or(0)
+    }
+
     pub fn new(home: Option<Arc<dyn DatabaseHome>>, record: IdentityRecord) -> Self {
         Self {
             home,

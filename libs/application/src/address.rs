@@ -27,11 +27,11 @@ const PARTS: [Part; 8] = [
     Part { name: "street", ru: "Улица", en: "Street", example: "ул. Образцовая", prefix: "",
         words: &["улица", "ул", "проспект", "пр-кт", "пр-т", "пр", "переулок", "пер", "бульвар", "б-р", "шоссе", "ш",
             "площадь", "пл", "набережная", "наб", "проезд", "тракт", "аллея", "тупик"] },
-    Part { name: "house", ru: "Дом", en: "House", example: "1", prefix: "д. ", words: &["дом", "д"] },
+    Part { name: "house", ru: "Дом", en: "House", example: "1", prefix: "д. ", words: &["дом", "д", "здание", "зд", "владение", "влд", "вл"] },
     Part { name: "building", ru: "Корпус, строение", en: "Building", example: "2", prefix: "корп. ",
-        words: &["корпус", "корп", "к", "строение", "стр"] },
+        words: &["корпус", "корп", "к", "строение", "стр", "литера", "литер", "лит"] },
     Part { name: "flat", ru: "Квартира, помещение", en: "Flat or premises", example: "3", prefix: "кв. ",
-        words: &["квартира", "кв", "помещение", "пом", "офис", "оф"] },
+        words: &["квартира", "кв", "помещение", "помещ", "пом", "офис", "оф", "комната", "комн", "ком", "кабинет", "каб"] },
 ];
 const POSTCODE: usize = 0;
 const LOCALITY: usize = 3;
@@ -96,6 +96,9 @@ fn named_part(piece: &str) -> Option<usize> {
     }
     PARTS.iter().position(|part| match part.prefix {
         "" => words.iter().any(|word| part.words.contains(&word.as_str())),
+        "корп. " if matches!(&words[..], [_, letter] if letter.chars().count() == 1) => {
+            part.words.contains(&words[0].as_str())
+        }
         _ => numbered && part.words.contains(&words[0].as_str()),
     })
 }
@@ -147,10 +150,43 @@ fn street_and_house(piece: &str) -> Option<(&str, &str)> {
     piece.rsplit_once(' ').filter(|(street, house)| is_house(house) && words(street).iter().any(is_name))
 }
 
-/// Splits a line into members. An unmarked name between the locality and a house number is the street, and
-/// `5-12` is a house and a flat. Any other unrecognised piece stays with the locality or with the piece before
-/// it, so no word is lost.
+/// Returns the members of a line that is an answer. Only they are stored, so a line that they would print differently stays whole.
+pub(crate) fn of_line(text: &str) -> Answers {
+    Some(split(text)).filter(|parts| line(parts) == typed::line(text)).unwrap_or_else(|| whole(text))
+}
+
+fn whole(text: &str) -> Answers {
+    Answers::from_iter([(PARTS[LOCALITY].name.to_owned(), typed::line(text).into())])
+}
+
+/// Splits a line into members. If any of them is uncertain, the whole line stays in the locality.
 pub fn split(text: &str) -> Answers {
+    certain_parts(text).unwrap_or_else(|| whole(text))
+}
+
+/// Returns true if a piece is this part and nothing else. `is_named` says that a word such as «кв.» marks it.
+fn is_certain(part: usize, piece: &str, is_named: bool) -> bool {
+    let words = words(piece);
+    let has = |words: &[String], marks: &[&str]| words.iter().any(|word| marks.contains(&word.as_str()));
+    // An initial, as in «ул. Д. Бедного», marks nothing.
+    let has_number = words.windows(2).any(|pair| is_numbered(&pair[1]) && has(&pair[..1], &TERRITORIES));
+    match part {
+        POSTCODE | LOCALITY => true,
+        STREET => {
+            piece.contains(char::is_alphabetic)
+                && !has_number
+                && !has(&words, &["а/я", "уч", "участок", "км"])
+                && !has(words.get(1..words.len().saturating_sub(1)).unwrap_or_default(), PARTS[STREET].words)
+        }
+
+        HOUSE.. if !is_named => words.len() == 1 && is_numbered(piece) && !piece.contains('-'),
+        HOUSE.. => words.iter().skip(2).all(|word| word.chars().count() == 1 && !is_numbered(word)),
+        _ => is_named && !has(&words, &TERRITORIES) && !has(&words, PARTS[STREET].words),
+    }
+}
+
+/// An unmarked name between the locality and a house number is the street.
+fn certain_parts(text: &str) -> Option<Answers> {
     let mut parts: [Vec<&str>; 8] = Default::default();
     let text = spaced(&typed::line(text));
     let pieces = pieces(&text);
@@ -169,6 +205,7 @@ pub fn split(text: &str) -> Answers {
                 parts[LOCALITY].last().is_some_and(|one| COUNTRY.contains(&one.to_lowercase().as_str()));
             last == LOCALITY && !has_street && !in_country && is_plain(piece)
         };
+        let before = last;
         last = match named[at] {
             // After a flat, «к. 2» is a room.
             Some(_) if last == FLAT && words(piece).first().is_some_and(|word| word == "к") => FLAT,
@@ -180,20 +217,30 @@ pub fn split(text: &str) -> Answers {
             None if (house_follows || street_and_house(piece).is_some()) && may_be_street() => STREET,
             None => last.max(LOCALITY),
         };
-        let mut piece = piece.strip_prefix(PARTS[last].prefix.trim_end()).unwrap_or(piece).trim_start();
-        if let Some((street, house)) = street_and_house(piece).filter(|_| last == STREET && !house_follows) {
-            parts[STREET].push(street);
-            (last, piece) = (HOUSE, house);
+        let divided = street_and_house(piece).filter(|_| last == STREET && !house_follows);
+        let mut found = divided.map_or(vec![(last, piece, named[at].is_some())], |(street, house)| {
+            vec![(STREET, street, true), (HOUSE, house, false)]
+        });
+        // The reception teaches «Мира 5-12» for a house and a flat at the end of a line.
+        if let Some(&(HOUSE, both, false)) = found.last()
+            && let Some((house, flat)) = both.split_once('-').filter(|_| at + 1 == pieces.len())
+        {
+            found.pop();
+            found.extend([(HOUSE, house, false), (FLAT, flat, false)]);
         }
-        let is_flat = |(_, flat): &(&str, &str)| last == HOUSE && !has_flat && is_numbered(flat);
-        if let Some((house, flat)) = piece.split_once('-').filter(is_flat) {
-            parts[HOUSE].push(house);
-            (last, piece) = (FLAT, flat);
+        for (part, piece, is_named) in found {
+            let may_continue = part == before && (part == LOCALITY || part > HOUSE && is_named);
+            if !(is_certain(part, piece, is_named) && (parts[part].is_empty() || may_continue)) {
+                return None;
+            }
+            let bare = piece.strip_prefix(PARTS[part].prefix.trim_end()).map(str::trim_start);
+            parts[part]
+                .push(bare.filter(|bare| is_numbered(bare) && parts[part].is_empty()).unwrap_or(piece));
+            last = part;
         }
-        parts[last].push(piece);
     }
     let filled = PARTS.iter().zip(parts).filter(|(_, pieces)| !pieces.is_empty());
-    filled.map(|(part, pieces)| (part.name.to_owned(), Value::String(pieces.join(", ")))).collect()
+    Some(filled.map(|(part, pieces)| (part.name.to_owned(), Value::String(pieces.join(", ")))).collect())
 }
 
 #[cfg(test)]
@@ -201,13 +248,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_line_prints_as_it_was_typed_and_gets_no_false_house() {
+        let houses = ["5", "5-7", "", "", "", "зд. 5", "", ""];
+        for (text, house) in include_str!("../../../tests/inputs/t2-addresses.txt").lines().zip(houses) {
+            assert_eq!(line(&of_line(text)), text);
+            assert_eq!(split(text).get("house").and_then(Value::as_str).unwrap_or_default(), house, "{text}");
+        }
+    }
+
+    #[test]
     fn a_line_is_split_as_people_write_it() {
         for (text, expected) in [
             ("Казань, Баумана 5-12", "Казань|Баумана|5|12"),
+            ("Казань, Баумана, 5а-12", "Казань|Баумана|5а|12"),
             ("Казань, Мира, 5, 12", "Казань|Мира|5|12"),
             ("Казань, ул Мира д5 кв12", "Казань|ул Мира|5|12"),
             ("ул. Мира, 5, кв. 12, Казань", "Казань|ул. Мира|5|12"),
-            ("Казань, Баумана, 5а-12", "Казань|Баумана|5а|12"),
+            ("Казань, ул. Мира, д. 5, корп. А, помещ. 3", "Казань|ул. Мира|5|помещ. 3"),
             ("г. Казань ул. Баумана д. 5 кв.12", "г. Казань|ул. Баумана|5|12"),
             ("Казань, 8 Марта 5/1", "Казань|8 Марта|5/1|"),
             ("Казань, ул. Линия 2, д. 5-7, кв. 1", "Казань|ул. Линия 2|5-7|1"),

@@ -118,7 +118,7 @@ impl Validator {
                 self.group(field, given, path, field.required)
             }
             (FieldType::Address, Value::String(line)) => {
-                self.group(field, &address::split(line), path, field.required)
+                self.group(field, &address::of_line(line), path, field.required)
             }
             (FieldType::List, _) if is_absent => self.list(field, &[], path),
             (FieldType::List, Value::Array(rows)) => self.list(field, rows, path),

@@ -66,3 +66,5 @@ pub const BATCH_MAX: usize = 100;
 pub const COMPLEX_MAX: usize = 12;
 /// The maximum size of a blank's file. Each office server downloads it, and each print stores a filled copy.
 pub const BLANK_BYTES_MAX: u64 = 8 << 20;
+/// The maximum number of records in a person's request about their data.
+pub const PRIVACY_RECORDS_MAX: usize = 200;

@@ -44,6 +44,8 @@ pub struct Passport {
     pub issued_on: String,
     /// "000-000"; only for Internal, else empty.
     pub issuer_code: String,
+    /// "DD.MM.YY"; empty for Internal.
+    pub expires_on: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -153,6 +155,7 @@ pub fn read(text: &str) -> Result<Passport, Fault> {
         sex,
         issued_on: String::new(),
         issuer_code: String::new(),
+        expires_on: date(&low[21..27]),
     };
     if let Some(names) = top.strip_prefix("PNRUS") {
         let coded = names.chars().all(|c| c == '<' || CODE.contains(c));
@@ -285,6 +288,7 @@ mod tests {
             sex: "female",
             issued_on: String::new(),
             issuer_code: String::new(),
+            expires_on: "15.04.12".into(),
         };
         assert_eq!(read(SPECIMEN), Ok(expected));
     }
@@ -301,6 +305,7 @@ mod tests {
             sex: "female",
             issued_on: "10.03.01".into(),
             issuer_code: "420-001".into(),
+            expires_on: String::new(),
         };
         assert_eq!(read(INTERNAL), Ok(expected));
     }

@@ -52,7 +52,7 @@ fn values_are_read_as_people_type_them() {
             "cadastral_number",
             "16:50:011234:567",
             &[" 16 : 5О : 011234:567.", "16Ж50Ж011234Ж567", "16 50 011234 567"],
-            &["16:50:011234", "16:50:1:1"],
+            &["16:50:011234", "16:50:1:1", "16:50:011234:56\t45", "16:50:011234:57 120"],
         ),
         (
             "coordinates",
@@ -98,7 +98,7 @@ fn optional_groups_and_hidden_fields_apply_only_when_used() {
     let form = sale();
     assert_eq!(faulty(&form, &json!({})), ["price", "objects"]);
     let given = json!({"price": 5.5, "loan": "нет", "bank": "Банк", "permit": {"number": " ", "open": false},
-        "objects": [{}, {"address": "г. Примерск, ул. Мира, 5, кв. 7", "uses": ["офис", "жилье", "home"]}]});
+        "objects": [{}, {"address": "г. Примерск, ул. Мира, д. 5, кв. 7", "uses": ["офис", "жилье", "home"]}]});
     let validated = validate(&form, &answers(&given));
     assert_eq!(validated.problems, []);
     let stored = json!({"price": "5.50", "loan": false, "objects": [{"uses": ["home", "Офис"],

@@ -1,12 +1,21 @@
 //! The outer structure of a CMS signature: a `ContentInfo` that holds a `SignedData` (RFC 5652, section 5.1).
 
 use crate::{
-    Item,
-    tag::{FIRST, SEQUENCE, SET},
+    Item, encode,
+    tag::{FIRST, OCTETS, OID, SEQUENCE, SET},
 };
 
 /// The object identifier `signedData`, 1.2.840.113549.1.7.2.
 pub const SIGNED_DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02";
+
+/// The content type of a time-stamp token (RFC 3161).
+pub const TST_INFO: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x01\x04";
+/// The tag `[1]` of a signer's unsigned attributes.
+pub const UNSIGNED: u8 = 0xa1;
+/// The maximum number of signers in one signature.
+pub const SIGNERS_MAX: usize = 8;
+/// The tag of a string that a streaming signer wrote in pieces.
+const PIECES: u8 = OCTETS | 0x20;
 
 /// Returns true if `head` is the beginning of a CMS signature. The rest of the signature may be missing.
 pub fn begins_signed_data(head: &[u8]) -> bool {
@@ -26,6 +35,9 @@ pub struct SignedData<'a> {
     pub signers: Item<'a>,
     /// True if the enclosing values have exactly the tags and fields of RFC 5652. Verification requires this.
     pub conforms: bool,
+    /// The encoded fields before the content, and those between it and the signers.
+    before: Vec<u8>,
+    after: Vec<u8>,
 }
 
 impl<'a> SignedData<'a> {
@@ -37,12 +49,14 @@ impl<'a> SignedData<'a> {
         let signed = Item::read(wrapper.body)?;
         // The fields are version, digests, content, optional certificates and revocation lists, and signers.
         let fields = signed.children()?;
-        let [_, _, content, ref optional @ .., signers] = fields[..] else { return None };
+        let [version, digests, content, ref optional @ .., signers] = fields[..] else { return None };
         if signers.tag != SET || signers.body.is_empty() {
             return None;
         }
         Some(Self {
             content: content.children()?,
+            before: [version.whole, digests.whole].concat(),
+            after: Vec::from_iter(optional.iter().map(|item| item.whole)).concat(),
             certificates: optional.first().copied().filter(|item| item.tag == FIRST),
             signers,
             conforms: info.len() == 2
@@ -55,6 +69,26 @@ impl<'a> SignedData<'a> {
     /// Returns true if the signed document is inside the signature.
     pub fn is_attached(&self) -> bool {
         self.content.len() > 1
+    }
+
+    /// Returns the signed document, if it is inside.
+    pub fn document(&self) -> Option<Vec<u8>> {
+        let string = Item::read(self.content.get(1)?.body)?;
+        let (mut rest, mut bytes) =
+            (if string.tag == PIECES { string.body } else { string.whole }, Vec::new());
+        while !rest.is_empty() {
+            let piece = Item::read(rest).filter(|piece| piece.tag == OCTETS)?;
+            bytes.extend(piece.body);
+            rest = &rest[piece.whole.len()..];
+        }
+        Some(bytes)
+    }
+
+    /// Returns the signature without the document, and with these encoded `SignerInfo` values in place of its own.
+    pub fn detached(&self, signers: &[u8]) -> Vec<u8> {
+        let content = encode(SEQUENCE, &[self.content.first().map_or(&[], |kind| kind.whole)]);
+        let signed = encode(SEQUENCE, &[&self.before, &content, &self.after, &encode(SET, &[signers])]);
+        encode(SEQUENCE, &[&encode(OID, &[SIGNED_DATA]), &encode(FIRST, &[&signed])])
     }
 }
 

@@ -11,4 +11,4 @@ pub mod armor;
 pub mod cms;
 mod item;
 
-pub use item::{Item, tag};
+pub use item::{Item, encode, tag};

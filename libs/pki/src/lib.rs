@@ -44,9 +44,24 @@ pub fn now() -> i64 {
 /// Returns the attributes of a certificate's subject by their dotted OIDs. Those that are no text are left out.
 pub fn subject_attributes(certificate: &[u8]) -> std::collections::BTreeMap<String, String> {
     let Ok((_, parsed)) = x509_parser::parse_x509_certificate(certificate) else { return Default::default() };
+    let text = |one: &x509_parser::x509::AttributeTypeAndValue<'_>| {
+        use x509_parser::asn1_rs::Tag;
+        let bytes = one.as_slice();
+        match one.attr_value().tag() {
+            Tag::BmpString => String::from_utf16(&Vec::from_iter(
+                bytes.as_chunks().0.iter().copied().map(u16::from_be_bytes),
+            ))
+            .ok(),
+            Tag::UniversalString => {
+                bytes.as_chunks().0.iter().map(|code| char::from_u32(u32::from_be_bytes(*code))).collect()
+            }
+            Tag::TeletexString => String::from_utf8(bytes.to_vec()).ok(),
+            _ => one.as_str().ok().map(str::to_owned),
+        }
+    };
     parsed
         .subject()
         .iter_attributes()
-        .filter_map(|one| Some((one.attr_type().to_id_string(), one.as_str().ok()?.to_owned())))
+        .filter_map(|one| Some((one.attr_type().to_id_string(), text(one)?)))
         .collect()
 }

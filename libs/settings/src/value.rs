@@ -175,15 +175,18 @@ impl Value for Bytes {
     }
 }
 
-impl<T: Value + Serialize + DeserializeOwned> Value for Option<T> {
+impl<T: Value> Value for Option<T> {
     const UNIT: &'static str = T::UNIT;
 
     fn read<'de, D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
-        Self::deserialize(input)
+        #[derive(Deserialize)]
+        #[serde(transparent, bound = "")]
+        struct Present<T: Value>(#[serde(with = "form")] T);
+        Ok(Option::<Present<T>>::deserialize(input)?.map(|value| value.0))
     }
 
     fn write<S: Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
-        self.serialize(output)
+        self.as_ref().map(AsSerde).serialize(output)
     }
 
     fn is_absent(&self) -> bool {

@@ -6,6 +6,7 @@
 
 mod client;
 pub mod contract;
+pub mod forms;
 
 pub use client::{Error, Signer};
 pub use contract::{Algorithm, Reason, Refusal, Verified};

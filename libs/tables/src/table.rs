@@ -77,6 +77,7 @@ pub enum Skipped {
     Title,
     /// The header again, or a row that numbers the columns.
     Header,
+    /// A total, or a footer that names the author.
     Total,
     /// A row above the header that looks like a record.
     Headless,
@@ -101,7 +102,7 @@ impl<'a, K: PartialEq> Record<'a, K> {
 
     /// Returns a cell's text as one [`clean`] line.
     pub fn text(&self, key: K) -> String {
-        clean(self.raw(key))
+        Some(self.raw(key)).filter(|text| !crate::values::is_null(text)).map(clean).unwrap_or_default()
     }
 }
 

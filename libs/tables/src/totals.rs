@@ -15,9 +15,30 @@ static TOTALS: LazyLock<[String; 7]> =
 /// понемногу», counts only if the row has nothing else but numbers.
 pub(crate) fn is_total_row(row: &Row) -> bool {
     let cells = || row.filled().map(|(_, text)| text);
+    if cells().count() == 1 && cells().all(is_footer) {
+        return true;
+    }
     let has_words = |text: &&str| text.contains(char::is_alphabetic) && date(text).is_none();
     let Some(rest) = cells().find(has_words).and_then(after_total) else { return false };
     is_scope(&rest) || (cells().filter(has_words).count() == 1 && !cells().any(|text| date(text).is_some()))
+}
+
+/// Returns true for a line such as «Исполнитель: Пробный О. И.» or «Директор ________».
+fn is_footer(text: &str) -> bool {
+    let lower = text.trim().to_lowercase();
+    let authors = [
+        "исполнитель",
+        "составил",
+        "подготовил",
+        "ответственный",
+        "руководитель",
+        "директор",
+        "начальник",
+        "подпись",
+    ];
+    lower.starts_with("исп.")
+        || authors.iter().any(|word| lower.starts_with(word))
+            && (lower.contains(':') || lower.contains("___"))
 }
 
 /// Returns true if a cell is the label of a total, such as «Итого за январь».

@@ -17,6 +17,52 @@ pub fn fold(text: &str) -> String {
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
+/// Returns true for what databases and scripts write for an absent value.
+pub fn is_null(text: &str) -> bool {
+    let bare = text.trim().trim_matches(['[', ']', '(', ')', '<', '>']);
+    ["NULL", "null", "\\N", "None", "NaN", "nan"].contains(&bare)
+}
+
+/// Returns true for a date such as `01/02/2026`, which an American program writes for 2 January.
+pub fn is_ambiguous_date(text: &str) -> bool {
+    let mut parts = text.split('/').map(|part| part.trim().parse::<u8>().ok());
+    matches!((parts.next(), parts.next()), (Some(Some(one @ 1..=12)), Some(Some(other @ 1..=12))) if one != other)
+}
+
+/// The decimal marks that the numbers of a column prove.
+#[derive(Debug)]
+pub struct DecimalMarks(std::collections::BTreeSet<char>);
+
+impl DecimalMarks {
+    pub fn of<'a>(column: impl Iterator<Item = &'a str>) -> Self {
+        let proven = column.map(str::trim).filter(|text| !may_be_thousands(text)).filter_map(|text| {
+            let mark = text.chars().rfind(|one| matches!(one, '.' | ','))?;
+            // A repeated mark separates thousands.
+            Some(if text.matches(mark).count() == 1 {
+                mark
+            } else if mark == '.' {
+                ','
+            } else {
+                '.'
+            })
+        });
+        Self(proven.collect())
+    }
+
+    /// Returns true if a number such as `12,000` may as well be twelve thousand in this column.
+    pub fn is_ambiguous(&self, text: &str) -> bool {
+        may_be_thousands(text)
+            && (self.0.iter().any(|mark| !text.contains(*mark)) || self.0.is_empty() && text.ends_with('0'))
+    }
+}
+
+fn may_be_thousands(text: &str) -> bool {
+    let parts = text.trim_start_matches('-').split_once(['.', ',']);
+    parts.is_some_and(|(whole, rest)| {
+        matches!(whole.parse(), Ok(1..=999_u16)) && rest.len() == 3 && rest.parse::<u16>().is_ok()
+    })
+}
+
 /// Reads a sum of roubles as kopecks. In a table, `50-80` or `200, 600` may be two sums, and gives `None`.
 pub fn kopecks(text: &str) -> Option<u64> {
     let text = okno_text::normalise(&clean(text));

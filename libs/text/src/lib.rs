@@ -4,5 +4,6 @@ mod date;
 mod language;
 mod letters;
 mod number;
+pub mod xml;
 
 pub use self::{date::*, language::*, letters::*, number::*};

@@ -10,6 +10,10 @@ const ROUBLES: [&str; 8] = ["рублей", "рубля", "рубль", "руб"
 /// Parses a number such as `54,3`, `1 200.5` or `1.200,50`, and returns it with a decimal point and without
 /// needless zeros. A single comma or point is always the decimal one.
 pub fn decimal(text: &str) -> Option<String> {
+    // Two pasted cells are two numbers.
+    if text.trim().contains(['\t', '\n', '\r']) {
+        return None;
+    }
     let text = normalise(text);
     let (sign, text) = match text.strip_prefix('-') {
         Some(rest) => ("-", rest),

@@ -105,7 +105,12 @@ impl NodeBackend {
             .spawn(work)
             .map_err(|error| disk_failed(&error))?;
         purged.await.map_err(|error| disk_failed(&error))?.map_err(|error| disk_failed(&error))?;
-        sweep_now(self).await?;
+        if sweep_now(self).await? > 0 {
+            return Err(unfinished(
+                "уничтоженный файл недавно получен снова и может быть нужен идущей загрузке; повторите через час",
+                "an erased file has lately arrived again, and a running upload may need it; try again in an hour",
+            ));
+        }
         truncated?;
         self.wait_for_backup().await?;
         tracing::info!(took = ?began.elapsed(), "the remains of erased records were purged");

@@ -492,8 +492,13 @@ impl CaseHistory {
         let revoked = if let Step::Revoke { step, .. } = record.step { Some(step) } else { None };
         if let Some(counted) = &mut self.counted {
             if annuls || revoked.is_some() {
-                // A request that the revocation reopens or withdraws is not counted anew.
-                facts.truncate(first);
+                // A request that the revocation reopens or withdraws is not counted anew. An electronic one was
+                // really sent, so it stays counted and needs its end.
+                let ended = facts
+                    .split_off(first)
+                    .into_iter()
+                    .filter(|fact| !annuls && fact.kind == FactKind::Answered && !fact.detail.is_empty());
+                facts.extend(ended.inspect(|fact| counted.push((0, fact.clone()))));
                 facts.extend(counted.extract_if(.., |(number, _)| annuls || Some(*number) == revoked).map(
                     |(_, fact)| {
                         let Fact { index, at_ms, late, .. } = at.fact_on(fact.kind, fact.day, &fact.office);

@@ -194,6 +194,8 @@ struct Node {
     /// Cancelled to stop accepting clients. Open connections remain until their calls finish.
     stop_clients: CancellationToken,
     stop_peers: CancellationToken,
+    /// Cancelled when the node may take backups, which a restored one may not at first.
+    may_back_up: CancellationToken,
     tasks: Supervisor,
     /// The runtime of the peer listener and the links to other nodes.
     peer_threads: Handle,
@@ -322,6 +324,7 @@ async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) ->
         stop: CancellationToken::new(),
         stop_clients: CancellationToken::new(),
         stop_peers: CancellationToken::new(),
+        may_back_up: CancellationToken::new(),
         peer_threads,
         started_at: SystemTime::now(),
     };

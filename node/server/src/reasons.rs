@@ -11,7 +11,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "PERMISSION_DENIED",
         "the account must first change the password set by an administrator, or set up its second factor",
     ),
-    ("BACKUP_BUSY", "UNAVAILABLE", "the target is in use by another backup, a verification or a restore"),
+    (
+        "BACKUP_BUSY",
+        "UNAVAILABLE",
+        "the target is in use by another backup, a verification or a restore, or a restored node is not verified and purged yet",
+    ),
     ("BACKUP_FAILED", "UNAVAILABLE", "the backup failed; earlier backups are unaffected"),
     ("BACKUP_NO_TARGET", "FAILED_PRECONDITION", "the node has no backup target in its settings"),
     (

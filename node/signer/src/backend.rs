@@ -204,7 +204,12 @@ impl Backend {
                             stamps::verify(&self.trust, token, &mut &*signer.signature).ok()
                         });
                         let made = stamp.map_or(i64::MAX, |stamp| stamp.time);
-                        self.trust.validate(&signer.certificate, &signed.certificates, when(at).min(made))
+                        self.trust.validate_dated(
+                            &signer.certificate,
+                            &signed.certificates,
+                            when(at).min(made),
+                            when(at),
+                        )
                     })
                     .collect::<Result<Vec<_>, _>>()?;
                 Success::Verified(Box::new(all.into_iter().next().ok_or_else(|| failure("no signer"))?))
@@ -274,11 +279,7 @@ pub(crate) fn load_key(files: &KeyFiles) -> Result<Key> {
         ensure!(!is_public, "everybody on this machine may read {}: chmod 600 it", token.pin_file.display());
         return Ok(Key { secret: Secret::Token(token.clone(), Mutex::default()), certificate, issuers });
     } else if !files.command.is_empty() {
-        return Ok(Key {
-            secret: Secret::Command(files.command.clone(), false.into()),
-            certificate,
-            issuers,
-        });
+        return Ok(Key { secret: Secret::Command(files.command.clone()), certificate, issuers });
     }
     let path = files.key.display();
     let pem = std::fs::read(&files.key).with_context(|| format!("cannot read {path}"))?;

@@ -3,6 +3,7 @@
 //! OpenSSL's safe CMS API is not used, because it needs the whole content in memory and does not return the
 //! signer.
 
+use okno_ber::cms::{SIGNERS_MAX, UNSIGNED};
 use std::io::Read;
 
 use okno_ber::Item;
@@ -22,10 +23,7 @@ const SIGNING_CERTIFICATE: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x02\x2
 
 const TIME_STAMP: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x02\x0e";
 const CERTIFICATE_VALUES: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x02\x17";
-/// The tag `[1]` of the unsigned attributes.
-const UNSIGNED: u8 = 0xa1;
 
-const MAX_SIGNERS: usize = 8;
 const MAX_CERTIFICATES: usize = 32;
 
 /// Signs with the attributes of CAdES-BES. If `stamp` returns a token for the raw signature, the result is CAdES-T.
@@ -151,7 +149,7 @@ pub struct SignerInfo<'a> {
 
 fn parse<'a>(kind: &[u8], signature: &'a [u8]) -> Option<Signed<'a>> {
     let signed = SignedData::read(signature).filter(|signed| signed.conforms)?;
-    let signers = signed.signers.parts(SET).filter(|all| all.len() <= MAX_SIGNERS)?;
+    let signers = signed.signers.parts(SET).filter(|all| all.len() <= SIGNERS_MAX)?;
     // Time-stamping authorities that use CryptoPro put their certificates into an unsigned attribute.
     let carried = signed.certificates.or_else(|| unsigned(*signers.first()?, CERTIFICATE_VALUES))?;
     let carried = carried.parts(carried.tag).filter(|all| all.len() <= MAX_CERTIFICATES)?;

@@ -1,22 +1,8 @@
 //! Writes the DER values that CMS signatures and trial certificates need. `okno-ber` reads them.
 
 use jiff::Timestamp;
+pub use okno_ber::encode;
 use okno_ber::tag::{NULL, OID, SEQUENCE};
-
-/// Encodes a value with this tag and the concatenated pieces as its body.
-pub fn encode(tag: u8, pieces: &[&[u8]]) -> Vec<u8> {
-    let body = pieces.concat();
-    let mut value = vec![tag];
-    if body.len() < 0x80 {
-        value.push(body.len() as u8);
-    } else {
-        let length: Vec<u8> = body.len().to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect();
-        value.push(0x80 | length.len() as u8);
-        value.extend(length);
-    }
-    value.extend(body);
-    value
-}
 
 pub fn oid(oid: &[u8]) -> Vec<u8> {
     encode(OID, &[oid])

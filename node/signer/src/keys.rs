@@ -4,15 +4,13 @@
 //! tokens lock.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read, Write as _};
+use std::io::Read;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
+
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use cryptoki::context::{CInitializeArgs, Pkcs11};
+use cryptoki::context::{CInitializeArgs, CInitializeFlags, Pkcs11};
 use cryptoki::error::{Error, RvError};
 use cryptoki::mechanism::{Mechanism, MechanismType, vendor_defined::VendorDefinedMechanism};
 use cryptoki::object::{Attribute, ObjectClass, ObjectHandle};
@@ -25,7 +23,6 @@ use openssl::x509::X509;
 use crate::gost::{self, failure};
 use crate::settings::Token;
 
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest content of a raw signature by a token, which hashes it itself. CMS signs only its short attributes.
 const TOKEN_BYTES_MAX: u64 = 1 << 20;
 /// The mechanisms of TC 26 that hash and sign by GOST R 34.10-2012, with 256 and 512 bits.
@@ -33,13 +30,13 @@ const MECHANISMS: [u64; 2] = [0xD432_1008, 0xD432_1009];
 
 /// The loaded modules, which a process may initialise only once.
 static MODULES: Mutex<BTreeMap<PathBuf, Pkcs11>> = Mutex::new(BTreeMap::new());
-/// The digests of the PINs and commands that have failed. They outlive a reload of the settings.
+/// The digests of the PINs that have failed. They outlive a reload of the settings.
 static REJECTED: Mutex<BTreeSet<[u8; 32]>> = Mutex::new(BTreeSet::new());
 
 pub enum Secret {
     File(PKey<Private>),
-    /// A program that reads a digest and writes its signature. The flag is set once it has signed.
-    Command(Vec<String>, AtomicBool),
+    /// A program with its arguments.
+    Command(Vec<String>),
     Token(Token, Mutex<Option<(Session, ObjectHandle)>>),
 }
 
@@ -64,11 +61,7 @@ impl Key {
         let algorithm = gost::algorithm_in(&self.certificate)?;
         let (digest, made) = match &self.secret {
             Secret::File(private) => return gost::sign(private, content),
-            Secret::Command(line, has_signed) => {
-                let digest = gost::digest(algorithm, content)?;
-                let made = run_once_checked(line, has_signed, &digest);
-                (digest, made)
-            }
+            Secret::Command(line) => crate::command::sign(line, algorithm, content)?,
             Secret::Token(token, session) => {
                 let mut bytes = Vec::new();
                 content.take(TOKEN_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(failure)?;
@@ -87,54 +80,15 @@ impl Key {
         let orders = [made.clone(), made.into_iter().rev().collect()];
         let fitting = orders.into_iter().find(|one| gost::verify(&self.certificate, &digest, one).is_ok());
         fitting.ok_or_else(|| {
-            failure(format!(
+            if length == 2 * digest.len() {
+return failure("its signature does not fit the certificate: the key is another one, or the tool hashes by itself and needs `{content}`");
+}
+failure(format!(
                 "its signature does not fit the certificate: it has {length} bytes, of {} expected",
                 2 * digest.len()
             ))
         })
     }
-}
-
-/// Runs a key's command. One that fails before it has ever signed may have a wrong PIN, and is not run again.
-fn run_once_checked(line: &[String], has_signed: &AtomicBool, digest: &[u8]) -> Result<Vec<u8>> {
-    let mark = openssl::sha::sha256(line.join("\0").as_bytes());
-    let mut rejected = (!has_signed.load(Ordering::Acquire))
-        .then(|| REJECTED.lock().unwrap_or_else(PoisonError::into_inner));
-    ensure!(
-        rejected.as_ref().is_none_or(|all| !all.contains(&mark)),
-        "its command has failed at the start: correct it and restart the signer"
-    );
-    let made = run(line, digest);
-    match (&made, &mut rejected) {
-        (Err(_), Some(all)) => drop(all.insert(mark)),
-        _ => has_signed.store(true, Ordering::Release),
-    }
-    made
-}
-
-fn run(line: &[String], digest: &[u8]) -> Result<Vec<u8>> {
-    let (program, arguments) = line.split_first().context("`command` is empty")?;
-    let mut command = Command::new(program);
-    let mut child = command
-        .args(arguments)
-        // The signer has set this for itself.
-        .env_remove("OPENSSL_CONF")
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .with_context(|| format!("cannot start {program}"))?;
-    // A program that has exited already is reported by its status.
-    drop(child.stdin.take().map(|mut input| input.write_all(digest)));
-    let began = Instant::now();
-    while child.try_wait()?.is_none() {
-        if began.elapsed() > COMMAND_TIMEOUT {
-            child.kill()?;
-        }
-        std::thread::sleep(Duration::from_millis(2));
-    }
-    let output = child.wait_with_output()?;
-    ensure!(output.status.success(), "{program} has ended with {}", output.status);
-    Ok(output.stdout)
 }
 
 impl Token {
@@ -143,7 +97,7 @@ impl Token {
         if !modules.contains_key(&self.module) {
             let module = Pkcs11::new(&self.module)
                 .with_context(|| format!("cannot load {}", self.module.display()))?;
-            module.initialize(CInitializeArgs::OsThreads)?;
+            module.initialize(CInitializeArgs::new(CInitializeFlags::OS_LOCKING_OK))?;
             modules.insert(self.module.clone(), module);
         }
         let module = &modules[&self.module];
@@ -182,13 +136,22 @@ impl Token {
             }
             Err(error) => return Err(error.into()),
         }
-        match session.find_objects(&[
-            Attribute::Class(ObjectClass::PRIVATE_KEY),
-            Attribute::Label(self.label.clone().into_bytes()),
-        ])?[..]
-        {
+        let mut wanted = vec![Attribute::Class(ObjectClass::PRIVATE_KEY)];
+        let mut name = format!("label `{}`", self.label);
+        if let Some(id) = &self.id {
+            wanted.push(Attribute::Id(
+                hex::decode(id.replace([':', ' '], "")).context("`id` must be hexadecimal")?,
+            ));
+            name = format!("id {id}");
+        } else {
+            wanted.push(Attribute::Label(self.label.clone().into_bytes()));
+        }
+        match session.find_objects(&wanted)?[..] {
             [key] => Ok((session, key)),
-            ref keys => bail!("the token has {} private keys with the label `{}`", keys.len(), self.label),
+            ref keys => bail!(
+                "the token has {} private keys with the {name}: set the `id` that `pkcs11-tool --list-objects` shows",
+                keys.len()
+            ),
         }
     }
 

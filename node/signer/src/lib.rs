@@ -5,6 +5,7 @@
 
 pub mod backend;
 mod cms;
+mod command;
 pub mod conform;
 mod der;
 pub mod engine;

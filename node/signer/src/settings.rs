@@ -103,7 +103,7 @@ pub struct KeyFiles {
     /// PKCS#8 in PEM, without a password. A key has either this, `command` or `pkcs11`.
     #[serde(default)]
     pub key: PathBuf,
-    /// A program with its arguments. It reads a digest and writes the raw signature.
+    /// A program with its arguments. It makes the raw signature.
     #[serde(default)]
     pub command: Vec<String>,
     pub pkcs11: Option<Token>,
@@ -123,7 +123,10 @@ pub struct Token {
     pub module: PathBuf,
     /// The labels of the token and of the private key.
     pub token: String,
+    #[serde(default)]
     pub label: String,
+    /// The key's `CKA_ID` in hexadecimal, which replaces the label.
+    pub id: Option<String>,
     pub pin_file: PathBuf,
 }
 

@@ -1,5 +1,6 @@
 //! Time stamps by RFC 3161 (R-I21): requests to an authority, and the verification of tokens.
 
+use okno_ber::cms::TST_INFO;
 use std::io::Read;
 use std::time::Duration;
 
@@ -16,7 +17,6 @@ use crate::settings::Refresh;
 use crate::trust::{Trust, moment};
 use crate::{cms, refresh};
 
-const TST_INFO: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x01\x04";
 /// Clients wait 20 s for a signature.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 /// A checkpoint stores a signature of at most 64 KiB. Real tokens have up to 14 KB.

@@ -41,6 +41,8 @@ pub struct Crl {
     pub until: Option<i64>,
     /// False for a delta list, which cannot prove that a certificate is not revoked.
     pub whole: bool,
+    /// The list covers the certificates that expire from this time on. It may omit earlier ones (RFC 5280, section 3.3).
+    covers_from: i64,
     revoked: HashMap<Vec<u8>, i64>,
     /// Whether an issuer's key signed this list, cached by the issuer's DER, because lists have megabytes.
     signed_by: Mutex<HashMap<Vec<u8>, bool>>,
@@ -79,7 +81,11 @@ impl Crl {
     fn of(der: &[u8]) -> Option<Self> {
         let (signed, (_, list)) =
             (X509Crl::from_der(der).ok()?, CertificateRevocationList::from_der(der).ok()?);
+        // The extension `expiredCertsOnCRL` of X.509 declares that expired certificates stay listed.
+        let kept = list.extensions().iter().find(|extension| extension.oid.to_id_string() == "2.5.29.60");
+        let kept = kept.and_then(|extension| x509_parser::time::ASN1Time::from_der(extension.value).ok());
         Some(Self {
+            covers_from: kept.map_or(list.last_update(), |(_, since)| since).timestamp(),
             issuer: display_name(signed.issuer_name()),
             signed,
             from: list.last_update().timestamp(),
@@ -136,6 +142,17 @@ impl Trust {
     /// Validates a certificate at time `at` and returns its holder's details. The untrusted `carried`
     /// certificates may help to build the chain.
     pub fn validate(&self, certificate: &X509, carried: &[X509], at: i64) -> Result<Verified, Refusal> {
+        self.validate_dated(certificate, carried, at, at)
+    }
+
+    /// Like [`Self::validate`], for a signature that arrived at `received` and that a time stamp dates back to `at`.
+    pub fn validate_dated(
+        &self,
+        certificate: &X509,
+        carried: &[X509],
+        at: i64,
+        received: i64,
+    ) -> Result<Verified, Refusal> {
         let chain = self.chain(certificate, carried)?;
         let encoded =
             chain.iter().map(|link| link.to_der().map_err(failure)).collect::<Result<Vec<_>, _>>()?;
@@ -170,7 +187,7 @@ impl Trust {
         {
             return Err(Refusal::new(Reason::WrongUsage, "the certificate's key is not for signatures"));
         }
-        let (mut unlisted, mut revoked_later) = (None, None);
+        let (mut unlisted, mut revoked_later, mut is_covered) = (None, None, true);
         for (pair, facts) in chain.windows(2).zip(&facts) {
             let lists: Vec<&Crl> = self.lists.iter().filter(|list| list.is_of(&pair[1])).collect();
             let serial = facts.serial.to_bytes_be();
@@ -184,7 +201,23 @@ impl Trust {
                 Some(when) => revoked_later = revoked_later.or(Some(when)),
                 None => {}
             }
-            if !lists.iter().any(|list| list.whole && list.until.is_none_or(|until| at <= until)) {
+            let expiry = facts.validity().not_after.timestamp();
+            let current =
+                lists.iter().filter(|list| list.whole && list.until.is_none_or(|until| at <= until));
+            if let Some(from) = current.map(|list| list.covers_from).min() {
+                is_covered &= from <= expiry;
+                // No later list can tell, so the refusal is final.
+                if from.min(received) > expiry && self.without_list == WithoutList::Refuse {
+                    let name = display_name(pair[0].subject_name());
+                    return Err(Refusal::new(
+                        Reason::Expired,
+                        format!(
+                            "{name} ran out {}, and no revocation list covers it any more",
+                            moment(expiry)
+                        ),
+                    ));
+                }
+            } else {
                 let what =
                     if lists.is_empty() { "no revocation list" } else { "only an outdated revocation list" };
                 unlisted = Some(format!("the signer has {what} of {}", display_name(pair[1].subject_name())));
@@ -209,7 +242,7 @@ impl Trust {
             not_before: own.validity().not_before.timestamp(),
             not_after: own.validity().not_after.timestamp(),
             certificate: Base64(encoded[0].clone()),
-            revocation_checked: unlisted.is_none() && chain.len() > 1,
+            revocation_checked: is_covered && unlisted.is_none() && chain.len() > 1,
             revoked_later,
         })
     }

@@ -47,6 +47,10 @@ function uploadLine(name) {
     end: () => row.remove(),
     cancel() { line.cancelled = true; line.end(); },
     waits(text) { if (why.textContent !== text) why.textContent = text; },
+    show(jpeg) {
+      $('img', row)?.remove();
+      if (jpeg) row.append(element('img', '', { src: `data:image/jpeg;base64,${jpeg}`, height: 160, alt: words('Первая страница', 'The first page') }));
+    },
     refuse(text) {
       row.className = 'refused';
       close.textContent = words('Закрыть', 'Close');
@@ -112,8 +116,11 @@ async function upload(file, line) {
       length = Math.round(Math.max(PIECE_MIN, Math.min(fits, 2 * length, PIECE_MAX)));
     }
     line.bar.value = line.behind + offset;
+    const finish = async (more) => (await post(`/files/uploads/finish?${about}&request=${newId()}${more}`, '', line)).json();
     try {
-      return await (await post(`/files/uploads/finish?${about}&request=${newId()}`, '', line)).json();
+      // The check of a TIFF decodes every page.
+      line.show(/\.tiff?$/i.test(file.name) && await finish('&preview=true'));
+      return await finish('');
     } catch (error) {
       if (error.reason !== 'UPLOAD_INCOMPLETE' || tries > 5) throw error;
     }

@@ -99,6 +99,7 @@ pub struct App {
     pub halls: Halls,
     pub scanners: screens::scanner::Scanners,
     pub services: crate::screens::names::ServiceCache,
+    pub directory: crate::screens::directory::DirectoryCache,
     pub demand: crate::service_search::Demand,
     /// The precomputed `Content-Security-Policy` header.
     policy: HeaderValue,
@@ -123,6 +124,7 @@ pub async fn serve(
         halls: Halls::default(),
         scanners: Default::default(),
         services: Default::default(),
+        directory: Default::default(),
         demand: Default::default(),
         policy,
     });

@@ -35,7 +35,11 @@ fn all<'a, 'i>(node: Node<'a, 'i>, path: &str) -> Vec<Node<'a, 'i>> {
 }
 
 fn texts(node: Node<'_, '_>, path: &str) -> Vec<String> {
-    all(node, path).iter().filter_map(Node::text).map(clean).filter(|text| !text.is_empty()).collect()
+    // A comment splits an element's text into several nodes.
+    let whole = |node: &Node<'_, '_>| {
+        clean(&String::from_iter(node.children().filter(Node::is_text).filter_map(|part| part.text())))
+    };
+    all(node, path).iter().map(whole).filter(|text| !text.is_empty()).collect()
 }
 
 fn text(node: Node<'_, '_>, path: &str) -> String {
@@ -43,6 +47,10 @@ fn text(node: Node<'_, '_>, path: &str) -> String {
 }
 
 pub(crate) fn read(file: &str, xml: &str, notes: &mut Notes) -> Result<Vec<Entry>, Message> {
+    okno_text::xml::check_limits(xml).map_err(|excess| {
+        let (ru, en) = excess.texts();
+        Message::new(ru, en)
+    })?;
     let document = roxmltree::Document::parse(xml.trim_start()).map_err(|error| {
         Message::new(
             format!("ответ реестра повреждён или оборван ({error})"),
@@ -160,7 +168,12 @@ fn read_target(target: Node<'_, '_>, draft: &mut Draft, notes: &mut Notes) {
     }
     if let categories @ [_, ..] = &texts(target, "recipientCategories/item/value")[..] {
         match list::receivers(&categories.join("; ")) {
-            Ok(receivers) => draft.service.receivers = receivers,
+            Ok(receivers) => {
+                draft.service.receivers = receivers;
+                list::receivers_doubt(&categories.join("; "))
+                    .into_iter()
+                    .for_each(|doubt| notes.add(crate::Severity::Assumed, &draft.place, doubt));
+            }
             Err(message) => notes.add(crate::Severity::NotTaken, &draft.place, message),
         }
     }

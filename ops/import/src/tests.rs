@@ -447,3 +447,14 @@ async fn a_listed_service_without_a_russian_name_is_inactive() {
         [false, false, true]
     );
 }
+
+#[tokio::test]
+async fn people_are_not_shut_out_of_a_service_without_a_remark() {
+    for text in [
+        include_str!("../../../tests/inputs/t5-applicants.csv"),
+        include_str!("../../../tests/inputs/t5-registry.xml"),
+    ] {
+        let told = Memory::default().list(text).await.to_text(true, 3);
+        assert!(told.contains("applicants"), "{told}");
+    }
+}

@@ -5,7 +5,7 @@
   <lastName>{{ who.last_name }}</lastName>
   <firstName>{{ who.first_name }}</firstName>
   {% if who.middle_name %}<middleName>{{ who.middle_name }}</middleName>{% endif %}
-  {% if settings.citizenships[who.citizenship] %}<citizenship>{{ settings.citizenships[who.citizenship] }}</citizenship>{% endif %}
+  <citizenship>{{ settings.citizenships[who.citizenship] or fail("в citizenships модуля epgu нет кода страны " ~ who.citizenship) }}</citizenship>
 {% endmacro %}
 <ElkOrderRequest xmlns="{{ ns }}" env="{{ settings.env }}">
   <{{ what }}><orders><order>
@@ -14,7 +14,7 @@
     {% elif who.ogrn and who.ogrn | length == 13 %}
       <organization><ogrn_inn_UL><ogrn>{{ who.ogrn }}</ogrn></ogrn_inn_UL></organization>
     {% elif who.ogrn %}
-      <organization><ogrn_inn_IP><ogrn>{{ who.ogrn }}</ogrn></ogrn_inn_IP></organization>
+      <organization><ogrn_inn_IP><ogrn>{{ who.ogrn }}</ogrn><inn>{{ who.inn or fail("у предпринимателя не указан ИНН") }}</inn></ogrn_inn_IP></organization>
     {% elif who.snils %}
       <user><userDocSnils><snils>{{ who.snils | snils }}</snils>{{ name() }}</userDocSnils></user>
     {% elif who.inn %}

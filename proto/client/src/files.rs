@@ -86,7 +86,12 @@ impl Client {
         mut source: impl Read + Seek,
         mut progress: impl FnMut(u64),
     ) -> Result<FileRef, CallError> {
-        let finish = FinishUploadRequest { meta: None, upload: Some(upload.clone()), sha256: sha256.into() };
+        let finish = FinishUploadRequest {
+            meta: None,
+            upload: Some(upload.clone()),
+            sha256: sha256.into(),
+            preview: false,
+        };
         let (mut furthest, mut last_progress, mut whole_since) = (0, Instant::now(), None);
         let (mut endpoint, mut received, mut piece) = (None, 0, 4 * PIECE_MIN);
         loop {

@@ -351,6 +351,9 @@ impl<'a> Step<'a> {
             let Some(row) = row else { continue };
             if row.redacted || !row.events.is_empty() {
                 self.batch.put(Cf::Journal, key.to_vec(), rows::redacted_journal(&row, events)?);
+                if self.at.level >= level::PARTIAL_UPKEEP {
+                    self.batch.put(Cf::Meta, keys::stale(self.at.index, *index), Vec::new());
+                }
             } else if self.at.level < level::REPLIES_REDACTED {
                 continue;
             }

@@ -43,6 +43,18 @@ pub const NODE_MARK: &[u8] = b"nm";
 pub const HARD_STATE: &[u8] = b"nh";
 /// The key of the index and term that precede the log's first entry.
 pub const TRUNCATED: &[u8] = b"nt";
+/// The key whose presence says that every stale journal row in this database's files has a [`stale`] key.
+pub const PURGED: &[u8] = b"np";
+/// The range `[from, to)` of the [`stale`] keys.
+pub const STALE: (&[u8], &[u8]) = (b"ns", b"nt");
+/// The number of journal rows that a [`stale`] key stands for.
+pub const STALE_ROWS: u64 = 256;
+
+/// Returns the node-local key which says that the entry after `applied` has replaced a journal row near `index`.
+pub fn stale(applied: u64, index: u64) -> Vec<u8> {
+    [STALE.0, &journal(applied), &journal(index - index % STALE_ROWS)].concat()
+}
+
 /// The range `[from, to)` of the replicated keys in `meta`.
 pub const META_REPLICATED: (&[u8], &[u8]) = (&[REPLICATED], &[REPLICATED + 1]);
 /// The range `[from, to)` of the node-local keys in `meta`. They are removed from snapshots.

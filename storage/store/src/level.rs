@@ -27,6 +27,9 @@ pub const REQUESTS_IN_JOURNAL: u32 = 8;
 /// The feature level from which a redaction also reaches the remembered reply of a commit without events.
 pub const REPLIES_REDACTED: u32 = 10;
 
+/// The feature level from which purges, routine digests and the archive of files handle only a part of the data.
+pub const PARTIAL_UPKEEP: u32 = 11;
+
 /// The format version of all commits except notes.
 pub(crate) const COMMIT_VERSION: u16 = 1;
 /// The format version of commits that carry a `SystemOp::Note`. Their layout is the same as in

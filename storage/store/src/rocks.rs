@@ -142,6 +142,10 @@ fn family_options(cf: Cf, cache: &Cache) -> Options {
     // Compressing a block costs less than writing it whole. The tables of log and journal are written in ascending order,
     // so with one compression on all levels they move down unchanged.
     options.set_compression_type(DBCompressionType::Lz4);
+    if cf == Cf::Journal {
+        // A flushed table with a redacted row spans the journal, and is merged with the whole base level.
+        options.set_max_bytes_for_level_base(MIB as u64);
+    }
     if !matches!(cf, Cf::Log | Cf::Journal) {
         // Bloom filters make extra level 0 tables cheap for point reads, and each compaction then merges twice as much.
         options.set_level_zero_file_num_compaction_trigger(L0_TABLES);
@@ -295,7 +299,9 @@ impl RocksEngine {
             db.set_options_cf(family, &[NEVER_REWRITTEN]).map_err(engine_error)?;
         }
         threads::lower_priorities();
-        Ok(Self::of(db, cache, path))
+        let engine = Self::of(db, cache, path);
+        purge::fit_journal_tables(&engine.0, false)?;
+        Ok(engine)
     }
 
     /// Opens an existing database read-only. The write-ahead log is replayed into memory, so not even
@@ -520,7 +526,7 @@ impl Engine for RocksEngine {
     }
 
     fn purge(&self) -> Result<(), StorageError> {
-        purge::run(&self.0)
+        purge::run(self)
     }
 
     fn stats(&self) -> Vec<(&'static str, u64)> {

@@ -56,6 +56,23 @@ impl Pass {
         Self { without_log: true, ..Self::default() }
     }
 
+    /// Returns where [`Self::resume`] goes on. Index keys hold names, so it names only their table.
+    pub fn position(&self) -> Vec<u8> {
+        let kept = if matches!(Cf::ALL.get(self.family), Some(Cf::Entity | Cf::Journal)) { 41 } else { 2 };
+        [self.family as u8].into_iter().chain(self.cursor.iter().copied().take(kept)).collect()
+    }
+
+    pub fn resume(position: &[u8]) -> Self {
+        position
+            .split_first()
+            .map(|(family, cursor)| Self {
+                family: usize::from(*family) % Cf::ALL.len(),
+                cursor: cursor.to_vec(),
+                ..Self::default()
+            })
+            .unwrap_or_default()
+    }
+
     pub fn stats(&self) -> &ScrubStats {
         &self.stats
     }

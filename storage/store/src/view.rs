@@ -398,6 +398,36 @@ impl StateView {
         digest_of_families(families)
     }
 
+    /// Computes the digest that the marker at the applied index asks for. The cluster's own periodic marker covers only one stripe
+    /// of the journal in thirty, and the next one on the next day. The members compare the journal's hash chain anyway.
+    pub fn marker_digest<E: From<StorageError>>(
+        &self,
+        on_row: &mut dyn FnMut(usize) -> Result<(), E>,
+    ) -> Result<[u8; 32], E> {
+        const STRIPE_ROWS: u64 = 4_096;
+        const STRIPES: u64 = 30;
+        let (index, time_ms) = self.applied()?;
+        let is_routine =
+            self.journal(index.saturating_sub(1), 1)?.iter().all(|row| row.principal.starts_with("node/"));
+        if !is_routine || index < STRIPES * STRIPE_ROWS || self.level()? < crate::level::PARTIAL_UPKEEP {
+            return self.digest_with(on_row);
+        }
+        let mut journal = Sha256::new();
+        for first in (time_ms.unsigned_abs() / 86_400_000 % STRIPES * STRIPE_ROWS..=index)
+            .step_by((STRIPES * STRIPE_ROWS) as usize)
+        {
+            journal.update(self.digest_range(
+                Cf::Journal,
+                (&keys::journal(first), &keys::journal(first + STRIPE_ROWS)),
+                on_row,
+            )?);
+        }
+        let journal = journal.finalize().into();
+        digest_of_families(
+            digested().map(|cf| if cf == Cf::Journal { Ok(journal) } else { self.digest_family(cf, on_row) }),
+        )
+    }
+
     /// Computes the digest like [`StateView::digest_with`], with a thread for each family.
     pub fn parallel_digest<E: From<StorageError> + Send>(
         &self,
@@ -419,8 +449,15 @@ impl StateView {
         cf: Cf,
         on_row: &mut dyn FnMut(usize) -> Result<(), E>,
     ) -> Result<[u8; 32], E> {
-        let (from, to): (&[u8], &[u8]) =
-            if cf == Cf::Meta { keys::META_REPLICATED } else { (&[], keys::END) };
+        self.digest_range(cf, if cf == Cf::Meta { keys::META_REPLICATED } else { (&[], keys::END) }, on_row)
+    }
+
+    fn digest_range<E: From<StorageError>>(
+        &self,
+        cf: Cf,
+        (from, to): (&[u8], &[u8]),
+        on_row: &mut dyn FnMut(usize) -> Result<(), E>,
+    ) -> Result<[u8; 32], E> {
         let mut hash = Sha256::new();
         let mut ended = None;
         self.read.scan(cf, from, to, &mut |key, value| {

@@ -175,3 +175,114 @@ fn a_purge_whose_compaction_runs_out_of_space_fails() {
     let error = engine.purge().expect_err("the secret is still in a table").to_string();
     assert!(error.contains("2 of 2 tables were not rewritten"), "{error}");
 }
+
+fn tables(folder: &Path) -> std::collections::BTreeMap<std::path::PathBuf, u64> {
+    let files = std::fs::read_dir(folder).expect("lists").map(|file| file.expect("lists").path());
+    files
+        .filter(|file| file.extension().is_some_and(|end| end == "sst"))
+        .filter_map(|file| Some((file.clone(), file.metadata().ok()?.len())))
+        .collect()
+}
+
+#[test]
+fn a_later_purge_rewrites_only_the_redacted_parts_of_the_journal() {
+    let folder = tempfile::tempdir().unwrap();
+    let start = || RocksEngine::open(folder.path(), &RocksOptions::default()).unwrap();
+    let (engine, secrets, last) = (start(), [2, 9_000, 9_600, 21_247, 21_248], 30_000);
+    let mut log = vec![entry(1, 1, &system("level", 1, 1, SystemOp::Level { level: 11 }))];
+    log.extend((2..=last).map(|index| {
+        let base = if index == 2 { CommitId::NONE } else { CommitId { term: 1, counter: index - 1 } };
+        entry(
+            index,
+            1,
+            &with_event("case/1", 1, index, base, if secrets.contains(&index) { SECRET } else { "stays" }),
+        )
+    }));
+    let mut state = open(Arc::new(engine.clone()));
+    apply_all(&mut state, &log);
+    engine.purge().unwrap();
+    let before = tables(folder.path());
+    assert!(files_with(folder.path(), SECRET).len() >= 3);
+    let rows =
+        secrets.map(|index| Redaction { index, events: vec![record(EVENT, "gone")], reply: None }).into();
+    let redact = SystemOp::Redact { rows, dead_letters: Vec::new(), note: record(EVENT, "note") };
+    apply_all(&mut state, &[entry(last + 1, 1, &system("redaction", 1, last + 1, redact))]);
+    drop((state, engine));
+
+    let engine = start();
+    engine.purge().unwrap();
+    assert_eq!(files_with(folder.path(), SECRET), [] as [String; 0]);
+    let after = tables(folder.path());
+    let (new, all): (u64, u64) = (
+        after.iter().filter(|(name, _)| !before.contains_key(*name)).map(|(_, bytes)| bytes).sum(),
+        after.values().sum(),
+    );
+    assert!(2 * new < all, "{new} of {all} bytes");
+    assert_eq!(engine.get(Cf::Meta, &keys::stale(last, 2)).unwrap(), None);
+}
+
+#[test]
+fn a_scrub_resumes_from_its_saved_position() {
+    let engine = MemoryEngine::new();
+    apply_all(&mut open(Arc::new(engine.clone())), &log(11));
+    let mut whole = Pass::default();
+    let mut positions = vec![whole.position()];
+    while !whole.step(&engine, 1).unwrap() {
+        positions.push(whole.position());
+    }
+    let left = Vec::from_iter(positions.iter().map(|position| {
+        let mut rest = Pass::resume(position);
+        assert!(rest.step(&engine, usize::MAX).unwrap());
+        rest.stats().rows
+    }));
+    assert!(
+        left.iter().zip(0..).all(|(left, done)| left + done >= whole.stats().rows),
+        "no row is skipped: {left:?}"
+    );
+    assert!(left.last() < left.first());
+}
+
+#[test]
+fn thirty_daily_digests_read_the_journal_once_and_a_requested_one_reads_it_whole() {
+    let (mut state, last) = (open(Arc::new(MemoryEngine::new())), 30 * 4_096);
+    let mut log = vec![entry(1, 1, &system("level", 1, 1, SystemOp::Level { level: 11 }))];
+    log.extend((2..last).map(|index| {
+        let (case, base) = (format!("case/{index}"), CommitId::NONE);
+        let commit = if index % 64 == 0 {
+            okno_storage::commit::Commit {
+                events: vec![record(EVENT, "x".repeat(5_000))],
+                ..with_event(&case, 1, index, base, "")
+            }
+        } else {
+            crate::common::bare(&case, 1, index, base)
+        };
+        entry(index, 1, &commit)
+    }));
+    apply_all(&mut state, &log);
+    let mut read = Vec::new();
+    for day in 0..=30 {
+        let principal = if day < 30 { "node/1" } else { "admin/dev" }.into();
+        let marker = okno_storage::commit::Commit {
+            time_ms: day as i64 * 86_400_000,
+            origin: Some(okno_storage::commit::Origin {
+                principal,
+                workstation: String::new(),
+                request: None,
+            }),
+            ..system(&format!("marker-{day}"), 1, last + day, SystemOp::Marker)
+        };
+        apply_all(&mut state, &[entry(last + day, 1, &marker)]);
+        let mut rows = 0;
+        state
+            .reader()
+            .view()
+            .marker_digest::<okno_storage::error::StorageError>(&mut |bytes| {
+                rows += u64::from(bytes > 5_000);
+                Ok(())
+            })
+            .unwrap();
+        read.push(rows);
+    }
+    // Only the first stripe lacks a row, so no other day has read it.
+    assert_eq!(read, [&[63][..], &[64; 29], &[1_919]].concat());
+}

@@ -481,6 +481,13 @@ fn a_snapshot_not_meant_for_this_node_is_refused() {
         assert!(Manifest::decode(&encoded).is_err(), "a newer format");
         let upward = other(|m| m.files[0].name = "../identity".into());
         assert!(Manifest::decode(&upward.encode().expect("encodes")).is_err(), "out of its directory");
+        let file = |n| okno_storage::snapshot::ManifestFile {
+            name: format!("{n:09}.sst"),
+            bytes: 64 << 20,
+            sha256: [7; 32],
+        };
+        let large = Manifest { files: (0..100_000).map(file).collect(), ..upward };
+        assert!(Manifest::decode(&large.encode().expect("6 TB of tables")).expect("decodes") == large);
         // The files are intact, but the manifest misdescribes them.
         let source = sender.take();
         let mut claimed = source.manifest().clone();

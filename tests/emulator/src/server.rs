@@ -123,7 +123,11 @@ impl Bound {
     pub async fn serve(self) -> std::io::Result<()> {
         let adapter = Arc::new(Mutex::new(crate::adapter::Adapter::default()));
         let to_adapter = move |envelope: String| {
-            std::future::ready(adapter.lock().call(&envelope).ok_or(axum::http::StatusCode::BAD_REQUEST))
+            let reply = adapter
+                .lock()
+                .call(&envelope)
+                .map(|reply| reply.map_err(|fault| (axum::http::StatusCode::INTERNAL_SERVER_ERROR, fault)));
+            std::future::ready(reply.ok_or(axum::http::StatusCode::BAD_REQUEST))
         };
         let routes = Router::new()
             .route("/adapter/ws", post(to_adapter))

@@ -14,6 +14,15 @@ pub fn check(input: &[u8]) {
     if cms::SignedData::read(input).is_some_and(|signed| signed.conforms) {
         assert!(cms::begins_signed_data(input), "a valid signature is recognised by its beginning");
     }
+    if let Some(signed) = cms::SignedData::read(input).filter(|signed| signed.conforms) {
+        let detached = signed.detached(signed.signers.body);
+        let again = cms::SignedData::read(&detached).expect("a detached signature is one");
+        assert_eq!(
+            (again.signers.body, again.certificates, again.document()),
+            (signed.signers.body, signed.certificates, None)
+        );
+        assert!(signed.document().is_none_or(|document| document.len() < input.len()));
+    }
     for ber in [armor::decode(input), armor::decode_standalone(input)].into_iter().flatten() {
         assert!(ber.len() <= input.len());
         assert_eq!(armor::decode(&ber).as_deref(), Some(&*ber), "binary input is not decoded again");

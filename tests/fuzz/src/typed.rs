@@ -44,7 +44,23 @@ pub fn check(input: &[u8]) {
     }
     let name = typed::person_name([text, "", ""]);
     assert!(!name.concat().contains(char::is_control) && !typed::line(text).contains(char::is_control));
+    let numbers = |text: &str| {
+        let mut all = Vec::from_iter(
+            text.split(|letter: char| !letter.is_ascii_digit())
+                .filter(|one| !one.is_empty())
+                .map(str::to_owned),
+        );
+        all.sort();
+        all
+    };
+    let parts = okno_application::split_address(text);
+    assert_eq!(
+        numbers(&Vec::from_iter(parts.values().filter_map(|part| part.as_str())).join(" ")),
+        numbers(&typed::line(text)),
+        "an address keeps its numbers apart"
+    );
     // These only have to return.
+    let _ = okno_application::mrz::read(text);
     let _ = (typed::name_doubts([&name[0], &name[1], &name[2]]), typed::split_name(text), typed::email(text));
     let _ = (typed::digits(text), typed::cadastral_number(text), typed::coordinates(text));
 }

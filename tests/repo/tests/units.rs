@@ -7,7 +7,16 @@ use std::{fs, process::Command};
 fn a_unit_refuses_to_start_a_changed_program() {
     let folder = tempfile::tempdir().unwrap();
     let (program, list) = (folder.path().join("okno"), folder.path().join("programs.sha256"));
-    for (unit, package) in [("okno", "okno"), ("okno-signer", "okno"), ("office/okno-office", "okno-office")]
+    let units = [
+        "okno",
+        "okno-signer",
+        "okno-signer-lists",
+        "okno-poweroff",
+        "okno-backup-pull",
+        "okno-backup-rehearse",
+    ];
+    for (unit, package) in
+        units.map(|unit| (unit, "okno")).into_iter().chain([("office/okno-office", "okno-office")])
     {
         let text = fs::read_to_string(root().join(format!("ops/packaging/{unit}.service"))).unwrap();
         let line = text.lines().find_map(|line| {
@@ -23,5 +32,10 @@ fn a_unit_refuses_to_start_a_changed_program() {
         assert!(starts(), "{unit}");
         fs::write(&program, "changed").unwrap();
         assert!(!starts(), "{unit}");
+        fs::remove_file(&list).unwrap();
+        assert!(
+            Command::new("sh").args(["-c", &line]).output().unwrap().stdout.ends_with(b"are not checked\n"),
+            "{unit}"
+        );
     }
 }

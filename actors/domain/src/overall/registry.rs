@@ -165,6 +165,7 @@ impl erasure::Order {
             Kind::Complaint => Some(AnyCommand::Complaint(complaint::Command::Erase(order))),
             Kind::Entry => Some(AnyCommand::Entry(entry::Command::Erase(order))),
             Kind::Draft => Some(AnyCommand::Draft(draft::Command::Erase(order))),
+            Kind::File => Some(AnyCommand::File(crate::file::Command::Erase(order))),
             _ => None,
         }
     }

@@ -5,8 +5,12 @@
 //! value order. Within a prefix the newest row comes last, unless the table says otherwise. Adding a document
 //! to a case changes no row.
 
+mod search;
 mod work;
 
+pub use search::{
+    ALL_OFFICES, case_at_authority, case_by_fragments, fragment_prefixes, opened_in, whole_names_prefix,
+};
 pub use work::{KeyDay, WorkFacts, case_for_work, comment_number, comment_unread};
 
 use crate::{number::CaseNumber, people::NameKey, state::State};
@@ -40,6 +44,10 @@ pub enum Table {
     CaseByOfficer = 8,
     /// Unanswered internal requests (R-C11). Key: office ‖ due day ‖ request number.
     InternalRequest = 9,
+    /// Cases by pieces of their applicants' names. Key: see [`case_by_fragments`].
+    CaseByFragment = 10,
+    /// Cases whose sets are with an authority. Key: service ‖ the authority's last day ‖ opening time.
+    CaseAtAuthority = 11,
     /// Cases for work lists (R-C13). Key: state ‖ office ‖ opening time ‖ [`WorkFacts`].
     CaseForWork = 16,
     /// Unread comments. Key: addressee ‖ time (newest first) ‖ comment number.
@@ -95,10 +103,14 @@ pub enum Table {
     AccountByEsia = 96,
     /// Drafts that have a text, by the person who changed them last, for their quota. Key: person ‖ size.
     DraftByAuthor = 104,
+    /// Drafts of unfinished work. The key is empty.
+    DraftOpen = 105,
     /// Cases, complaints and register entries that are on hold or blocked. The key is empty.
     Restricted = 112,
     /// People's requests about their data. Key: year ‖ number (newest first).
     PrivacyRequest = 113,
+    /// Bookings and complaints by the words that may name a person or a case. Key: see [`crate::privacy::mentions`].
+    Mention = 114,
     /// Erased cases and register entries by number. Key: register (empty for a case) ‖ number as printed.
     ErasedByNumber = 120,
     /// Imported cases. Key: the letters and digits of the number in the previous system.
@@ -119,6 +131,8 @@ impl Table {
         Self::CaseByPhone,
         Self::CaseByOfficer,
         Self::InternalRequest,
+        Self::CaseByFragment,
+        Self::CaseAtAuthority,
         Self::CaseForWork,
         Self::CommentUnread,
         Self::CaseForAutomation,
@@ -143,8 +157,10 @@ impl Table {
         Self::MarkByDay,
         Self::AccountByEsia,
         Self::DraftByAuthor,
+        Self::DraftOpen,
         Self::Restricted,
         Self::PrivacyRequest,
+        Self::Mention,
         Self::ErasedByNumber,
         Self::CaseByOldNumber,
         Self::Erased,
@@ -152,6 +168,11 @@ impl Table {
 
     pub const fn number(self) -> u16 {
         self as u16
+    }
+
+    /// Returns the feature level below which a commit adds no row, for a table whose entities do not record that themselves.
+    pub const fn level(self) -> u32 {
+        if matches!(self, Self::Mention) { crate::level::LEDGERS } else { crate::level::BASE }
     }
 
     pub fn from_number(number: u16) -> Option<Self> {
@@ -422,6 +443,10 @@ pub fn draft_by_author(person: &str, size: u64) -> Row {
         put_text(key, person);
         key.extend_from_slice(&size.to_be_bytes());
     })
+}
+
+pub fn draft_open() -> Row {
+    row(Table::DraftOpen, 0, |_| {})
 }
 
 pub fn draft_size(key: &[u8]) -> Option<u64> {

@@ -180,6 +180,13 @@ fn duplicates_are_reported_in_the_second_file() {
 }
 
 #[test]
+fn files_may_repeat_an_authority_unless_they_disagree() {
+    let text = "format = 1\n[[authority]]\ncode = 'a'\nname = { ru = 'А', en = 'A' }\nshort = { ru = 'А', en = 'A' }\n";
+    let found = problems(&[text, text, &text.replace("'A'", "'B'")]);
+    assert_eq!(Vec::from_iter(found.iter().map(|one| one.location())), ["2.toml:3 authority[0].code"]);
+}
+
+#[test]
 fn all_problems_are_reported_at_once() {
     let bad_service = service(&[("days = 5", "days = 5000"), ("group = \"М\"", "group = \"P\"")]);
     let bad_calendar = calendar(&[("from = 2029-04-28", "from = 2029-04-26"), ("short = [2029-04-28]", "")]);

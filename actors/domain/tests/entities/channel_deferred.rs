@@ -261,7 +261,7 @@ fn the_polling_lease_is_exclusive_until_expired_or_released() {
 }
 
 #[test]
-fn automatic_inbound_messages_use_at_most_half_the_capacity() {
+fn only_pending_inbound_messages_count_against_the_depth() {
     let mut run = Run::new();
     let mut settings = run.channel().settings().unwrap().clone();
     settings.inbound.depth = 2;
@@ -271,9 +271,16 @@ fn automatic_inbound_messages_use_at_most_half_the_capacity() {
         let letter = NewInbound { outside_id: id.into(), about, kind, subject, body: Content(id.into()) };
         Note::Letter { letter, files: Vec::new(), parked: String::new(), settled }
     };
-    let notes =
-        [letter("a", true), letter("b", true), letter("a", true), letter("c", false), letter("d", false)];
-    assert_eq!(run.reasons("one", &notes), ["", "CHANNEL_FULL", "", "", "CHANNEL_FULL"]);
+    let notes = [
+        letter("a", true),
+        letter("b", true),
+        letter("a", true),
+        letter("c", false),
+        letter("d", false),
+        letter("e", false),
+        letter("f", true),
+    ];
+    assert_eq!(run.reasons("one", &notes), ["", "", "", "", "", "CHANNEL_FULL", ""]);
 }
 
 fn ask_again(run: &mut Run) -> (u32, u32) {

@@ -158,6 +158,8 @@ fn codes_guesses_and_bookings_of_a_number_are_bounded() {
     assert_eq!(book(&mut world, "another", slot(8), &right), Err("phone".into()));
     assert_eq!(usize::from(CODES_PER_PHONE_MAX), PENDING_PER_PHONE_MAX + 2);
     assert_eq!(code(&mut world), Err("codes".into()));
+    run(&mut world, GuestCommand::SendCode { phone: PHONE.into(), address: "account clerk".into() })
+        .expect("staff get more codes");
 }
 
 #[test]

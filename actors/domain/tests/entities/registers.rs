@@ -217,6 +217,10 @@ fn entries_are_written_corrected_and_struck_out_with_a_reason() {
         "FIELD_INVALID values.area"
     );
     assert_eq!(world.give::<Entry>(&id, &add(&[("waht", "а")])).unwrap_err().reason, "FIELD_INVALID");
+    assert_eq!(
+        why(world.give::<Entry>(&id, &add(&[("what", "а"), ("area", "45 7")]))),
+        "FIELD_INVALID values.area"
+    );
     let typed =
         add(&[("day", "1 марта 2026 г."), ("what", " 42:24:0101\u{a0} Ёлочная "), ("area", "1\u{a0}234,5")]);
     assert_eq!(world.give::<Entry>(&entry_id("other", "x"), &typed).unwrap_err().reason, "REGISTER_UNKNOWN");

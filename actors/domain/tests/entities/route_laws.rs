@@ -169,7 +169,10 @@ proptest! {
         }
         prop_assert!(here.steps().take(own.steps().len()).eq(own.steps()), "the cluster's steps stay");
         if quiet {
-            prop_assert_eq!(tasks, []);
+            // An entry cannot say whether its office knew of the check, so a head always reviews such a replacement.
+            let [was, is] = [&own, here].map(|case| case.head().fee.as_ref().is_some_and(|fee| fee.checked));
+            let expected = Vec::from_iter((was && !is).then_some(ConflictKind::CaseMoved));
+            prop_assert_eq!(Vec::from_iter(tasks.iter().map(|task| task.why)), expected);
             prop_assert_eq!(here.precondition(None), there.precondition(None));
             prop_assert_eq!(stored(&apart.cluster, &id), stored(&apart.office, &id));
         }

@@ -9,6 +9,9 @@
 //! - Retrying a decision gives the same decision.
 
 mod offline;
+mod time;
+
+pub use time::{local, moment};
 
 pub use offline::Partition;
 
@@ -109,7 +112,8 @@ impl<E: Entity> Stored<E> {
             // Only cases are indexed by values that their parts may have in common.
             let twice = rows.iter().find(|row| E::KIND == Kind::Case && !distinct.insert((*row).clone()));
             assert_eq!(twice, None, "{part:?} has a row of another part");
-            assert!(rows.len() <= 9, "{part:?} has more rows than it may");
+            let most = if part.as_ref().is_some_and(|name| name.starts_with("applicant:")) { 51 } else { 9 };
+            assert!(rows.len() <= most, "{part:?} has more rows than it may");
             let named = part.as_ref().is_none_or(|name| touched.contains(name));
             let same = before_rows.get(&part).map_or(&[][..], Vec::as_slice) == rows;
             assert!(named || same, "the rows of {part:?} changed, and no event named it");
@@ -495,6 +499,12 @@ impl World {
                     *self.requested.entry(request.id.clone()).or_default() += 1
                 }
                 Message::ChannelAnswer(answer) => *self.answered.entry(answer.id.clone()).or_default() += 1,
+                Message::ChannelRequests(all) => {
+                    all.iter().for_each(|one| *self.requested.entry(one.id.clone()).or_default() += 1)
+                }
+                Message::ChannelAnswers(all) => {
+                    all.iter().for_each(|one| *self.answered.entry(one.id.clone()).or_default() += 1)
+                }
                 Message::Refused { of, .. } => {
                     if let Message::ChannelRequest(request) = of.as_ref() {
                         *self.answered.entry(request.id.clone()).or_default() += 1;
@@ -675,23 +685,4 @@ fn decide<E: Registered>(
 
 pub fn origin(kind: &str, id: &str, workstation: &str) -> Origin {
     Origin { principal: Principal { kind: kind.into(), id: id.into() }, workstation: workstation.into() }
-}
-
-/// Formats a timestamp in the offices' local time.
-pub fn local(at_ms: i64) -> String {
-    let zone = jiff::tz::TimeZone::fixed(jiff::tz::offset(
-        i8::try_from(OFFSET_MINUTES / 60).expect("a small offset"),
-    ));
-    jiff::Timestamp::from_millisecond(at_ms)
-        .expect("a moment")
-        .to_zoned(zone)
-        .strftime("%Y-%m-%dT%H:%M")
-        .to_string()
-}
-
-/// Parses a local time of the offices into a timestamp.
-pub fn moment(text: &str) -> i64 {
-    let civil: jiff::civil::DateTime = text.parse().expect("a local time like 2026-03-02T10:00");
-    let utc = jiff::tz::TimeZone::UTC.to_timestamp(civil).expect("a moment");
-    utc.as_millisecond() - i64::from(OFFSET_MINUTES) * 60_000
 }

@@ -317,7 +317,7 @@ impl<E: Registered> Cell<E> {
     ) -> Result<Vec<Message>, SendError> {
         let mut sent = Vec::with_capacity(decision.sends.len());
         let mut answered = false;
-        for (place, send) in decision.sends.iter().enumerate() {
+        for (place, send) in decision.sends.iter().enumerate().filter(|(_, send)| !send.message.is_unread()) {
             let target = entity_key(&send.target).map_err(|_| {
                 SendError::Refused(call::with_detail(
                     call::refusal(
@@ -494,7 +494,7 @@ impl<E: Registered> Cell<E> {
                 value: None,
             });
         }
-        for new in after.difference(&before) {
+        for new in after.difference(&before).filter(|row| row.table.level() <= level) {
             commit.rows.push(RowChange {
                 table: new.table.number(),
                 key: Bytes::from(new.key.clone()),

@@ -108,6 +108,22 @@ impl Snapshot {
         }
     }
 
+    /// Returns the unfinished outgoing messages from a sequence on.
+    pub fn channel_messages_from(
+        &self,
+        code: &str,
+        from: u64,
+        limit: usize,
+    ) -> Result<Vec<Arc<Outgoing>>, StorageError> {
+        let Some(key) = key_of(code) else { return Ok(Vec::new()) };
+        let mut found = Vec::new();
+        for (_, record) in self.view.parts(&key, message_part(from).as_bytes(), limit)? {
+            let Part::Message(message) = part(&key, &record)? else { break };
+            found.push(message);
+        }
+        Ok(found)
+    }
+
     /// Reads up to `limit` inbound messages in any state, in order, starting at the number `from`.
     pub fn channel_inbound_from(
         &self,

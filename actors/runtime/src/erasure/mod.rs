@@ -24,6 +24,7 @@ use okno_domain::{
     rows::{self, Table},
 };
 use okno_storage::{commit::EntityKey, error::StorageError, keys};
+use std::collections::BTreeMap;
 
 const _: () = assert!(Table::Erased.number() == keys::TABLE_BY_INDEX, "storage orders this table by the log");
 
@@ -93,20 +94,41 @@ impl Snapshot {
         Ok(found.first().and_then(|(_, key)| entity_ref(key)))
     }
 
-    /// Returns the drafts of an office with their texts.
-    pub fn drafts_of(&self, office: &str) -> Result<Vec<(EntityRef, String)>, StorageError> {
-        let prefix = format!("{}/{office}:", Kind::Draft.name());
-        let (mut after, mut found) = (EntityKey::parse(&prefix).ok(), Vec::new());
-        while let Some(key) = self.view.entities(Kind::Draft.name(), after.as_ref(), 1)?.pop() {
-            if !key.as_str().starts_with(&prefix) {
-                break;
+    /// Returns the drafts that may hold personal data, with their texts, by office.
+    pub fn drafts(&self) -> Result<BTreeMap<String, Vec<(EntityRef, String)>>, StorageError> {
+        // The drafts from before the index have no rows, until they expire.
+        let is_indexed = self.is_indexed_for(okno_domain::draft::RETENTION_DAYS)?;
+        let (mut after, mut found) = (None::<EntityKey>, BTreeMap::<_, Vec<_>>::new());
+        loop {
+            let mut page = if is_indexed {
+                let rows = self.view.rows(
+                    Table::DraftOpen.number(),
+                    &[],
+                    &[],
+                    after.as_ref().map(|last| (&[][..], last)),
+                    PAGE,
+                )?;
+                rows.into_iter().map(|(_, key)| key).collect()
+            } else {
+                self.view.entities(Kind::Draft.name(), after.as_ref(), PAGE)?
+            };
+            for key in &page {
+                if let Some((office, _)) = key.id().split_once(':').filter(|(office, _)| !office.is_empty())
+                    && let Some(text) =
+                        self.entity::<Draft>(key.id())?.and_then(|draft| draft.value.head().text.clone())
+                    && let Some(text) =
+                        self.body(&text)?.filter(|text| !okno_domain::draft::is_finished(text))
+                {
+                    found.entry(office.to_owned()).or_default().extend(
+                        entity_ref(key).map(|draft| (draft, String::from_utf8_lossy(&text).into_owned())),
+                    );
+                }
             }
-            let text = self.entity::<Draft>(key.id())?.and_then(|draft| draft.value.head().text.clone());
-            let text = text.map(|text| self.body(&text)).transpose()?.flatten();
-            found.extend(entity_ref(&key).zip(text.map(|text| String::from_utf8_lossy(&text).into_owned())));
-            after = Some(key);
+            after = page.pop();
+            if after.is_none() {
+                return Ok(found);
+            }
         }
-        Ok(found)
     }
 
     /// Returns true if an erased case has yet to release something, or another entity has yet to act on its notice.

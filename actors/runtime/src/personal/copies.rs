@@ -1,17 +1,19 @@
 //! Personal data outside records: bookings, the reception's drafts and the sheets of transfer registers.
 //!
-//! A booking or a draft is a person's if it has one of their numbers, or their name with a further detail. A name alone is reported,
+//! A booking or a draft is a person's if it has one of their numbers, or their name with a further detail. A name or an ambiguous number alone is reported,
 //! but never erased.
 
 use super::{Personal, subjects::requests_about};
+use okno_domain::privacy::mentions;
 use okno_domain::{
     case::Case,
     entity::{EntityRef, Kind},
     erasure::Order,
+    file::{File, FileId},
     level,
     notice::mobile,
     privacy::{Party, request::RequestKind},
-    queue::{self, BookingRef, Subset},
+    queue::{self, BookingRef},
     registry::AnyCommand,
     transfer::Transfer,
 };
@@ -71,11 +73,16 @@ impl PersonalCopy {
                 pick("Подписанный реестр передачи", "The signed sheet of the transfer register"),
                 self.holder.id
             ),
+            (_, Kind::File) => {
+                format!("{} ({office})", pick("Файл из черновика приёма", "A file of a reception's draft"))
+            }
             _ => format!("{} ({office})", pick("Черновик приёма", "A draft of a reception")),
         };
         what + match self.kept {
             None => "",
-            Some(Kept::NameOnly) => pick(": совпадает только имя", ": only the name matches"),
+            Some(Kept::NameOnly) => {
+                pick(": совпадает только имя или только номер", ": only the name matches, or only a number")
+            }
             Some(Kept::OtherParty) => {
                 pick(": этот участник не просил об уничтожении", ": this party has not asked for an erasure")
             }
@@ -102,8 +109,11 @@ impl PersonalCopy {
             .filter(|at| is_known(&people[*at]) || people[*at].is_identified_by(values))
             .collect();
         self.kept = self.people.is_empty().then_some(Kept::NameOnly);
-        (self.kept.is_none() || people.iter().any(|one| one.is_named_in(&values.join(" ").replace(',', " "))))
-            .then_some(self)
+        (self.kept.is_none()
+            || people
+                .iter()
+                .any(|one| one.is_named_in(&values.join(" ").replace(',', " ")) || one.has_number_in(values)))
+        .then_some(self)
     }
 }
 
@@ -116,9 +126,8 @@ impl Personal<'_> {
     fn scan(self, people: &[Party], case: Option<&str>) -> Result<Vec<PersonalCopy>, StorageError> {
         let (directory, mut found) = (&self.world.directory, Vec::new());
         let hash = |one: &Party| Some(directory.key()?.visitor_hash(&mobile(one.field("contact.phone"))?));
-        for office in directory.offices().map(|office| office.code.as_str()) {
-            let drafts = self.snapshot.drafts_of(office)?;
-            for (draft, text) in &drafts {
+        for (office, drafts) in &self.snapshot.drafts()? {
+            for (draft, text) in drafts {
                 // The pages store a URL-encoded form. A value may be JSON, and so may another client's whole draft.
                 let fields: Vec<(String, String)> = serde_urlencoded::from_str(text).unwrap_or_default();
                 let values = fields.iter().flat_map(|(name, value)| [name, value]);
@@ -135,16 +144,30 @@ impl Personal<'_> {
                     .find(|(name, _)| name == "scans")
                     .map(|(_, name)| okno_domain::draft::draft_id(office, name));
                 let scans = drafts.iter().find(|(other, _)| Some(&other.id) == scans.as_ref());
+                let words =
+                    scans.iter().flat_map(|(_, text)| text.split(|letter: char| !letter.is_ascii_hexdigit()));
+                for holder in
+                    std::collections::BTreeSet::from_iter(words.filter_map(FileId::parse).map(FileId::entity))
+                {
+                    if level::allows(self.level, level::LEDGERS)
+                        && self
+                            .snapshot
+                            .entity::<File>(&holder.id)?
+                            .is_some_and(|file| file.value.is_unheld())
+                    {
+                        found.push(PersonalCopy { holder, ..copy.clone() });
+                    }
+                }
                 found
                     .extend(scans.map(|(holder, _)| PersonalCopy { holder: holder.clone(), ..copy.clone() }));
                 found.push(copy);
             }
-            for booking in self
-                .snapshot
-                .queue(office, Subset::Bookings(None))?
-                .iter()
-                .flat_map(|queue| queue.value.bookings())
-            {
+        }
+        let terms =
+            people.iter().flat_map(|one| mentions::terms_of(one).chain(hash(one).map(|own| own.to_string())));
+        for loaded in self.snapshot.bookings_with(terms.collect())? {
+            let (office, queue) = &loaded?;
+            for booking in queue.bookings() {
                 let phone = booking.guest.and_then(|guest| guest.phone);
                 if booking.reference.is_empty() && phone.is_none() {
                     continue;

@@ -29,24 +29,26 @@ pub struct Reach {
 }
 
 impl Personal<'_> {
-    /// Returns the complaints of all offices that pass `filter`, or `None` if the time ran out.
+    /// Returns the complaints that have one of the terms and pass `filter`, or `None` if the time ran out.
     pub(super) fn complaints(
         self,
+        terms: Vec<String>,
         filter: impl Fn(&Complaint) -> bool,
     ) -> Result<Option<Vec<Record>>, StorageError> {
-        let (mut found, mut after) = (Vec::new(), None);
-        while (self.in_time)() {
-            let page = self.snapshot.complaints_where(after.as_ref(), &filter)?;
-            found.extend(page.items.into_iter().map(|(id, complaint)| Record {
-                entity: EntityRef { kind: Kind::Complaint, id },
-                content: Content::Complaint(complaint),
-            }));
-            after = page.next;
-            if after.is_none() {
-                return Ok(Some(found));
+        let mut found = Vec::new();
+        for id in self.snapshot.complaints_with(terms)? {
+            if !(self.in_time)() {
+                return Ok(None);
             }
+            let record = Record::load(self.snapshot, EntityRef { kind: Kind::Complaint, id })?;
+            found.extend(record.filter(|one| matches!(&one.content, Content::Complaint(own) if filter(own))));
         }
-        Ok(None)
+        Ok(Some(found))
+    }
+
+    pub fn complaints_about(self, case: &Case) -> Result<Option<Vec<Record>>, StorageError> {
+        let number = case.head().public_number().map(|number| number.to_string());
+        self.complaints(number.into_iter().chain([case.id().to_owned()]).collect(), |one| is_about(one, case))
     }
 
     /// Returns what erasing `record` affects, or `None` if the time ran out.
@@ -55,13 +57,19 @@ impl Personal<'_> {
             let held = Vec::from_iter(record.is_held(self.snapshot)?.then(|| record.name()));
             return Ok(Some(Reach { records: vec![record], held, ..Reach::default() }));
         };
-        let Some(complaints) = self.complaints(|one| is_about(one, case))? else { return Ok(None) };
+        let Some(complaints) = self.complaints_about(case)? else {
+            return Ok(None);
+        };
         let (people, entries) = (case.people(), entries_of(self.snapshot, &self.world.catalogue, case)?);
         // The call does not say which of several people asks, so none of their complaints goes with the case.
         let shared = people.len() > 1 || case.applicants().len() > 1;
         let (own, kept): (Vec<_>, Vec<_>) = complaints.into_iter().partition(|one| {
             let Content::Complaint(complaint) = &one.content else { return false };
-            !shared && people.iter().any(|person| person.is_named_in(complainant(complaint)))
+            !shared
+                && people.iter().any(|person| {
+                    person.is_named_in(complainant(complaint))
+                        && !person.is_ruled_out_by(complainant(complaint))
+                })
         });
         let (mut copies, mut held) = (self.copies_of(case)?, Vec::new());
         for (sheet, held_case) in self.sheets_of(case)? {

@@ -9,6 +9,7 @@ use super::{
     record::{Content, Record, complainant, is_about},
 };
 use crate::CaseFilter;
+use okno_domain::privacy::mentions;
 use okno_domain::{
     case::Case,
     complaint::Complaint,
@@ -22,15 +23,17 @@ use okno_domain::{
 use okno_storage::error::StorageError;
 use std::collections::BTreeSet;
 
-/// The maximum number of one person's numbers, and of their names, that a search follows.
-const FORMS_MAX: usize = 12;
-
 /// A record with the person in it.
 #[derive(Debug)]
 pub struct Match {
     pub record: Record,
     pub party: Party,
     pub doubtful: bool,
+}
+
+/// Returns a person of whom only a number is known.
+fn numbered(number: String) -> Party {
+    Party { fields: vec![("snils".to_owned(), number)], ..Party::default() }
 }
 
 struct Search<'a> {
@@ -81,7 +84,7 @@ impl Search<'_> {
     /// Adds the cases that have one of `numbers`, and returns these together with the person's other numbers.
     fn by_numbers(&mut self, mut numbers: Vec<String>) -> Result<Vec<String>, StorageError> {
         let mut at = 0;
-        while let Some(number) = numbers.get(at).filter(|_| at < FORMS_MAX).cloned() {
+        while let Some(number) = numbers.get(at).cloned() {
             // A mistyped document number in one case must not lead to the person who really has it.
             let first = self.found.first().map(|first| first.party.clone()).unwrap_or_default();
             for key in [applicant_key(&number), hidden_key(&number)].into_iter().flatten() {
@@ -99,7 +102,7 @@ impl Search<'_> {
         let first = self.found.first().map(|first| first.party.clone()).unwrap_or_default();
         let given = |party: &Party| name_key(party.field("name.first_name"));
         self.found.iter_mut().for_each(|one| one.doubtful = given(&one.party) != given(&first));
-        numbers.truncate(FORMS_MAX);
+
         Ok(numbers)
     }
 
@@ -109,8 +112,9 @@ impl Search<'_> {
             .data
             .world
             .directory
-            .offices()
-            .map(|office| CaseFilter::Name { office: office.code.clone(), name: name.clone() });
+            .index_offices()
+            .into_iter()
+            .map(|office| CaseFilter::Name { office, name: name.clone() });
         for filter in
             current.chain(person.name_parts().next().and_then(hidden_key).map(CaseFilter::Applicant))
         {
@@ -125,14 +129,23 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Adds the complaints that one of `names` has lodged. One about the person's own case is theirs for sure.
-    fn complaints(&mut self, names: &[Party]) -> Result<(), StorageError> {
-        let is_named = |one: &Complaint| names.iter().any(|person| person.is_named_in(complainant(one)));
-        let found = self.data.complaints(is_named)?;
+    /// Adds the complaints whose complainant has one of these numbers or names. One with their number or about their own case is theirs for sure.
+    fn complaints(&mut self, numbers: &[String], names: &[Party]) -> Result<(), StorageError> {
+        let names = Vec::from_iter(numbers.iter().cloned().map(numbered).chain(names.iter().cloned()));
+        let is_named = |one: &Complaint| {
+            names.iter().any(|person| {
+                person.is_named_in(complainant(one)) || person.is_identified_by(&[complainant(one)])
+            })
+        };
+        let found = self.data.complaints(names.iter().flat_map(mentions::terms_of).collect(), is_named)?;
         self.partial |= found.is_none();
         for record in found.into_iter().flatten() {
             let Content::Complaint(complaint) = &record.content else { continue };
-            let sure = self.own_cases().any(|(case, known)| !known.doubtful && is_about(complaint, case));
+            let text = complainant(complaint);
+            let sure = names.iter().any(|person| person.is_identified_by(&[text]))
+                || self.own_cases().any(|(case, known)| {
+                    !known.doubtful && is_about(complaint, case) && !known.party.is_ruled_out_by(text)
+                });
             let party = Party::named(complainant(complaint));
             self.add(record, party, !sure);
         }
@@ -221,12 +234,12 @@ impl Search<'_> {
             let mut seen = BTreeSet::new();
             let sure =
                 self.found.iter().filter(|one| !one.doubtful && seen.insert(name_key(&one.party.name())));
-            (numbers, sure.map(|one| one.party.clone()).take(FORMS_MAX).collect())
+            (numbers, sure.map(|one| one.party.clone()).collect())
         } else {
             (Vec::new(), vec![Party::named(text)])
         };
         // The sure matches come first, so that namesakes cannot use up the room.
-        self.complaints(&names)?;
+        self.complaints(&numbers, &names)?;
         self.entries(&numbers, &names)?;
         names.iter().try_for_each(|person| self.by_name(person))
     }
@@ -248,11 +261,14 @@ impl Personal<'_> {
         search.run(text)?;
         let sure =
             search.found.iter().filter(|one| !one.doubtful && matches!(one.record.content, Content::Case(_)));
-        let mut forms: Vec<_> = sure.map(|one| one.party.clone()).take(FORMS_MAX).collect();
+        let mut forms: Vec<_> = sure.map(|one| one.party.clone()).collect();
         // Somebody who has no case is known only by what was typed.
-        let numbered =
-            Party { fields: vec![("snils".to_owned(), typed::applicant_number(text))], ..Party::default() };
-        forms.push(if text.contains(char::is_numeric) { numbered } else { Party::named(text) });
+
+        forms.push(if text.contains(char::is_numeric) {
+            numbered(typed::applicant_number(text))
+        } else {
+            Party::named(text)
+        });
         // Until the backfill ends, older cases are not found by their former parties.
         let partial = search.partial || self.level >= okno_domain::level::PARTIES && !self.is_backfilled();
         Ok(Found { records: search.found, copies: self.copies_about(&forms)?, partial })

@@ -47,6 +47,15 @@ impl Query {
         Ok(accounts)
     }
 
+    /// Returns those of the accounts with these entity ids that exist.
+    pub fn named_accounts(&self, ids: impl Iterator<Item = String>) -> Result<AccountPage, StorageError> {
+        let (snapshot, mut accounts) = (self.snapshot()?, Vec::new());
+        for id in ids {
+            accounts.extend(snapshot.entity::<Account>(&id)?.map(|read| read.value));
+        }
+        Ok(AccountPage { accounts, next: None })
+    }
+
     /// Returns up to `limit` accounts whose id starts with `prefix`, beginning after the id `after`. Decoys
     /// are omitted.
     pub fn accounts(

@@ -9,12 +9,15 @@ pub(crate) mod cursors;
 pub(crate) mod drafts;
 pub mod entries;
 pub(crate) mod feeds;
+mod filters;
 pub(crate) mod internal_requests;
+mod mentions;
 pub(crate) mod names;
 pub mod old_numbers;
 pub(crate) mod outdated;
 pub mod privacy;
 pub(crate) mod ratings;
+mod recent;
 pub mod registers;
 pub(crate) mod transfers;
 pub mod work_lists;
@@ -32,6 +35,7 @@ use crate::{
     world::{World, Worlds},
 };
 use bytes::Bytes;
+use filters::{is_first, matches, range};
 use jiff::civil::Date;
 use okno_domain::{
     case::{Case, State},
@@ -41,7 +45,7 @@ use okno_domain::{
     people::NameQuery,
     queue::{Queue, Subset},
     registry::{AnyEvent, Kind, Registered},
-    rows::{self, ApplicantKey, Table},
+    rows::{self, ApplicantKey},
     with_kind,
 };
 use okno_storage::{
@@ -184,11 +188,17 @@ pub struct Query {
     reader: StateReader,
     worlds: Arc<Worlds>,
     watchers: Arc<Announcements>,
+    recent: Option<Arc<recent::RecentCases>>,
 }
 
 impl Query {
     pub(crate) fn new(reader: StateReader, worlds: Arc<Worlds>, watchers: Arc<Announcements>) -> Self {
-        Self { reader, worlds, watchers }
+        Self { reader, worlds, watchers, recent: None }
+    }
+
+    /// Adds a cache of cases. It needs a store in which a log index always means the same commit, which an office's is not.
+    pub(crate) fn with_cache(self) -> Self {
+        Self { recent: Some(Arc::default()), ..self }
     }
 
     /// Returns the applied index and the replicated time.
@@ -253,7 +263,8 @@ impl Query {
     }
 
     pub fn case(&self, id: &str) -> Result<Option<Read<Case>>, StorageError> {
-        self.snapshot()?.entity(id)
+        let snapshot = self.snapshot()?;
+        self.recent.as_ref().map_or_else(|| snapshot.entity(id), |recent| recent.case(&snapshot, id))
     }
 
     /// Loads an office's queue with only the parts that `share` selects.
@@ -437,7 +448,12 @@ impl Snapshot {
                 break;
             }
             let start_after = place.as_ref().map(|(key, entity)| (key.as_slice(), entity));
-            let rows = self.view.rows(table.number(), &from, &to, start_after, want)?;
+            let rows = match filter {
+                CaseFilter::Deadline { office: Some(office), .. } => {
+                    self.deadline_rows(office, (&from, &to), start_after, want)?
+                }
+                _ => self.view.rows(table.number(), &from, &to, start_after, want)?,
+            };
             let ended = rows.len() < want;
             seen += rows.len();
             for (key, entity) in rows {
@@ -625,64 +641,6 @@ pub(crate) fn events(kind: Kind, key: &EntityKey, row: &JournalEntry) -> Result<
             })
             .collect()
     })
-}
-
-/// Returns the index table and key range that serve a filter.
-fn range(filter: &CaseFilter) -> (Table, Vec<u8>, Vec<u8>) {
-    let prefix = |table, from: Vec<u8>| {
-        let to = after_prefix(&from);
-        (table, from, to)
-    };
-    match filter {
-        CaseFilter::Applicant(key) => prefix(Table::CaseByApplicant, rows::case_by_applicant_prefix(key)),
-        CaseFilter::Office(office) => prefix(Table::CaseByOffice, rows::case_by_office_prefix(office)),
-        CaseFilter::State { state, office } => {
-            prefix(Table::CaseByState, rows::case_by_state_prefix(*state, office.as_deref()))
-        }
-        CaseFilter::Deadline { from, to, .. } => (
-            Table::CaseByDeadline,
-            rows::case_by_deadline_from(*from),
-            after_prefix(&rows::case_by_deadline_from(*to)),
-        ),
-        CaseFilter::Number(number) => prefix(Table::CaseByNumber, rows::case_by_number(*number).key),
-        CaseFilter::Name { office, name } => {
-            prefix(Table::CaseByName, rows::case_by_name_prefix(office, name.first()))
-        }
-        CaseFilter::Phone { office, phone } => {
-            prefix(Table::CaseByPhone, rows::case_by_phone_prefix(office, phone))
-        }
-        CaseFilter::Held { office, state } => prefix(Table::CaseHeld, rows::case_held_prefix(office, *state)),
-        CaseFilter::ToForward(office) => prefix(Table::CaseToForward, rows::case_by_office_prefix(office)),
-        CaseFilter::Officer(officer) => prefix(Table::CaseByOfficer, rows::case_by_officer_prefix(officer)),
-    }
-}
-
-/// Applies the conditions of a filter that its key range does not enforce.
-fn matches(filter: &CaseFilter, key: &[u8]) -> bool {
-    match filter {
-        CaseFilter::Deadline { office: Some(office), .. } => {
-            rows::case_by_deadline_office(key).is_some_and(|own| own == office)
-        }
-        CaseFilter::Name { name, .. } => rows::case_by_name_parts(key).is_some_and(|parts| name.finds(parts)),
-        CaseFilter::Applicant(_)
-        | CaseFilter::Office(_)
-        | CaseFilter::State { .. }
-        | CaseFilter::Number(_)
-        | CaseFilter::Phone { .. }
-        | CaseFilter::Officer(_)
-        | CaseFilter::Held { .. }
-        | CaseFilter::ToForward(_)
-        | CaseFilter::Deadline { office: None, .. } => true,
-    }
-}
-
-/// Returns true if `key` is the case's first matching row. A case whose applicants share a name or telephone
-/// number has several matching rows but must be listed only once.
-fn is_first(case: &Case, table: Table, (from, to): (&[u8], &[u8]), filter: &CaseFilter, key: &[u8]) -> bool {
-    let places = case.keys_in(table);
-    let mut found =
-        places.iter().filter(|place| (from..to).contains(&place.as_slice()) && matches(filter, place));
-    found.next().is_some_and(|first| first == key)
 }
 
 /// Returns the smallest key greater than every key that starts with `prefix`.

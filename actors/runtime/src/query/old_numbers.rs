@@ -18,8 +18,8 @@ use okno_domain::{
 };
 use okno_storage::error::StorageError;
 
-/// The maximum number of cases found. Each office may have used the same number.
-const FOUND_MAX: usize = 500;
+/// The number of a case's first commits in which its acceptance is sought.
+const COMMITS_MAX: usize = 500;
 
 /// What the cluster already has of a row that is to be imported.
 #[derive(Debug)]
@@ -107,7 +107,7 @@ impl Snapshot {
         let row = rows::case_by_old_number(text);
         let mut cases = Vec::new();
         for (_, entity) in
-            self.view.rows(row.table.number(), &row.key, &after_prefix(&row.key), None, FOUND_MAX)?
+            self.view.rows(row.table.number(), &row.key, &after_prefix(&row.key), None, usize::MAX)?
         {
             cases.extend(self.entity::<Case>(entity.id())?.map(|read| read.value));
         }
@@ -122,7 +122,7 @@ impl Snapshot {
         {
             return Ok(false);
         }
-        let due = self.history(case, 0, FOUND_MAX)?.into_iter().flat_map(|commit| commit.events).find_map(
+        let due = self.history(case, 0, COMMITS_MAX)?.into_iter().flat_map(|commit| commit.events).find_map(
             |event| match event {
                 AnyEvent::Case(Event::Stepped(stepped)) => stepped.due,
                 AnyEvent::Case(Event::Imported(imported)) => Some(imported.due.clone()),

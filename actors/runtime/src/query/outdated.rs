@@ -102,7 +102,9 @@ impl Snapshot {
         world: &World,
     ) -> Result<Option<Command>, StorageError> {
         let is_outdated = |case: Case| {
-            case.head().number.is_none() || !case.is_listed() || case.missing_work_rows(level).is_some()
+            case.head().number.is_none()
+                || !case.is_listed()
+                || case.missing_work_rows(level).or(case.missing_search_rows(level)).is_some()
         };
         if self.case_for_lists(this)?.is_some_and(is_outdated) {
             return Ok(Some(Command::BringUpToDate));

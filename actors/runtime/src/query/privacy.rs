@@ -8,7 +8,6 @@ use crate::{
 };
 use okno_domain::{
     case::State,
-    complaint::Complaint,
     entity::EntityRef,
     privacy::{Age, Policy, RecordClass, request::PrivacyRequest},
     rows::{self, Table},
@@ -77,7 +76,7 @@ impl RetentionScan {
         let after = self.after.as_ref().map(|(key, entity)| (key.as_slice(), entity));
         let rows = snapshot.view.rows(table.number(), from, to, after, SCAN_ROWS)?;
         let shortest = policy.shortest(*class);
-        let mut found = Vec::new();
+        let (mut found, mut rest) = (Vec::new(), None);
         for (key, entity) in &rows {
             // Most records need not be loaded. A case's or complaint's key ends with a time before its term began.
             let may_be_over = match class {
@@ -89,6 +88,9 @@ impl RetentionScan {
                     .and_then(|ms| shortest?.over_ms(ms))
                     .is_some_and(|over_ms| over_ms <= now_ms),
             };
+            // The later cases of this state and office are younger still.
+            rest = (!may_be_over && *table == Table::CaseByState)
+                .then(|| after_prefix(&key[..key.len() - size_of::<i64>()]));
             if let Some(entity) = entity_ref(entity).filter(|_| may_be_over) {
                 found.extend(snapshot.aged(entity)?.filter(|record| policy.is_over(record.age(), now_ms)));
             }
@@ -99,6 +101,8 @@ impl RetentionScan {
             .map(|(key, entity)| (key.to_vec(), entity.clone()));
         if self.after.is_none() {
             self.ranges.pop();
+        } else if let Some((range, rest)) = self.ranges.last_mut().zip(rest) {
+            range.2 = rest;
         }
         Ok(found)
     }
@@ -121,6 +125,11 @@ impl Snapshot {
             since_ms,
             suspended: record.is_held(self)?,
         }))
+    }
+
+    /// Lists the ids of all entities of a kind that has few.
+    pub fn ids(&self, kind: okno_domain::entity::Kind) -> Result<Vec<String>, StorageError> {
+        Ok(self.view.entities(kind.name(), None, usize::MAX)?.iter().map(|key| key.id().to_owned()).collect())
     }
 
     /// Lists the records that are on hold or blocked, after the one with the entity key `after`.
@@ -156,15 +165,6 @@ impl Snapshot {
             }
         }
         Ok(low)
-    }
-
-    /// Lists the complaints of all offices that pass `filter`.
-    pub fn complaints_where(
-        &self,
-        after: Option<&ListCursor>,
-        filter: impl Fn(&Complaint) -> bool,
-    ) -> Result<ListPage<Complaint>, StorageError> {
-        self.found((Table::ComplaintByDay, &[], &after_prefix(&[])), after, usize::MAX, |_, one| filter(one))
     }
 
     /// Lists people's requests, newest first.

@@ -1,5 +1,6 @@
 //! Lists of an office's transfer registers.
 
+use super::{ListCursor, registers::ListPage};
 use crate::query::{Snapshot, after_prefix};
 use okno_domain::{
     rows::{self, Table},
@@ -20,26 +21,19 @@ impl Snapshot {
     ) -> Result<Vec<Transfer>, StorageError> {
         let table = if unfinished { Table::TransferUnfinished } else { Table::TransferByOffice };
         let first = rows::transfer(table, office, from).key;
-        self.transfers_from(table, office, &first, limit)
-    }
-
-    /// Lists up to `limit` of the registers that are on their way to an office, oldest first.
-    pub fn incoming_transfers(&self, office: &str, limit: usize) -> Result<Vec<Transfer>, StorageError> {
-        self.transfers_from(Table::TransferIncoming, office, &rows::case_by_office_prefix(office), limit)
-    }
-
-    fn transfers_from(
-        &self,
-        table: Table,
-        office: &str,
-        first: &[u8],
-        limit: usize,
-    ) -> Result<Vec<Transfer>, StorageError> {
         let end = after_prefix(&rows::case_by_office_prefix(office));
-        let mut found = Vec::new();
-        for (_, entity) in self.view.rows(table.number(), first, &end, None, limit)? {
-            found.extend(self.entity::<Transfer>(entity.id())?.map(|read| read.value));
-        }
-        Ok(found)
+        let page = self.found((table, &first, &end), None, limit, |_, _| true)?;
+        Ok(page.items.into_iter().map(|(_, transfer)| transfer).collect())
+    }
+
+    /// Lists a page of the registers that are on their way to an office, oldest first.
+    pub fn incoming_transfers(
+        &self,
+        office: &str,
+        after: Option<&ListCursor>,
+        limit: usize,
+    ) -> Result<ListPage<Transfer>, StorageError> {
+        let from = rows::case_by_office_prefix(office);
+        self.found((Table::TransferIncoming, &from, &after_prefix(&from)), after, limit, |_, _| true)
     }
 }

@@ -15,13 +15,14 @@ use okno_domain::{
     rows::{self, KeyDay, Table, WorkFacts},
     time::{local_date, local_hour_ms, plus_days},
 };
+use okno_storage::commit::EntityKey;
 use okno_storage::error::StorageError;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BinaryHeap},
 };
 
-/// The number of index rows that one call examines. It exceeds the unfinished cases of a large region.
+/// The number of index rows that one call examines. A list of unfinished cases has no such limit, so its counts are exact.
 pub const ROWS_MAX: usize = 150_000;
 /// Loading a case's facts takes about as long as examining this many rows.
 const LOAD_COST: usize = 40;
@@ -72,6 +73,11 @@ pub struct Filter {
 }
 
 impl Filter {
+    /// Returns true if the list may reach into the archive.
+    pub fn has_finished(&self) -> bool {
+        State::ALL.into_iter().any(|state| is_done(state) && self.includes(state))
+    }
+
     fn includes(&self, state: State) -> bool {
         let chosen = if self.states.is_empty() { !is_done(state) } else { self.states.contains(&state) };
         chosen && (self.urgency.is_none() || state.term_runs())
@@ -149,7 +155,7 @@ impl Best {
     }
 }
 
-fn case_id(entity: &[u8]) -> String {
+pub(super) fn case_id(entity: &[u8]) -> String {
     String::from_utf8_lossy(entity).trim_start_matches("case/").to_owned()
 }
 
@@ -267,8 +273,28 @@ fn ranges(filter: &Filter, now_ms: i64) -> Vec<Range> {
 impl Snapshot {
     /// Loads a case's root with only the parts that say who has the case and which indexes list it.
     pub(crate) fn case_for_lists(&self, this: &EntityRef) -> Result<Option<Case>, StorageError> {
-        let parts = ["indexed", "officer"].map(|kind| (format!("{kind}:"), format!("{kind};")));
+        let parts = ["indexed", "ledger", "officer"].map(|kind| (format!("{kind}:"), format!("{kind};")));
         Ok(load_partial::<Case>(&self.view, this, |_| parts.into())?.map(|(case, _)| case))
+    }
+
+    /// Reads an office's rows of the deadline index. It seeks from day to day, past the other offices.
+    pub(super) fn deadline_rows(
+        &self,
+        office: &str,
+        (from, to): (&[u8], &[u8]),
+        after: Option<(&[u8], &EntityKey)>,
+        limit: usize,
+    ) -> Result<Vec<(bytes::Bytes, EntityKey)>, StorageError> {
+        let (table, mut from, mut found) = (Table::CaseByDeadline.number(), from.to_vec(), Vec::new());
+        while found.len() < limit
+            && let Some((key, _)) = self.view.rows(table, &from, to, after, 1)?.pop()
+        {
+            let day = &key[..size_of::<KeyDay>()];
+            let own = [day, &rows::case_by_office_prefix(office)].concat();
+            found.extend(self.view.rows(table, &own, &after_prefix(&own), after, limit - found.len())?);
+            from = after_prefix(day);
+        }
+        Ok(found)
     }
 
     pub fn work_list(&self, request: Request<'_>) -> Result<Page, StorageError> {

@@ -131,16 +131,26 @@ async fn cases_are_found_by_name_telephone_and_officer() {
     world.stop().await;
 }
 
-/// The cases are indexed at the last released level, so the search needs no rows of its own.
 #[tokio::test(flavor = "multi_thread")]
 async fn cases_are_found_by_any_part_of_a_name() {
-    let world = World::on(Node::start_at(level::OFFICES), settings(1));
+    // Only the second level has the index of fragments.
+    for level in [level::OFFICES, level::LEDGERS] {
+        search_by_parts(level).await;
+    }
+}
+
+async fn search_by_parts(level: u32) {
+    let world = World::on(Node::start_at(level), settings(1));
     world.seed().await;
     let double = open(&world, vec![person("Пробина-Примерова Алёна"), person("Яшина-Примерова Вера")]).await;
     let plain = open(&world, vec![person("Примерова Анна"), person("Авдеева-Примерова Ольга")]).await;
     let other = open(&world, vec![person("Образцова-Примерова Анна")]).await;
     let inside = open(&world, vec![person("Непримерова Анна")]).await;
     let single = open(&world, vec![person(" Примеркумар")]).await;
+    assert_eq!(
+        world.runtime.query.world().directory.cases_level() >= level::LEDGERS,
+        level == level::LEDGERS
+    );
     for size in [1, 2, 50] {
         let any = |text: &str| {
             let name = NameQuery::parse(text).expect("letters").in_any_part();
@@ -154,6 +164,9 @@ async fn cases_are_found_by_any_part_of_a_name() {
         assert_eq!(any("алена примерова"), std::slice::from_ref(&double));
         assert_eq!(any("примеркумар"), std::slice::from_ref(&single));
         assert_eq!(any("кумар"), std::slice::from_ref(&single));
+        for part in ["ума", "мар", "римеркума", "имеркумар"] {
+            assert_eq!(any(part), std::slice::from_ref(&single), "{part}");
+        }
         assert_eq!(any("ва"), Vec::<String>::new());
     }
     world.stop().await;

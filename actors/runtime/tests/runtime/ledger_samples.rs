@@ -74,12 +74,26 @@ pub fn records() -> Vec<Record> {
         Entry::Asked(about.clone()),
         Entry::Submitted(order.clone()),
         Entry::Listed(lists.clone()),
+        Entry::Indexed { applicants: 2 },
     ];
     let part = case::Part::Ledger(
-        Ledger { money, moves, notes, subjects: vec![about], order: Some(order), lists }.into(),
+        Ledger { money, moves, notes, subjects: vec![about], order: Some(order), lists, indexed: true }
+            .into(),
     );
     [
         encoded(RecordKind::Part(Kind::Case), [part]),
+        encoded(RecordKind::Event(Kind::Draft), [okno_domain::draft::Event::Open(true)]),
+        encoded(
+            RecordKind::Root(Kind::Draft),
+            [okno_domain::draft::Root { open: true, ..Default::default() }],
+        ),
+        encoded(
+            RecordKind::Message,
+            [
+                okno_domain::message::Message::ChannelRequests(Vec::new()),
+                okno_domain::message::Message::ChannelAnswers(Vec::new()),
+            ],
+        ),
         encoded(RecordKind::Event(Kind::Case), entries.map(case::Event::from)),
     ]
     .concat()

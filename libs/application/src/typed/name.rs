@@ -192,7 +192,11 @@ fn groups(text: &str) -> Vec<String> {
         let is_marked = word.starts_with(char::is_lowercase) && next.starts_with(char::is_uppercase);
         let is_paired =
             PAIRED.contains(&word.to_lowercase().as_str()) && (is_open || is_marked || is_leading(next));
-        is_open = groups.len() == 1 && (is_leading(word) || is_paired || *word == "Мак" && words.len() > 3);
+        // In «Ден Олег Ильич», the particle is the whole surname.
+        let is_surname = matches!(words[..], [_, _, middle] if is_patronymic(middle));
+        is_open = groups.len() == 1
+            && !is_surname
+            && (is_leading(word) || is_paired || *word == "Мак" && words.len() > 3);
     }
     groups
 }

@@ -15,7 +15,7 @@ pub fn cadastral_number(text: &str) -> Option<String> {
     let text = normalise(text);
     let text: String = text.trim_matches(['№', ' ', '.', ',', ';']).chars().map(plain).collect();
     let parts: Vec<String> = if text.contains(':') {
-        text.split(':').map(|part| part.replace(' ', "")).collect()
+        text.split(':').map(|part| part.trim().to_owned()).collect()
     } else {
         text.split_whitespace().map(str::to_owned).collect()
     };

@@ -23,6 +23,7 @@ mod repair;
 mod sweep;
 mod upload;
 mod virus_check;
+mod watermark;
 
 pub(crate) use cold::purge_bucket;
 pub(crate) use sweep::sweep as sweep_now;
@@ -304,7 +305,7 @@ impl BlobStore {
         Ok(())
     }
 
-    pub(crate) fn data_dir(&self) -> &std::path::Path {
+    pub fn data_dir(&self) -> &std::path::Path {
         &self.data_dir
     }
 

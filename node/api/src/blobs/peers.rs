@@ -226,9 +226,10 @@ pub async fn count(backend: &Arc<NodeBackend>, node: u64) -> Result<wire::CountF
 
 fn own_count(backend: &NodeBackend) -> Result<wire::CountFilesResponse, Failure> {
     backend.files.store()?;
-    let counted = backend.files.missing.counts();
+    // A change of members relies on this answer, so a sample is not enough.
+    let (is_proven, counted) = (backend.files.missing.prove(), backend.files.missing.counts());
     Ok(wire::CountFilesResponse {
-        compared_index: counted.complete_up_to,
+        compared_index: if is_proven { counted.complete_up_to } else { 0 },
         lacking: counted.lacking - counted.lost,
     })
 }
@@ -293,7 +294,10 @@ impl PeerFileService for PeerFiles {
         let guard = backend.files.locks.acquire(&id).await;
         let work = async move {
             backend.files.pin(&id);
-            if !backend.files.is_intact(id).await? {
+            if backend.files.is_intact(id).await? {
+                // The replica's time stands for the pin after a restart.
+                backend.files.with_store(move |files| files.touch(&id, std::time::SystemTime::now())).await?;
+            } else {
                 fetch(&backend, &guard, id, size, &[from]).await?;
             }
             Ok(())

@@ -1,6 +1,6 @@
 //! Replica repair, which ensures that every member eventually has every file that is not in the bucket. A node follows the commits of
-//! files and fetches those it lacks. It also compares its disk with the whole state at startup, after
-//! installing a snapshot or missing commits, and once a day.
+//! files and fetches those it lacks. At startup, after missing commits and once a day, it checks the newer files and
+//! a sample (`super::watermark`). If one is absent, after each scrub, and before a change of members, it compares its disk with the whole state.
 
 use super::{
     BlobStore, DAY,
@@ -58,6 +58,11 @@ struct RepairState {
     /// comparison began.
     gaps: u64,
     compared: Option<u64>,
+    /// True if the next comparison must read every file.
+    thorough: bool,
+    /// True while a comparison of every file is due or runs, and (`is_proven`) if the last one read every file.
+    is_proof_asked: bool,
+    is_proven: bool,
     /// The number of files that the last comparison could neither fetch nor track, and how many of those are
     /// lost.
     untracked: (u64, u64),
@@ -122,7 +127,18 @@ impl MissingFiles {
     }
 
     pub fn compare_soon(&self) {
+        self.state.lock().thorough = true;
         self.compare.notify_one();
+    }
+
+    /// Returns true if the last comparison read every file. Otherwise it begins one that does.
+    pub fn prove(&self) -> bool {
+        let mut state = self.state.lock();
+        if !state.is_proven && !std::mem::replace(&mut state.is_proof_asked, true) {
+            state.thorough = true;
+            self.compare.notify_one();
+        }
+        state.is_proven
     }
 
     pub fn counts(&self) -> FileCounts {
@@ -187,7 +203,7 @@ impl BlobStore {
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(100);
 
 pub async fn run(backend: &Arc<NodeBackend>) {
-    tokio::join!(follow(backend), compare(backend), fetch_wanted(backend));
+    tokio::join!(follow(backend), compare(backend), fetch_wanted(backend), super::watermark::run(backend));
 }
 
 async fn follow(backend: &NodeBackend) {
@@ -301,12 +317,24 @@ async fn compare(backend: &Arc<NodeBackend>) {
     loop {
         _ = tokio::time::timeout(pause, lacking.compare.notified()).await;
         let (gaps, began) = (lacking.state.lock().gaps, Instant::now());
-        let compared = compare_all(backend).await;
+        let is_thorough = std::mem::take(&mut lacking.state.lock().thorough);
+        let quick = if is_thorough { None } else { super::watermark::check(backend).await };
+        let quick = quick
+            .filter(|(_, newer)| newer.iter().all(|(id, index)| lacking.want(*id, *index, false, false)));
+        let compared = match quick {
+            Some((known, _)) => Ok((known, (0, 0))),
+            None => {
+                lacking.state.lock().is_proof_asked = true;
+                compare_all(backend).await
+            }
+        };
+        lacking.state.lock().thorough |= !matches!(compared, Ok((_, (0, 0))));
         backend.alarms.report(Duty::new("file comparison"), &compared);
         pause = match compared {
             Ok((known, untracked)) => {
                 let mut state = lacking.state.lock();
                 (state.compared, state.known, state.untracked) = (Some(gaps), known, untracked);
+                (state.is_proven, state.is_proof_asked) = (quick.is_none(), state.thorough);
                 if untracked.0 > 0 { PAUSE_MAX.max(began.elapsed()) } else { DAY }
             }
             Err(_) => PAUSE_MAX,

@@ -5,14 +5,16 @@ use crate::{failure::Failure, node_backend::NodeBackend};
 use okno_domain::file::FileId;
 use okno_infra::alarms::Duty;
 use okno_runtime::files::FileStatus;
-use okno_storage::files::{FOLDER, FileError, Id};
+use okno_storage::{
+    error::StorageError,
+    files::{FOLDER, FileError, Id},
+};
 use std::{
     io::Read,
     sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, Instant, SystemTime},
 };
 
-const PAGE: usize = 4_096;
 /// The maximum interval between sweeps.
 const SWEEP_EVERY: Duration = Duration::from_secs(6 * 3_600);
 /// The number of bytes that the scrub reads in one step.
@@ -47,22 +49,34 @@ pub async fn run(backend: &Arc<NodeBackend>) {
     tokio::join!(sweeps, scrubs);
 }
 
-pub(crate) async fn sweep(backend: &Arc<NodeBackend>) -> Result<(), Failure> {
+/// Returns the number of erased files that stay for an upload.
+pub(crate) async fn sweep(backend: &Arc<NodeBackend>) -> Result<usize, Failure> {
     let blobs = &backend.files;
     blobs.pins.lock().retain(|_, at| at.elapsed() < blobs.pin_duration());
     blobs.uploads.lock().forget_older(blobs.settings.unfinished_kept);
     let before = ago(blobs.settings.unfinished_kept);
     let (_, bytes) = blobs.with_store(move |files| files.sweep_partials(before)).await?;
     blobs.metrics.unfinished_bytes.store(bytes, Relaxed);
-    let mut after = None;
+    let (mut after, mut kept) = (None, 0);
     loop {
-        let page = blobs.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
-        let Some(last) = page.last().copied() else { return Ok(()) };
+        let page = blobs.with_store(move |files| files.next_folder(after.as_ref())).await?;
+        let Some(last) = page.last().copied() else { return Ok(kept) };
         after = Some(last);
         let reading = backend.clone();
-        let found = blobs
-            .blocking(move || page.into_iter().filter(|id| is_removable(&reading, id)).collect::<Vec<Id>>());
-        for id in found.await? {
+        let found = blobs.blocking(move || {
+            let (mut removable, mut pinned) = (Vec::new(), 0);
+            for id in page {
+                if is_removable(&reading, &id)? {
+                    removable.push(id);
+                } else if reading.files.is_pinned(&id) && erased_stored_at(&reading, &id)?.is_some() {
+                    pinned += 1;
+                }
+            }
+            Ok::<_, StorageError>((removable, pinned))
+        });
+        let (removable, pinned) = found.await?.map_err(|error| backend.storage_failure(error))?;
+        kept += pinned;
+        for id in removable {
             remove(backend, id).await?;
         }
     }
@@ -72,30 +86,39 @@ fn ago(time: Duration) -> SystemTime {
     SystemTime::now().checked_sub(time).unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
-/// Returns whether a replica may be removed according to this node's applied state. Returns false if that
-/// cannot be determined.
-fn is_removable(backend: &NodeBackend, id: &Id) -> bool {
-    let blobs = &backend.files;
+/// Returns whether a replica may be removed according to this node's applied state.
+fn is_removable(backend: &NodeBackend, id: &Id) -> Result<bool, StorageError> {
+    let (blobs, status) = (&backend.files, backend.file_status(id)?);
     let old = |at| at < ago(blobs.settings.orphans_kept);
-    backend.file_status(id).is_ok_and(|status| {
-        let old = status == FileStatus::Unknown
-            && blobs.store().is_ok_and(|files| files.written_at(id).is_ok_and(old));
-        okno_runtime::files::may_delete(status, is_needed(backend, id), old)
-    })
+    let old =
+        status == FileStatus::Unknown && blobs.store().is_ok_and(|files| files.written_at(id).is_ok_and(old));
+    Ok(okno_runtime::files::may_delete(status, is_needed(backend, id)?, old))
+}
+
+/// Returns when a file that is now erased was stored.
+fn erased_stored_at(backend: &NodeBackend, id: &Id) -> Result<Option<SystemTime>, StorageError> {
+    if backend.file_status(id)? != FileStatus::Removed {
+        return Ok(None);
+    }
+    let stored_ms = backend.query.snapshot()?.erased_file_stored_ms(FileId(*id))?;
+    Ok(stored_ms.map(|ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms.unsigned_abs())))
 }
 
 /// Returns true if an upload may still rely on a replica. An erased file is not kept for the upload that stored it,
 /// only for a later one.
-fn is_needed(backend: &NodeBackend, id: &Id) -> bool {
-    let pinned_at = backend.files.pins.lock().get(id).copied().unwrap_or(backend.files.started);
-    let is_older = |stored_ms: i64| {
-        let stored = SystemTime::UNIX_EPOCH + Duration::from_millis(stored_ms.unsigned_abs());
-        ago(pinned_at.elapsed()) < stored + CLOCK_SLACK
-    };
-    let stored_ms = || backend.query.snapshot().and_then(|state| state.erased_file_stored_ms(FileId(*id)));
-    backend.files.is_pinned(id)
-        && !(backend.file_status(id).is_ok_and(|status| status == FileStatus::Removed)
-            && stored_ms().is_ok_and(|stored_ms| stored_ms.is_some_and(is_older)))
+fn is_needed(backend: &NodeBackend, id: &Id) -> Result<bool, StorageError> {
+    let blobs = &backend.files;
+    Ok(blobs.is_pinned(id)
+        && erased_stored_at(backend, id)?.is_none_or(|stored| {
+            let (later, pin) = (stored + CLOCK_SLACK, blobs.pins.lock().get(id).copied());
+            let before_start = later.max(ago(blobs.pin_duration()))..ago(blobs.started.elapsed());
+            match pin {
+                Some(at) => ago(at.elapsed()) >= later,
+                None => blobs
+                    .store()
+                    .is_ok_and(|files| files.written_at(id).is_ok_and(|at| before_start.contains(&at))),
+            }
+        }))
 }
 
 /// Removes a replica if it is still removable after a ReadIndex. This is safe against an upload of the same
@@ -104,13 +127,14 @@ fn is_needed(backend: &NodeBackend, id: &Id) -> bool {
 /// ReadIndex, or never will.
 async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
     let _turn = backend.files.locks.acquire(&id).await;
-    if is_needed(backend, &id) {
+    if backend.blocking_read(|| is_needed(backend, &id))? {
         return Ok(());
     }
     let caught_up = backend.cluster.read_index(Instant::now() + backend.platform.limits().command).await;
     caught_up.map_err(|error| super::unavailable(error.to_string()))?;
-    let reading = backend.clone();
-    if backend.files.with_store(move |files| Ok(is_removable(&reading, &id) && files.remove(&id)?)).await? {
+    if backend.blocking_read(|| is_removable(backend, &id))?
+        && backend.files.with_store(move |files| files.remove(&id)).await?
+    {
         tracing::info!(file = hex::encode(id), "a file that nothing names was removed");
         backend.files.metrics.removed.fetch_add(1, Relaxed);
     }
@@ -141,7 +165,7 @@ async fn scrub(backend: &Arc<NodeBackend>) -> Result<Duration, Failure> {
     };
     let mut noted = Instant::now();
     loop {
-        let page = blobs.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
+        let page = blobs.with_store(move |files| files.next_folder(after.as_ref())).await?;
         if page.is_empty() {
             break;
         }

@@ -405,6 +405,27 @@ impl Backend {
         Ok((replicated.file, index))
     }
 
+    /// Draws the first page of an upload that is complete and not checked yet.
+    pub async fn preview_upload(
+        self: &Arc<Self>,
+        context: &CallContext,
+        request: v1::FinishUploadRequest,
+    ) -> Result<Vec<u8>, Failure> {
+        let (name, reader) = self.upload_of(context, &request.upload.clone().unwrap_or_default()).await?;
+        let caller: UploadKey = Sha256::digest(context.caller().principal.as_bytes()).into();
+        let (backend, held) =
+            (self.clone(), (self.files.locks.acquire(&name).await, try_permit(&self.files.finishes)?));
+        let work = async move {
+            let (blobs, whole) = (&backend.files, backend.whole_upload(name, &reader, &request).await?);
+            let _held = (held, blobs.locks.acquire(&caller).await, blobs.recognising.acquire().await);
+            let (worker, plain) = (blobs.worker.clone(), whole.read().map_err(disk_failure)?);
+            blobs
+                .blocking(move || worker.draw(plain, 1, 0, okno_scans::Size::Small).unwrap_or_default())
+                .await
+        };
+        self.files.detached(work).await
+    }
+
     /// Checks an upload and replicates it to a quorum, resuming where an earlier call stopped. The caller
     /// must hold the upload's lock.
     async fn replicate_upload(
@@ -493,7 +514,7 @@ impl Backend {
                 &[("found", id.to_string())],
             ));
         }
-        self.check_for_viruses(context, whole).await?;
+        self.check_for_viruses(context, FileId(*whole.id()), whole.read().map_err(disk_failure)?).await?;
         let (blobs, from_office) = (&self.files, is_from_office(context));
         let name = request.upload.as_ref().map(|upload| upload.name.clone()).unwrap_or_default();
         // Accept a form that an office server printed offline as HTML, without type detection. The server is

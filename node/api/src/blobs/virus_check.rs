@@ -4,14 +4,14 @@
 use super::{
     BlobStore, FilesSection,
     clamd::{self, Verdict},
-    disk_failure, task_aborted,
+    task_aborted,
     upload::format_size,
 };
 use crate::{backend::Backend, failure::Failure, middleware::CallContext};
 use okno_domain::{entity::RefusalClass, file::FileId};
 use okno_infra::alarms::kinds;
 use okno_settings::InvalidSetting;
-use okno_storage::files::CompleteFile;
+
 use parking_lot::Mutex;
 use std::{
     io::{self, Read},
@@ -92,19 +92,20 @@ impl BlobStore {
 
 impl Backend {
     /// Refuses a file unless the scanner finds it clean. An infected file is recorded in the audit trail.
-    pub(super) async fn check_for_viruses(
+    pub(crate) async fn check_for_viruses(
         &self,
         context: &CallContext,
-        whole: &CompleteFile,
+        id: FileId,
+        content: impl Read + Send + 'static,
     ) -> Result<(), Failure> {
         let blobs = &self.files;
         let Some(address) = &blobs.settings.scanner else { return Ok(()) };
         let _place = blobs.virus_check.scans.acquire().await.map_err(|_| task_aborted())?;
-        let content = whole.read().map_err(disk_failure)?;
+
         match blobs.scan(address, content).await {
             Some(Verdict::Clean) => Ok(()),
             Some(Verdict::Infected(name)) => {
-                self.record_denial(context, &format!("FILE_INFECTED {name} sha256={}", FileId(*whole.id())));
+                self.record_denial(context, &format!("FILE_INFECTED {name} sha256={id}"));
                 Err(Failure::refused(
                     RefusalClass::InvalidArgument,
                     "FILE_INFECTED",

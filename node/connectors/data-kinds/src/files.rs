@@ -2,7 +2,7 @@
 //! memory, and the names of their entries are never used as paths.
 
 use crate::{Error, Kind, XML_BYTES_MAX, reading, tree};
-use minijinja::Value;
+
 use okno_client::state::Answer;
 use std::io::{Cursor, Read as _};
 
@@ -36,10 +36,10 @@ impl Kind {
         for text in &texts {
             // A style sheet or an HTML page also starts with `<`.
             let Ok(document) = tree::parse(text) else { continue };
-            let xml: Value = tree::of(document.root_element()).map_err(Error::Unreadable)?;
-            let mut context = self.context(self.namespace());
-            context.push(("xml", xml));
-            let answer = reading::run(&self.module.templates, template, context)?.answer;
+            let xml = tree::of(document.root_element()).map_err(Error::Unreadable)?;
+            let answer =
+                reading::run(&self.module.templates, template, self.context(self.namespace()), (xml, None))?
+                    .answer;
             answers.extend((!answer.summary.is_empty()).then_some(answer));
         }
         Ok(answers)

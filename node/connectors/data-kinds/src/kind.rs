@@ -172,6 +172,15 @@ impl Kind {
         Ok(self.parse_with(self.template(&self.declared.connector.answer, "answer")?, node)?.answer)
     }
 
+    /// Makes up messages with this root that together have every element, choice and code of the schema. They are for tests.
+    pub fn generated(&self, root: &str) -> Vec<String> {
+        self.module
+            .schemas
+            .element(self.namespace(), root)
+            .map(|root| crate::draft::instances::covering(&root))
+            .unwrap_or_default()
+    }
+
     /// Parses the primary content of an inbound request.
     pub fn read(&self, xml: &str) -> Result<Incoming, Error> {
         self.read_node(tree::parse(xml).map_err(Error::Unreadable)?.root_element())
@@ -278,8 +287,8 @@ impl Kind {
                 found: one_line(found, 200),
             });
         }
-        let mut context = self.context(self.namespace());
-        context.push(("xml", tree::of(node).map_err(Error::Unreadable)?));
-        reading::read(&self.module.templates, name, context)
+        let schema = self.module.schemas.element(self.namespace(), node.tag_name().name());
+        let xml = (tree::of(node).map_err(Error::Unreadable)?, schema.as_deref());
+        reading::read(&self.module.templates, name, self.context(self.namespace()), xml)
     }
 }

@@ -14,6 +14,7 @@ mod live;
 mod module;
 mod outgoing;
 mod reading;
+mod remainder;
 pub mod schemas;
 mod template;
 mod testing;

@@ -7,23 +7,25 @@ use crate::{
     error::one_line,
     template::{Templates, failure},
 };
+use crate::{draft::model::Item, tree::Element};
 use minijinja::Value;
 use okno_client::state::{Answer, Outcome, Row, Section, verdict};
 use serde::de::DeserializeOwned;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Limit on the total number of sections, rows, charges, payments and fields in one answer.
-const ITEMS_MAX: usize = 10_000;
+pub(crate) const ITEMS_MAX: usize = 10_000;
 /// Maximum length of a summary, title or label, in characters.
-const LINE_MAX: usize = 300;
+pub(crate) const LINE_MAX: usize = 300;
 /// Maximum length of a value, in characters.
-const VALUE_MAX: usize = 4_000;
+pub(crate) const VALUE_MAX: usize = 4_000;
 
 #[derive(Default)]
 struct AnswerBuilder {
     answer: Answer,
     fields: serde_json::Map<String, serde_json::Value>,
     items: usize,
+    ignored: std::collections::BTreeSet<String>,
 }
 
 type CallResult = Result<(), minijinja::Error>;
@@ -33,8 +35,9 @@ pub(crate) fn read(
     templates: &Templates,
     name: &str,
     context: Vec<(&'static str, Value)>,
+    xml: (Arc<Element>, Option<&Item>),
 ) -> Result<Incoming, Error> {
-    let incoming = run(templates, name, context)?;
+    let incoming = run(templates, name, context, xml)?;
     if incoming.answer.summary.is_empty() {
         return Err(Error::Unreadable(format!("шаблон {name} не нашёл в сообщении ничего знакомого")));
     }
@@ -46,10 +49,15 @@ pub(crate) fn run(
     templates: &Templates,
     name: &str,
     mut context: Vec<(&'static str, Value)>,
+    (xml, schema): (Arc<Element>, Option<&Item>),
 ) -> Result<Incoming, Error> {
     let builder = Arc::new(Mutex::new(AnswerBuilder::default()));
     type Call = fn(&mut AnswerBuilder, &Value, &Value) -> CallResult;
-    let calls: [(&str, Call); 13] = [
+    let calls: [(&str, Call); 14] = [
+        ("ignore", |builder, names, _| {
+            builder.ignored.extend(names.to_string().split_whitespace().map(str::to_owned));
+            Ok(())
+        }),
         ("summary", |builder, text, _| builder.conclude(Outcome::Data, text)),
         ("no_data", |builder, text, _| builder.conclude(Outcome::NoData, text)),
         ("refused", |builder, text, _| builder.conclude(Outcome::Refused, text)),
@@ -57,7 +65,12 @@ pub(crate) fn run(
             builder.answer.details.insert(verdict::INTERIM.to_owned(), String::new());
             builder.conclude(Outcome::Data, text)
         }),
-        ("doubt", |builder, why, _| builder.detail(&verdict::DOUBT.into(), why)),
+        ("doubt", |builder, why, _| {
+            if why.is_true() {
+                add_verdict(&mut builder.answer, verdict::DOUBT.to_owned(), text(why, VALUE_MAX));
+            }
+            Ok(())
+        }),
         ("subject", |builder, field, value| {
             add_verdict(&mut builder.answer, format!("{}{field}", verdict::SUBJECT), text(value, LINE_MAX));
             Ok(())
@@ -87,10 +100,27 @@ pub(crate) fn run(
         };
         context.push((name, Value::from_function(function)));
     }
+    let own = Arc::clone(&builder);
+    let words = move |code: String, known: Value| {
+        let found = text(&known.get_attr(&code).unwrap_or_default(), VALUE_MAX);
+        if code.is_empty() || !found.is_empty() {
+            return found;
+        }
+        let raw = format!("незнакомый код {}", one_line(&code, LINE_MAX));
+        add_verdict(
+            &mut own.lock().unwrap_or_else(PoisonError::into_inner).answer,
+            verdict::DOUBT.to_owned(),
+            format!("В ответе {raw}"),
+        );
+        raw
+    };
+    context.push(("words", Value::from_function(words)));
+    context.push(("xml", Value::from_dyn_object(Arc::clone(&xml))));
     templates.run(name, Value::from_pairs(context)).map_err(Error::Unreadable)?;
-    let AnswerBuilder { mut answer, fields, .. } =
+    let AnswerBuilder { mut answer, fields, ignored, .. } =
         std::mem::take(&mut *builder.lock().unwrap_or_else(PoisonError::into_inner));
     answer.sections.retain(|section| !section.rows.is_empty());
+    crate::remainder::append(&mut answer, &xml, schema, &ignored);
     Ok(Incoming { fields: fields.into(), answer })
 }
 

@@ -5,7 +5,9 @@
 //! so versions coexist. libxml2's `xmllint` validates. It skips imports that it cannot find, so this module
 //! follows imports itself.
 
+use crate::draft::model::{Definitions, Item};
 use crate::{Error, Setup, error::one_line, tree};
+use std::sync::Arc;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::Write as _,
@@ -32,6 +34,8 @@ pub(crate) struct SchemaSet {
     optional: bool,
     /// The file of each namespace whose schema is known to compile.
     compiled: Mutex<BTreeMap<String, PathBuf>>,
+    /// The expanded root elements, by namespace and name.
+    elements: Mutex<BTreeMap<(String, String), Arc<Item>>>,
 }
 
 impl std::fmt::Debug for SchemaSet {
@@ -53,6 +57,7 @@ impl SchemaSet {
             installed: setup.schemas.clone(),
             optional: setup.without_schemas,
             compiled: Mutex::default(),
+            elements: Mutex::default(),
         })
     }
 
@@ -79,6 +84,24 @@ impl SchemaSet {
         compile(&path)?;
         compiled.insert(namespace.to_owned(), path.clone());
         Ok(Some(path))
+    }
+
+    /// Returns what the schema says of a root element, or `None` if it is missing or unreadable.
+    pub fn element(&self, namespace: &str, name: &str) -> Option<Arc<Item>> {
+        let (mut known, key) = (
+            self.elements.lock().unwrap_or_else(PoisonError::into_inner),
+            (namespace.to_owned(), name.to_owned()),
+        );
+        if !known.contains_key(&key) {
+            let (_, files) = bundle(&self.find(namespace).ok()??).ok()?;
+            let documents =
+                files.iter().map(|(_, text)| tree::parse(text).ok()).collect::<Option<Vec<_>>>()?;
+            let item = Definitions::new(namespace, documents.iter().map(|file| file.root_element()))
+                .expand(name)
+                .ok()?;
+            known.insert(key.clone(), Arc::new(item));
+        }
+        known.get(&key).cloned()
     }
 
     pub fn check(&self, namespace: &str, xml: &str) -> Result<(), Error> {
@@ -141,7 +164,13 @@ fn without_namespaces(text: &str) -> String {
 pub fn check(folder: &Path, xml: &str) -> Result<(), Error> {
     let document = tree::parse(xml).map_err(Error::Unreadable)?;
     let installed = Some(folder.to_owned());
-    let schemas = SchemaSet { own: BTreeMap::new(), installed, optional: false, compiled: Mutex::default() };
+    let schemas = SchemaSet {
+        own: BTreeMap::new(),
+        installed,
+        optional: false,
+        compiled: Mutex::default(),
+        elements: Mutex::default(),
+    };
     schemas.check(document.root_element().tag_name().namespace().unwrap_or_default(), xml)
 }
 

@@ -30,6 +30,7 @@ impl Templates {
         engine.set_formatter(escaped);
         engine.add_function("fail", |why: String| Err::<Value, _>(failure(why)));
         engine.add_filter("day", day);
+        engine.add_filter("instant", instant);
         engine.add_filter("next_day", next_day);
         engine.add_filter("rubles", rubles);
         engine.add_filter("digits", |text: &str| digits(text));
@@ -132,8 +133,15 @@ fn date(text: &str) -> Result<jiff::civil::Date, minijinja::Error> {
 }
 
 /// Formats `2026-12-25…` as `25.12.2026`; empty input stays empty.
-fn day(text: &str) -> Result<String, minijinja::Error> {
+pub(crate) fn day(text: &str) -> Result<String, minijinja::Error> {
     if text.is_empty() { Ok(String::new()) } else { Ok(date(text)?.strftime("%d.%m.%Y").to_string()) }
+}
+
+/// Returns the milliseconds since 1970. A time without a zone is Moscow's.
+fn instant(text: &str) -> Result<i64, minijinja::Error> {
+    let at = text.parse().or_else(|_| format!("{text}+03:00").parse());
+    at.map(jiff::Timestamp::as_millisecond)
+        .map_err(|_| failure(format!("«{}» — не время", one_line(text, 40))))
 }
 
 fn next_day(text: &str) -> Result<String, minijinja::Error> {

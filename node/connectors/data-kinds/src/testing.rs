@@ -16,7 +16,7 @@ const ID: &str = "0a0b0c0d-0000-1000-8000-00000000abcd";
 const DAY: &str = "2001-02-03T";
 /// 09:00 UTC on that day, in seconds since 1970.
 const NOW: i64 = 981_190_800;
-const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
+pub(crate) const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -4,8 +4,11 @@ use minijinja::{
     Error, ErrorKind, State, Value,
     value::{Object, from_args},
 };
-use quick_xml::events::Event;
-use std::sync::Arc;
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
 
 /// Size limit of one message's XML.
 pub const XML_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -19,18 +22,7 @@ pub(crate) fn parse(xml: &str) -> Result<roxmltree::Document<'_>, String> {
     if xml.len() > XML_BYTES_MAX {
         return Err(format!("more than {XML_BYTES_MAX} bytes"));
     }
-    let mut reader = quick_xml::Reader::from_str(xml);
-    let mut depth = 0_usize;
-    loop {
-        match reader.read_event().map_err(|error| crate::error::one_line(&error.to_string(), 200))? {
-            Event::Start(_) if depth == DEPTH_MAX => return Err(too_deep()),
-            Event::Start(_) => depth += 1,
-            Event::End(_) => depth = depth.saturating_sub(1),
-            Event::DocType(_) => return Err("it has a document type".to_owned()),
-            Event::Eof => break,
-            _ => {}
-        }
-    }
+    okno_text::xml::check_limits(xml).map_err(|excess| excess.texts().1)?;
     let options = roxmltree::ParsingOptions { nodes_limit: NODES_MAX, ..Default::default() };
     roxmltree::Document::parse_with_options(xml, options)
         .map_err(|error| crate::error::one_line(&error.to_string(), 200))
@@ -41,19 +33,38 @@ fn too_deep() -> String {
 }
 
 /// Converts an XML element to a template value.
-pub(crate) fn of(node: roxmltree::Node<'_, '_>) -> Result<Value, String> {
+pub(crate) fn of(node: roxmltree::Node<'_, '_>) -> Result<Arc<Element>, String> {
     if node.range().len() > XML_BYTES_MAX {
         return Err(format!("more than {XML_BYTES_MAX} bytes"));
     }
-    Ok(Value::from_dyn_object(Element::of(node, 0)?))
+    Element::of(node, 0)
 }
 
 #[derive(Debug)]
-struct Element {
-    name: String,
-    text: String,
-    attributes: Vec<(String, String)>,
-    children: Vec<Arc<Element>>,
+pub(crate) struct Element {
+    pub name: String,
+    pub text: Text,
+    pub attributes: Vec<(String, Text)>,
+    pub children: Vec<Arc<Element>>,
+}
+
+/// A value that remembers whether a template has read it.
+#[derive(Debug)]
+pub(crate) struct Text(String, AtomicBool);
+
+impl Text {
+    fn new(text: &str) -> Self {
+        Self(text.to_owned(), false.into())
+    }
+
+    fn read(&self) -> &str {
+        self.1.store(true, Relaxed);
+        &self.0
+    }
+
+    pub fn unread(&self) -> Option<&str> {
+        (!self.1.load(Relaxed)).then_some(&self.0)
+    }
 }
 
 impl Element {
@@ -66,10 +77,15 @@ impl Element {
         let children = node.children().filter(roxmltree::Node::is_element);
         Ok(Arc::new(Self {
             name: node.tag_name().name().to_owned(),
-            text: text.trim().to_owned(),
+            text: Text::new(text.trim()),
             attributes: node
                 .attributes()
-                .map(|one| (one.name().to_owned(), one.value().to_owned()))
+                .map(|one| {
+                    (
+                        one.name().to_owned(),
+                        Text(one.value().to_owned(), (one.namespace() == Some(crate::testing::XSI)).into()),
+                    )
+                })
                 .collect(),
             children: children.map(|child| Self::of(child, depth + 1)).collect::<Result<_, _>>()?,
         }))
@@ -81,7 +97,12 @@ impl Element {
         let steps = path.split('/').filter(|step| !matches!(*step, "" | "."));
         steps.fold(vec![self], |reached, step| {
             let children = reached.into_iter().flat_map(|element| &element.children);
-            children.filter(|child| step == "*" || child.name == step).collect()
+            let found = Vec::from_iter(children.filter(|child| step == "*" || child.name == step));
+            // An empty element says only that it is there.
+            for child in found.iter().filter(|child| child.name == step && child.text.0.is_empty()) {
+                child.text.read();
+            }
+            found
         })
     }
 
@@ -93,12 +114,12 @@ impl Element {
         };
         for (name, text) in &self.attributes {
             if !known.contains(&format!("@{name}").as_str()) {
-                found.push(pair(name, text));
+                found.push(pair(name, text.read()));
             }
         }
         for child in self.children.iter().filter(|child| !known.contains(&child.name.as_str())) {
-            if !child.text.is_empty() {
-                found.push(pair(&child.name, &child.text));
+            if !child.text.0.is_empty() {
+                found.push(pair(&child.name, child.text.read()));
             }
             child.rest(&format!("{prefix}{}/", child.name), &[], found);
         }
@@ -106,10 +127,10 @@ impl Element {
 
     fn text_at<'a>(self: &'a Arc<Self>, path: &str) -> Option<&'a str> {
         let Some((path, name)) = path.split_once('@') else {
-            return self.all(path).first().map(|element| element.text.as_str());
+            return self.all(path).first().map(|element| element.text.read());
         };
         let mut attributes = self.all(path).into_iter().flat_map(|element| &element.attributes);
-        attributes.find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+        attributes.find(|(key, _)| key == name).map(|(_, value)| value.read())
     }
 }
 
@@ -133,7 +154,9 @@ impl Object for Element {
         let value = |element: &Arc<Self>| Value::from_dyn_object(Arc::clone(element));
         match method {
             "name" => Ok(Value::from(self.name.as_str())),
-            "attributes" => Ok(Value::from_pairs(self.attributes.iter().cloned())),
+            "attributes" => {
+                Ok(Value::from_pairs(self.attributes.iter().map(|(name, text)| (name.as_str(), text.read()))))
+            }
             "all" => {
                 let (path,): (&str,) = from_args(args)?;
                 Ok(Value::from(self.all(path).into_iter().map(value).collect::<Vec<_>>()))

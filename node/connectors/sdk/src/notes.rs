@@ -89,7 +89,10 @@ async fn run_batches(
         singles = singles.saturating_sub(1);
         let said: Vec<Waiting> = next.drain(..count).collect();
         let notes = said.iter().map(|(note, _)| v1::MessageNote { said: Some(note.clone()) }).collect();
-        match client.call(v1::NoteMessagesRequest { meta: None, channel: channel.clone(), notes }).await {
+        match client
+            .call(v1::NoteMessagesRequest { meta: None, channel: channel.clone(), notes, awaited_from: None })
+            .await
+        {
             Ok(answer) => {
                 advised.send_replace(Duration::from_micros(answer.response.inbound_interval_us.into()));
                 for (place, (one, result)) in said.into_iter().zip(answer.response.results).enumerate().rev()

@@ -36,6 +36,9 @@ pub struct Options {
     /// How long to wait for the answers
     #[arg(long, default_value_t = 600)]
     pub wait_seconds: u64,
+    /// Sends only this kind, or the kinds of this module. It may be repeated
+    #[arg(long = "kind", value_name = "CODE")]
+    pub kinds: Vec<String>,
 }
 
 impl Options {
@@ -94,11 +97,20 @@ impl Connector {
         let folder = &options.into;
         ensure!(!folder.exists(), "{} exists already", folder.display());
         let (certificate, kinds) = (self.signer.certificate(&self.key).await?, self.kinds.current());
+        let is_named = |kind: &Kind, code: &String| kind.code() == code || kind.module() == code;
+        for code in &options.kinds {
+            ensure!(
+                kinds.iter().any(|kind| kind.can_request() && is_named(kind, code)),
+                "--kind: there is no request {code}"
+            );
+        }
+        let is_chosen =
+            |kind: &Kind| options.kinds.is_empty() || options.kinds.iter().any(|code| is_named(kind, code));
         std::fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
         let (began, mut trials, mut unofficial) = (Timestamp::now(), Vec::new(), 0);
-        for kind in
-            kinds.iter().filter(|kind| kind.can_request() && !self.smev.folders.contains_key(kind.code()))
-        {
+        for kind in kinds.iter().filter(|kind| {
+            is_chosen(kind) && kind.can_request() && !self.smev.folders.contains_key(kind.code())
+        }) {
             let about =
                 MessageInfo { id: ids::fresh(Timestamp::now(), true), now: Timestamp::now(), test: true };
             let schema = match kind.has_schema() {
@@ -130,7 +142,11 @@ impl Connector {
         let (until, mut problem) =
             (Instant::now() + Duration::from_secs(options.wait_seconds), String::new());
         while Instant::now() < until && trials.iter().any(|trial| trial.passed.is_none()) {
-            match self.take_answer(&mut trials, folder).await {
+            let mut taken = self.take_answer(Queue::Responses, &mut trials, folder).await;
+            if matches!(taken, Ok(false)) && self.smev.has_statuses() {
+                taken = self.take_answer(Queue::Statuses, &mut trials, folder).await;
+            }
+            match taken {
                 Ok(true) => continue,
                 Ok(false) => {}
                 Err(error) => problem = format!("Последняя ошибка: {error:#}"),
@@ -150,7 +166,7 @@ impl Connector {
         let mut text = format!(
             "ПРОТОКОЛ проверки видов сведений\n\nУчастник: {name}, ОГРН {ogrn}\nНачало: {began:.0}\nОкончание: {:.0}\nАдрес: {}\nПрограмма: okno-smev {}\n\
              Сертификат системы, SHA-256: {}\nПройдено: {passed} из {}. Не пройдены: {}\nНе проверено по государственной схеме: {unofficial}\n\
-             Все запросы помечены как тестовые. Входящие запросы не проверялись.\n",
+             Все запросы помечены как тестовые. Входящие запросы и вложения ответов не проверялись.\n",
             Timestamp::now(),
             options.url,
             env!("CARGO_PKG_VERSION"),
@@ -191,13 +207,13 @@ impl Connector {
     }
 
     /// Fetches one message, and returns true if there was one. Somebody else's is not acknowledged, so SMEV delivers it again.
-    async fn take_answer(&self, trials: &mut [Trial], folder: &Path) -> Result<bool> {
-        let reply = self.call(&self.smev.writer().get(Queue::Responses, Timestamp::now())).await?;
+    async fn take_answer(&self, queue: Queue, trials: &mut [Trial], folder: &Path) -> Result<bool> {
+        let reply = self.call(&self.smev.writer().get(queue, Timestamp::now())).await?;
         let parts = soap::parts(&reply)?;
         let document = xml::parse(&parts.envelope)?;
-        let answer = received::body(&document, Queue::Responses.operation())?
-            .map_err(|fault| Transient(fault.describe()))?;
-        let Some(signed) = Signed::of_queue(answer, Queue::Responses)? else { return Ok(false) };
+        let answer =
+            received::body(&document, queue.operation())?.map_err(|fault| Transient(fault.describe()))?;
+        let Some(signed) = Signed::of_queue(answer, queue)? else { return Ok(false) };
         let Some(trial) = trials.iter_mut().find(|trial| trial.id.eq_ignore_ascii_case(&signed.original()))
         else {
             return Ok(false);
@@ -221,6 +237,13 @@ impl Connector {
             read => {
                 trial.keep(folder, ("Ответ", "response"), &reply.body)?;
                 trial.lines.push(format!("Подпись ответа верна: {by}"));
+                if signed
+                    .element
+                    .descendants()
+                    .any(|node| node.tag_name().name().ends_with("AttachmentHeader"))
+                {
+                    trial.lines.push("Вложения ответа и их подписи НЕ ПРОВЕРЯЛИСЬ".to_owned());
+                }
                 let (effect, text) = read.map_or_else(
                     |why| (AnswerEffect::Reject, why),
                     |(effect, answer)| (effect, answer.summary),
@@ -228,7 +251,9 @@ impl Connector {
                 trial.end(effect == AnswerEffect::Complete, &text);
             }
         }
-        self.acknowledge(&id, true).await?;
+        if !id.is_empty() {
+            self.acknowledge(&id, true).await?;
+        }
         Ok(true)
     }
 }

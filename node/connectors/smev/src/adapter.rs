@@ -1,19 +1,19 @@
 //! The state's adapter (ИУА) as a transport. It signs, verifies and acknowledges by itself, and carries only outbound requests
 //! without files here.
 //!
-//! `Get` removes a message without an acknowledgement. After a start or a failure, `Find` therefore lists the recent ones again.
+//! `Get` removes a message without an acknowledgement. After a start or a failure, `Find` therefore asks about each open request, beside the polling.
 
 use crate::{
     Connector, Transient,
-    answers::{answer_with, effect_of, rejected},
+    answers::{answer_with, effect_of, of_fault, rejected},
+    fault::Fault,
     http::Reply,
-    receive::TEXT_MAX,
-    send::Stop,
+    receive::{TEXT_MAX, with_retries},
     settings::Adapter,
+    soap::Receipt,
     xml::{self, escaped},
 };
 use bytes::Bytes;
-use jiff::{SignedDuration, Timestamp};
 use okno_client::{
     state::{Answer, Attachment, Outcome},
     v1::{self, AnswerEffect as Effect, message_note::Said},
@@ -21,11 +21,11 @@ use okno_client::{
 use okno_data_kinds::MessageInfo;
 use roxmltree::Node;
 use std::time::Duration;
+use tokio::sync::Notify;
 
 const TYPES: &str = "urn://x-artefacts-smev-gov-ru/services/service-adapter/types";
-/// How far back answers are looked for after a start, and the period of one such query.
-const RECOVERY: SignedDuration = SignedDuration::from_hours(7 * 24);
-const RECOVERY_STEP: SignedDuration = SignedDuration::from_hours(6);
+/// The pause before an incomplete recovery is repeated.
+const RECOVERY_PAUSE: Duration = Duration::from_secs(10);
 
 fn soap(adapter: &Adapter, root: &str, inner: &str) -> String {
     let system = escaped(&adapter.system);
@@ -55,15 +55,16 @@ pub fn request(
     soap(adapter, "ClientMessage", &message)
 }
 
-/// Returns the call `Get`, or `Find` for a period.
-pub fn query(adapter: &Adapter, period: Option<(Timestamp, Timestamp)>) -> (&'static str, String) {
-    let (operation, root, criteria) = match period {
+/// Returns the call `Get`, or `Find` for the answers to a request.
+pub fn query(adapter: &Adapter, request: Option<&str>) -> (&'static str, String) {
+    let (operation, root, criteria) = match request.map(escaped) {
         None => ("Get", "MessageQuery", "<a:messageTypeCriteria>RESPONSE</a:messageTypeCriteria>".to_owned()),
-        Some((from, to)) => (
+        Some(id) => (
             "Find",
             "FindMessageQuery",
             format!(
-                "<a:messagePeriodCriteria><a:from>{from:.3}</a:from><a:to>{to:.3}</a:to></a:messagePeriodCriteria>"
+                "<a:messageClientIdCriteria><a:clientId>{id}</a:clientId>\
+                 <a:clientIdCriteria>GET_RESPONSE_BY_REQUEST_CLIENTID</a:clientIdCriteria></a:messageClientIdCriteria>"
             ),
         ),
     };
@@ -89,105 +90,136 @@ fn strange(reply: &Reply, why: impl std::fmt::Display) -> Transient {
 }
 
 impl Connector {
-    pub(crate) async fn send_to_adapter(&self, envelope: Bytes) -> Result<(), Stop> {
+    pub(crate) async fn send_to_adapter(&self, envelope: Bytes) -> Result<Receipt, Transient> {
         let reply = self.http.post("Send", envelope).await?;
         let document = xml::parse(&reply.body).map_err(|why| strange(&reply, why))?;
-        let fault = document.descendants().find(|node| node.tag_name().name() == "faultstring");
-        match (find(document.root(), "MessageResult"), fault.and_then(|node| node.text())) {
-            (Some(_), _) => Ok(()),
-            (None, Some(fault)) => {
-                Err(Stop::Operator(format!("Адаптер СМЭВ не принял запрос: {}", xml::one_line(fault, 300))))
-            }
-            (None, None) => Err(strange(&reply, "в нём нет квитанции").into()),
+        match (
+            find(document.root(), "MessageResult"),
+            document.descendants().find(|node| node.has_tag_name("Fault")),
+        ) {
+            (Some(_), _) => Ok(Receipt::Taken),
+            (None, Some(fault)) => Ok(Receipt::Fault(Fault::of_soap(fault), reply.body.clone())),
+            (None, None) => Err(strange(&reply, "в нём нет квитанции")),
         }
     }
 
     /// Fetches answers until it is cancelled.
     pub(crate) async fn poll_adapter(&self, adapter: &Adapter) {
-        // The time since which an answer may have been fetched but not recorded.
-        let mut doubted = Some(Timestamp::now() - RECOVERY);
-        loop {
-            let (now, period) = (Timestamp::now(), doubted.map(|from| (from, from + RECOVERY_STEP)));
-            let outcome = self.ask_adapter(adapter, period).await;
-            self.adapter_fault
-                .send_replace(outcome.as_ref().err().map(|why| format!("the adapter fails: {why}")));
-            match outcome {
-                Ok(_) if period.is_some() => doubted = period.map(|(_, to)| to).filter(|to| *to < now),
-                Ok(true) => {}
-                Ok(false) => tokio::time::sleep(Duration::from_millis(self.smev.poll_ms)).await,
-                Err(_) => {
-                    doubted = doubted.or(Some(now - RECOVERY));
+        let doubted = Notify::new();
+        let report = |task: usize, why: Option<&Transient>| {
+            self.adapter_faults
+                .send_modify(|all| all[task] = why.map(|why| format!("the adapter fails: {why}")))
+        };
+        let polling = async {
+            // An answer may have been fetched but not recorded.
+            let mut may_be_lost = true;
+            loop {
+                let outcome = self.ask_adapter(adapter, None).await;
+                report(0, outcome.as_ref().err());
+                if std::mem::replace(&mut may_be_lost, outcome.is_err()) && outcome.is_ok() {
+                    doubted.notify_one();
+                }
+                if !matches!(outcome, Ok(true)) {
                     tokio::time::sleep(Duration::from_millis(self.smev.poll_ms)).await;
                 }
             }
+        };
+        let recovery = async {
+            loop {
+                doubted.notified().await;
+                while let Err(why) = self.recover(adapter).await {
+                    report(1, Some(&why));
+                    tokio::time::sleep(RECOVERY_PAUSE).await;
+                }
+                report(1, None);
+            }
+        };
+        tokio::join!(polling, recovery);
+    }
+
+    /// Asks about every open request. One's failure does not hold up the others.
+    async fn recover(&self, adapter: &Adapter) -> Result<(), Transient> {
+        let (mut awaited_from, mut outcome) = (Some(0), Ok(()));
+        while awaited_from.is_some() {
+            let notes = vec![v1::MessageNote { said: Some(Said::Find(v1::FindMessage::default())) }];
+            let page = self
+                .client
+                .call(v1::NoteMessagesRequest {
+                    meta: None,
+                    channel: self.channel.clone(),
+                    notes,
+                    awaited_from,
+                })
+                .await?
+                .response;
+            let next = page
+                .awaited_next
+                .ok_or_else(|| Transient("Узел не называет открытые запросы: обновите его".to_owned()))?;
+            for id in &page.awaited {
+                outcome = outcome.and(self.ask_adapter(adapter, Some(id)).await.map(drop));
+            }
+            awaited_from = (next > 0).then_some(next);
         }
+        outcome
     }
 
     /// Records the messages of one call, and returns true if there were any.
-    async fn ask_adapter(
-        &self,
-        adapter: &Adapter,
-        period: Option<(Timestamp, Timestamp)>,
-    ) -> Result<bool, Transient> {
-        let (operation, envelope) = query(adapter, period);
+    async fn ask_adapter(&self, adapter: &Adapter, request: Option<&str>) -> Result<bool, Transient> {
+        let (operation, envelope) = query(adapter, request);
         let reply = self.http.post(operation, envelope.into()).await?;
-        let document = xml::parse(&reply.body).map_err(|why| strange(&reply, why))?;
+        let document =
+            crate::heavy(reply.body.len(), || xml::parse(&reply.body)).map_err(|why| strange(&reply, why))?;
         if !reply.status.is_success() {
             return Err(strange(&reply, "он сообщает об ошибке"));
         }
         let messages =
             Vec::from_iter(document.descendants().filter(|node| node.has_tag_name((TYPES, "Message"))));
         for message in &messages {
-            let (answer_id, outside_id) = ids(*message);
-            if outside_id.is_empty() {
-                continue;
-            }
-            let found = self
-                .notes
-                .say(Said::Find(v1::FindMessage {
-                    outside_id: outside_id.clone(),
-                    answer_id: answer_id.clone(),
-                }))
-                .await?;
-            // The adapter's history also lists the answers to requests that ended long ago.
-            if found.duplicate || (period.is_some() && (found.ended || found.message_id.is_empty())) {
-                continue;
-            }
-            let (mut effect, mut answer) = self.read_adapters(*message, &found.kind);
-            if (effect == Effect::Reject || answer.outcome == Outcome::NoData)
-                && self.kinds.get(&found.kind).is_some_and(|kind| kind.is_feed())
-            {
-                effect = Effect::Bury;
-            }
-            (answer.summary, answer.test) =
-                (xml::one_line(&answer.summary, TEXT_MAX), crate::ids::is_test(&outside_id));
-            (answer.message_id, answer.answer_id) = (outside_id.clone(), answer_id.clone());
-            // A list also holds other people's answers, so only this one is stored.
-            let own = Bytes::from(crate::canonical::exclusive(*message, ""));
-            let own = Reply {
-                status: reply.status,
-                content_type: "text/xml".to_owned(),
-                size: own.len() as u64,
-                body: own,
-                glimpse: Default::default(),
-                oversized: None,
-            };
-            self.record_answer((outside_id, answer_id), effect, answer, &own).await?;
+            with_retries(|| self.record_adapters(*message)).await?;
         }
         Ok(!messages.is_empty())
+    }
+
+    async fn record_adapters(&self, message: Node<'_, '_>) -> Result<(), Transient> {
+        let (answer_id, outside_id) = ids(message);
+        if outside_id.is_empty() {
+            return Ok(());
+        }
+        let found = self
+            .notes
+            .say(Said::Find(v1::FindMessage { outside_id: outside_id.clone(), answer_id: answer_id.clone() }))
+            .await?;
+        let (effect, mut answer) =
+            crate::heavy(message.range().len(), || self.read_adapters(message, &found.kind));
+        if found.duplicate || effect == Effect::Progress && (found.ended || found.message_id.is_empty()) {
+            return Ok(());
+        }
+        (answer.summary, answer.test) =
+            (xml::one_line(&answer.summary, TEXT_MAX), crate::ids::is_test(&outside_id));
+        (answer.message_id, answer.answer_id) = (outside_id.clone(), answer_id.clone());
+        let body = Bytes::from(crate::canonical::exclusive(message, ""));
+        let own = Reply {
+            status: http::StatusCode::OK,
+            content_type: "text/xml".to_owned(),
+            size: body.len() as u64,
+            body,
+            glimpse: Default::default(),
+            oversized: None,
+        };
+        self.record_answer((outside_id, answer_id), self.for_feed(effect, &answer, &found.kind), answer, &own)
+            .await
     }
 
     fn read_adapters(&self, message: Node<'_, '_>, kind: &str) -> (Effect, Answer) {
         let refused = |why: String| (Effect::Reject, answer_with(Outcome::Refused, why));
         let Some(provided) = xml::child(message, "ResponseContent") else {
-            let fault = xml::child(message, "fault")
-                .map(|fault| xml::text_of(fault, "description"))
-                .unwrap_or_default();
-            let text = format!("Адаптер СМЭВ: {} {fault}", xml::text_of(message, "details"));
             return if xml::text_of(message, "status") == "ERROR" {
-                refused(text)
+                of_fault(&Fault::of_adapter(message), "адаптер")
             } else {
-                (Effect::Progress, answer_with(Outcome::Data, text))
+                (
+                    Effect::Progress,
+                    answer_with(Outcome::Data, format!("Адаптер СМЭВ: {}", xml::text_of(message, "details"))),
+                )
             };
         };
         if let Some(status) = xml::child(provided, "status") {

@@ -48,6 +48,7 @@ impl Connector {
     ) -> Result<Result<(), Invalid>, Transient> {
         let (outside_id, answer_id) = (incoming.signed.original(), incoming.id.to_owned());
         let find = v1::FindMessage { outside_id: outside_id.clone(), answer_id: answer_id.clone() };
+        self.beat.next().await;
         let found = self.notes.say(Said::Find(find)).await?;
         if found.duplicate {
             return Ok(Ok(()));
@@ -69,10 +70,7 @@ impl Connector {
             self.read_files(&found.kind, &mut answer).await?;
             effect = effect_of(&answer);
         }
-        let refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
-        if refused && self.kinds.get(&found.kind).is_some_and(|kind| kind.is_feed()) {
-            effect = Effect::Bury;
-        }
+        let effect = self.for_feed(effect, &answer, &found.kind);
         answer.summary = xml::one_line(&answer.summary, TEXT_MAX);
         answer.signed_by = self.signed_by(incoming).await?;
         answer.test = is_known && ids::is_test(&outside_id);
@@ -85,6 +83,16 @@ impl Connector {
         }
         self.record_answer((outside_id, answer_id), effect, answer, incoming.reply).await?;
         Ok(Ok(()))
+    }
+
+    /// No officer reads a feed's answers, so its refusal becomes a dead letter.
+    pub(crate) fn for_feed(&self, effect: Effect, answer: &Answer, kind: &str) -> Effect {
+        let is_refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
+        if is_refused && self.kinds.get(kind).is_some_and(|kind| kind.is_feed()) {
+            Effect::Bury
+        } else {
+            effect
+        }
     }
 
     /// Stores an answer with the reply that carried it, and tells the channel.
@@ -105,6 +113,7 @@ impl Connector {
             body: Some(kept.body),
             files: kept.files,
         };
+        self.beat.next().await;
         self.notes.say(Said::Answer(note)).await?;
         Ok(())
     }
@@ -193,6 +202,11 @@ fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
             answer_with(Outcome::Data, format!("Запрос в СМЭВ ({category}) {}", fault.text)),
         );
     }
+    of_fault(&fault, &category)
+}
+
+/// Returns the effect of a fault that arrives as a message, by either transport.
+pub(crate) fn of_fault(fault: &Fault, category: &str) -> (Effect, Answer) {
     let effect = match fault.reaction() {
         // SMEV has recorded this id and would reject the same bytes as a duplicate.
         Some(Reaction::Repeat | Reaction::Anew) => Effect::Again,

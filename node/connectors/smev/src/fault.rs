@@ -55,6 +55,10 @@ const TABLE: &[(&str, Reaction, &str)] = &[
     ("NoSignatureFound", Reaction::Operator, "СМЭВ не принял нашу подпись"),
     ("IncorrectSignatureTarget", Reaction::Operator, "СМЭВ не принял нашу подпись"),
     ("SignatureIsInvalid", Reaction::Operator, "СМЭВ не принял нашу подпись"),
+    // The adapter's own faults, as smev-service-adapter-faults.xsd describes them.
+    ("SystemFault", Reaction::Repeat, "Сбой адаптера СМЭВ"),
+    ("SyncFault", Reaction::Repeat, "Адаптер СМЭВ не дождался ответа"),
+    ("ValidationFault", Reaction::Operator, "Адаптер СМЭВ не принял запрос"),
 ];
 
 /// Maps the codes at the start of fault texts to names, for faults that have no name.
@@ -95,6 +99,21 @@ impl Fault {
             .and_then(|name| name.rsplit(':').next());
         let name = name.filter(|name| *name != "SmevFault").unwrap_or_default();
         Self::of(name, xml::text_of(status, "StatusDetails"), detail)
+    }
+
+    /// Parses the adapter's `ErrorMessage`, which has a fault of SMEV or one of its own.
+    pub(crate) fn of_adapter(message: Node<'_, '_>) -> Self {
+        let detail = xml::child(message, "fault");
+        let mut fault = Self::of("", xml::text_of(message, "details"), detail);
+        if fault.name.is_empty() {
+            let kind = detail
+                .and_then(|detail| detail.attribute((XSI, "type"))?.rsplit(':').next())
+                .unwrap_or_default();
+            let named =
+                TABLE.iter().map(|(name, ..)| *name).find(|name| fault.text.contains(name) || *name == kind);
+            named.unwrap_or_default().clone_into(&mut fault.name);
+        }
+        fault
     }
 
     fn of(name: &str, mut text: String, detail: Option<Node<'_, '_>>) -> Self {

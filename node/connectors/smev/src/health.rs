@@ -32,7 +32,7 @@ async fn problems(connector: &Arc<Connector>) -> Vec<String> {
         Ok::<_, okno_signing::Error>(status.problems.into_iter().map(|problem| problem.text).collect())
     };
     // The node shows only the beginning of a long text, so the problems that hold up every answer come first.
-    let mut found = Vec::from_iter(connector.adapter_fault.borrow().clone());
+    let mut found = Vec::from_iter(connector.adapter_faults.borrow().iter().flatten().next().cloned());
     if connector.adapter.is_none() {
         found = tokio::task::block_in_place(|| connector.pins.refresh(jiff::Timestamp::now().as_second()));
         let of_signer: Vec<String> = signer.await.unwrap_or_else(|error| vec![error.to_string()]);

@@ -56,6 +56,7 @@ pub struct Connector {
     client: Client,
     channel: String,
     notes: Notes,
+    beat: rate::Beat,
     signer: Signer,
     key: String,
     /// A lookup returns an `Arc<Kind>`, which stays valid when the modules are reloaded.
@@ -67,8 +68,8 @@ pub struct Connector {
     http: http::Http,
     /// The result of the latest check of this host, which heartbeats carry to the node.
     problem: watch::Sender<Option<String>>,
-    /// Why the latest poll of the adapter failed.
-    adapter_fault: watch::Sender<Option<String>>,
+    /// Why the latest poll of the adapter failed, and why its latest recovery did.
+    adapter_faults: watch::Sender<[Option<String>; 2]>,
 }
 
 /// A temporary failure; the operation may succeed later. The message is in Russian, for users, and includes
@@ -110,6 +111,7 @@ impl Connector {
             anyhow::ensure!(folder.is_dir(), "smev.folders: {} is not a folder", folder.display());
         }
         Ok(Self {
+            beat: rate::Beat::new(&own.smev, 0),
             notes: Notes::new(client.clone(), channel.to_owned()),
             client,
             channel: channel.to_owned(),
@@ -126,8 +128,14 @@ impl Connector {
             ftp: own.ftp,
             adapter: own.adapter,
             problem: watch::Sender::new(None),
-            adapter_fault: watch::Sender::new(None),
+            adapter_faults: watch::Sender::default(),
         })
+    }
+
+    /// Says how many requests are handled at a time, which lets the connector batch its writes.
+    #[must_use]
+    pub fn with_workers(self, workers: usize) -> Self {
+        Self { beat: rate::Beat::new(&self.smev, workers), ..self }
     }
 
     /// Checks that every kind has its schema and valid settings, and that our key signs and its certificate is valid. Returns the

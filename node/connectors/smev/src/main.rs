@@ -62,7 +62,7 @@ fn start(Arguments { config, check, modules, command }: Arguments) -> Result<()>
         tracing::warn!("kinds.without_schemas is set, so messages that have no schema leave unchecked");
     }
     attachment.serve_by(concat!("okno-smev ", env!("CARGO_PKG_VERSION")), async |client, setup, stop| {
-        let connector = Connector::new(client, &setup.channel, own)?;
+        let connector = Connector::new(client, &setup.channel, own)?.with_workers(setup.workers);
         if let Some(Command::Acceptance(options)) = &command {
             let (passed, all) = connector.accept(options).await?;
             writeln!(

@@ -49,12 +49,12 @@ pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
     let smev = &connector.smev;
     let (granted, lease_until) = watch::channel(Instant::now());
     let few = |wanted: bool| if wanted { smev.pollers.min(FEW) } else { 0 };
-    let statuses = smev.statuses.unwrap_or(smev.version.as_str() >= "1.2");
+
     let mut tasks = JoinSet::new();
     for (queue, count) in [
         (Queue::Responses, smev.pollers),
         (Queue::Requests, few(smev.provider)),
-        (Queue::Statuses, few(statuses)),
+        (Queue::Statuses, few(smev.has_statuses())),
     ] {
         let poller = Arc::new(QueuePoller {
             connector: connector.clone(),

@@ -7,6 +7,31 @@ use std::{
 };
 use tokio::time::{Instant, sleep_until};
 
+const BEAT_MAX: Duration = Duration::from_millis(250);
+
+/// Lets the tasks of one process write to the cluster at the same moments, so that their notes and verdicts share commits.
+pub struct Beat {
+    start: Instant,
+    interval: Duration,
+}
+
+impl Beat {
+    /// A message waits for two beats at most. They take less than the rate limits would let its task idle.
+    pub fn new(smev: &Smev, workers: usize) -> Self {
+        let idle = (Duration::from_secs(smev.pollers) / smev.answers_a_second)
+            .min(Duration::from_secs(workers as u64) / smev.requests_a_second);
+        Self { start: Instant::now(), interval: (idle / 3).min(BEAT_MAX) }
+    }
+
+    pub async fn next(&self) {
+        // The timer counts whole milliseconds.
+        if let Some(passed) = self.start.elapsed().as_millis().checked_div(self.interval.as_millis()) {
+            let next = u64::try_from((passed + 1) * self.interval.as_millis()).unwrap_or(0);
+            sleep_until(self.start + Duration::from_millis(next)).await;
+        }
+    }
+}
+
 /// Spreads events evenly over time, in the order of their arrival. A pause does not allow a burst after it.
 struct Pace {
     interval: Duration,

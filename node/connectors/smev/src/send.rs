@@ -88,6 +88,7 @@ impl Handler for Sender {
                 Verdict::Postpone(v1::PostponeMessage { dead: true, ..postponed(reason) })
             }
         };
+        self.0.beat.next().await;
         match verdict {
             // No officer reads a feed's results, so make a rejection a dead letter.
             Verdict::Reject { reason, body } if is_feed => {
@@ -141,10 +142,12 @@ impl Connector {
                 (id, envelope)
             }
         };
-        if self.adapter.is_some() {
-            return self.send_to_adapter(envelope).await.map(|()| Verdict::Await);
-        }
-        let Receipt::Fault(fault, bytes) = self.send("SendRequest", &id, envelope).await? else {
+        let receipt = if self.adapter.is_some() {
+            self.send_to_adapter(envelope).await?
+        } else {
+            self.send("SendRequest", &id, envelope).await?
+        };
+        let Receipt::Fault(fault, bytes) = receipt else {
             return Ok(Verdict::Await);
         };
         tracing::warn!(request = message.id, id, fault = fault.name, "SMEV does not take a request");
@@ -327,6 +330,7 @@ impl Connector {
             body = serde_json::to_vec(&elsewhere).map_err(malformed)?.into();
         }
         let (message_id, token) = (message.id.clone(), work.token.clone());
+        self.beat.next().await;
         self.notes
             .say(Said::Leaves(v1::MessageLeaves { message_id, token, outside_id: id.to_owned(), body, file }))
             .await?;

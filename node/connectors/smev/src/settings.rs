@@ -148,6 +148,11 @@ impl Default for Smev {
 }
 
 impl Smev {
+    /// Returns true if the queue of statuses is polled.
+    pub(crate) fn has_statuses(&self) -> bool {
+        self.statuses.unwrap_or(self.version.as_str() >= "1.2")
+    }
+
     pub fn writer(&self) -> Writer<'_> {
         Writer { version: &self.version, node_id: &self.node_id }
     }

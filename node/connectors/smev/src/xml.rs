@@ -1,15 +1,11 @@
 //! XML from outside, within bounds: UTF-8, no DTD and so no entities, not deep, not many nodes.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
+pub use okno_text::xml::{ATTRIBUTES_MAX, DEPTH_MAX};
 use roxmltree::{Document, Node, ParsingOptions};
 
-/// Limit on element nesting. The deepest known answer, an EGRUL extract, has about twenty levels.
-pub const DEPTH_MAX: usize = 100;
 /// Limit on the nodes of one document.
 pub const NODES_MAX: u32 = 1_000_000;
-/// Limit on an element's attributes and on the namespaces in scope, because the parser's work is quadratic in
-/// them.
-pub const ATTRIBUTES_MAX: usize = 256;
 
 /// A validation error in a message, described in Russian for users.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -23,49 +19,9 @@ pub(crate) fn invalid<T>(why: impl Into<String>) -> Result<T, Invalid> {
 /// Parses untrusted XML within the limits above. The caller must limit its size.
 pub fn parse(bytes: &[u8]) -> Result<Document<'_>, Invalid> {
     let text = std::str::from_utf8(bytes).or_else(|_| invalid("текст не в кодировке UTF-8"))?;
-    check_limits(text)?;
+    okno_text::xml::check_limits(text).map_err(|excess| Invalid(excess.texts().0))?;
     let options = ParsingOptions { allow_dtd: false, nodes_limit: NODES_MAX, ..ParsingOptions::default() };
     Document::parse_with_options(text, options).or_else(|error| invalid(format!("это не XML: {error}")))
-}
-
-/// Checks the depth and attribute limits before a tree is built. Malformed XML is left to the parser.
-fn check_limits(mut rest: &str) -> Result<(), Invalid> {
-    // The number of namespace declarations in scope for each open element.
-    let mut open: Vec<usize> = Vec::new();
-    while let Some((_, tag)) = rest.split_once('<') {
-        let skipped = [("!--", "-->"), ("![CDATA[", "]]>"), ("?", "?>"), ("/", ">")];
-        if let Some((inner, end)) =
-            skipped.into_iter().find_map(|(start, end)| Some((tag.strip_prefix(start)?, end)))
-        {
-            if end == ">" {
-                open.pop();
-            }
-            rest = inner.split_once(end).map_or("", |(_, after)| after);
-            continue;
-        }
-        if tag.starts_with('!') {
-            return invalid("DTD и сущности не принимаются");
-        }
-        let (mut attributes, mut declared) = (0, open.last().copied().unwrap_or(0));
-        rest = tag;
-        while let Some(at) = rest.find(['>', '"', '\'']) {
-            let (before, delimiter, after) = (&rest[..at], char::from(rest.as_bytes()[at]), &rest[at + 1..]);
-            rest = after;
-            if delimiter == '>' {
-                if !before.ends_with('/') {
-                    open.push(declared);
-                }
-                break;
-            }
-            attributes += 1;
-            declared += usize::from(before.contains("xmlns:"));
-            rest = after.split_once(delimiter).map_or("", |(_, after)| after);
-        }
-        if open.len() > DEPTH_MAX || attributes.max(declared) > ATTRIBUTES_MAX {
-            return invalid(format!("вложенность больше {DEPTH_MAX} или больше {ATTRIBUTES_MAX} атрибутов"));
-        }
-    }
-    Ok(())
 }
 
 /// Iterates over the child elements with this local name.

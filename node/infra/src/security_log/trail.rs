@@ -89,6 +89,10 @@ struct Inner {
     writing: Mutex<()>,
     /// Held while an index is built.
     indexing: Mutex<()>,
+    /// The index of the newest lines of each node.
+    tails: Mutex<std::collections::BTreeMap<segment::SegmentName, index::Lines>>,
+    /// The oldest and newest time in each fully indexed segment, by its name and length.
+    bounds: Mutex<std::collections::BTreeMap<segment::SegmentName, (u64, [u64; 2])>>,
 }
 
 impl Trail {
@@ -104,6 +108,8 @@ impl Trail {
             archived: Mutex::default(),
             writing: Mutex::default(),
             indexing: Mutex::default(),
+            tails: Mutex::default(),
+            bounds: Mutex::default(),
         }))
     }
 

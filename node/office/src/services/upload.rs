@@ -288,7 +288,8 @@ impl Uploader<'_> {
                 request_id: okno_client::new_request_id().to_string(),
                 ..Default::default()
             };
-            let request = v1::FinishUploadRequest { meta: Some(meta), upload, sha256: id.to_string() };
+            let request =
+                v1::FinishUploadRequest { meta: Some(meta), upload, sha256: id.to_string(), preview: false };
             // A node discards the pieces once the file is complete, so after a lost response only this call
             // is repeated.
             self.current = Some((file.clone(), file.size));

@@ -116,7 +116,8 @@ pub fn by_extension(name: &str) -> Option<Content> {
 /// a recognised document does not matter.
 pub fn is_misleading(named: Content, is: Content) -> bool {
     match is {
-        Content::Program | Content::Envelope => true,
+        Content::Program => true,
+        Content::Envelope => named != Content::Signature,
         Content::WebPage | Content::Text | Content::Unknown => named != Content::Text,
         _ => false,
     }

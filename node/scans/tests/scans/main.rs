@@ -159,8 +159,7 @@ fn signatures_xml_and_other_files_are_told_apart() {
         assert_eq!(refused("a.p7s", &form[..form.len() / 2]), Refusal::Damaged { is: Content::Signature });
     }
     for attached in ["-outform DER -nodetach", "-outform DER -nodetach -stream"] {
-        let misnamed = Refusal::Misnamed { named: Content::Signature, is: Content::Envelope };
-        assert_eq!(refused("a.sig", &samples::signature(attached)), misnamed);
+        assert_eq!(taken("a.sig", &samples::signature(attached)), (Kind::Other, 0));
     }
     assert_eq!(taken("a.xml", "\u{feff}<?xml version=\"1.0\"?><Выписка/>".as_bytes()), (Kind::Xml, 0));
     let docx = samples::zip(b"<document/>", 2);

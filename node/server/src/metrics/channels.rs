@@ -11,14 +11,11 @@ use okno_runtime::{
 use okno_storage::error::StorageError;
 use std::collections::BTreeMap;
 
-/// The maximum number of channels exported, far more than a region has.
-pub const CHANNELS_MAX: usize = 500;
-
 pub fn collect(query: &Query) -> Result<Vec<Sample>, StorageError> {
     let view = query.snapshot()?;
     let mut samples = crate::tasks::feeds::samples(&view)?;
     samples.extend(crate::tasks::office_alarms::samples(&view)?);
-    for code in view.channels(None, CHANNELS_MAX)? {
+    for code in view.channels(None, usize::MAX)? {
         if let Some(head) = view.channel_head(&code)? {
             samples.extend(channel_samples(&head, view.time_ms));
         }

@@ -1,7 +1,7 @@
 //! Starts the erasure ledger and the backups. A restored or recovered node holds its clients and backups back until it
 //! has repeated the ledger's erasures.
 
-use super::{Arc, CancellationToken, Node, NodeBackend, NodePhase};
+use super::{Arc, Node, NodeBackend, NodePhase};
 use crate::tasks::{
     backups,
     erasure_ledger::{self, repeat::Repeat},
@@ -25,6 +25,7 @@ impl Node {
         let watch = erasure_ledger::start(backend, &places, self.alarms.clone(), &self.stop_peers);
         self.tasks.spawn(watch.context("starting the threads of the erasure ledger")?);
         let Some(pending) = Pending::open(&self.settings.node.data_dir)? else {
+            self.may_back_up.cancel();
             if let Some(backups) = &self.backups {
                 backups::start(backups).context("starting the threads of backups")?;
             }
@@ -32,7 +33,7 @@ impl Node {
         };
         // The purge must truncate the log. No archive needs it, because a new cluster has no backup yet.
         self.cluster.set_archived(u64::MAX);
-        let repeated = CancellationToken::new();
+        let repeated = self.may_back_up.clone();
         let promoted = Promoted::open(&self.settings.node.data_dir, self.cluster.status().cluster)?;
         let lossless = promoted.is_some_and(|promoted| matches!(promoted.cut, Cut::Lossless(_)));
         // If the record is unreadable, the terms stay paused, and the survey of the target names it.
@@ -46,6 +47,7 @@ impl Node {
             repeated.clone(),
         )
         .lossless(lossless, lineage.map(|own| own.replaces_generation));
+        let opened = repeat.open.clone();
         self.tasks.spawn(repeat.run(self.alarms.clone()));
 
         let (sender, phases) = watch::channel(NodePhase::Starting);
@@ -54,8 +56,9 @@ impl Node {
         let follow = async move {
             let mut own = cluster.phases();
             loop {
-                let (phase, open) = (own.borrow_and_update().clone(), repeated.is_cancelled());
-                if let Some(backups) = backups.take_if(|_| open) {
+                let (phase, clean, open) =
+                    (own.borrow_and_update().clone(), repeated.is_cancelled(), opened.is_cancelled());
+                if let Some(backups) = backups.take_if(|_| clean) {
                     if archives {
                         cluster.set_archived(cluster.state().applied().0);
                     }
@@ -65,7 +68,8 @@ impl Node {
                 }
                 sender.send_replace(if phase.is_serving() && !open { NodePhase::Starting } else { phase });
                 tokio::select! {
-                    () = repeated.cancelled(), if !open => {}
+                    () = repeated.cancelled(), if !clean => {}
+                    () = opened.cancelled(), if !open => {}
                     changed = own.changed() => if changed.is_err() { return },
                 }
             }

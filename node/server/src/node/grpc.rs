@@ -102,7 +102,12 @@ impl Node {
         okno_api::features::access::routes(&mut routes, ops.callers.clone());
         okno_api::features::offices::link::routes(&mut routes, self.offices.clone());
         proofs::routes(&mut routes, self.notary.clone());
-        crate::features::backups::routes(&mut routes, self.backups.clone(), message_bytes_max);
+        crate::features::backups::routes(
+            &mut routes,
+            self.backups.clone(),
+            self.may_back_up.clone(),
+            message_bytes_max,
+        );
         crate::features::operations::routes(&mut routes, ops, self.home.clone());
         let missing = routes.misrouted();
         ensure!(missing.is_empty(), "these methods have no handler: {missing:?}");

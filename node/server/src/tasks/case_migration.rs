@@ -6,7 +6,7 @@
 //! | add the data of a feature level (`okno_domain::case::Command::BringUpToDate`, `Backfill`) | the level was raised | the directory |
 //! | recount days by the current production calendars (`okno_domain::case::Command::Recount`) | a calendar was loaded, or an office moved or closed | the catalogue |
 //!
-//! A new leader restarts from the first case. Cases that were already migrated are only read.
+//! A node goes on where its own last scan stopped. Cases that another leader has migrated are only read.
 
 use futures::{StreamExt, stream};
 use okno_api::node_backend::NodeBackend;
@@ -60,8 +60,9 @@ struct Migration {
 
 const LEVEL: Migration = Migration {
     completion: |world, current| {
-        let level =
-            [level::PARTIES, level::SERVICES, level::NUMBERS].into_iter().find(|level| current >= *level)?;
+        let level = [level::LEDGERS, level::PARTIES, level::SERVICES, level::NUMBERS]
+            .into_iter()
+            .find(|level| current >= *level)?;
         let wanted = world.directory.version() > 0 && world.directory.cases_level() < level;
         let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
         let done = directory::Command::CasesUpToDate { level };
@@ -126,7 +127,7 @@ async fn run_migration(backend: &NodeBackend, migration: &Migration) {
             Some((before, _, backoff)) if *before == done => *backoff,
             _ => Backoff::new(RESCAN_MIN, RESCAN_MAX),
         };
-        match migrate_cases(backend, migration).await {
+        match migrate_cases(backend, migration, &done).await {
             Ok(0) => {
                 if matches!(send_command(backend, target, done.clone()).await, CallResult::Done { .. }) {
                     tracing::info!(what = migration.name, "every case has it");
@@ -152,8 +153,18 @@ fn is_leader(backend: &NodeBackend) -> bool {
 
 /// Scans all cases and sends the migration command to those that need it. Returns their number. The scan ends
 /// early if the node stops or loses leadership, and the result is then nonzero.
-async fn migrate_cases(backend: &NodeBackend, migration: &Migration) -> Result<usize, StorageError> {
-    let (mut found, mut cursor) = (0, None);
+async fn migrate_cases(
+    backend: &NodeBackend,
+    migration: &Migration,
+    done: &AnyCommand,
+) -> Result<usize, StorageError> {
+    // Losing this file only causes repeated work.
+    let (file, goal) =
+        (backend.files.data_dir().join(format!("migration-{}", migration.level)), format!("{done:?}"));
+    let saved = std::fs::read(&file)
+        .ok()
+        .and_then(|bytes| serde_json::from_slice::<(String, usize, Option<ListCursor>)>(&bytes).ok());
+    let (_, mut found, mut cursor) = saved.filter(|(own, ..)| *own == goal).unwrap_or_default();
     loop {
         let began = Instant::now();
         let find = || (migration.find)(&backend.query, cursor.as_ref());
@@ -167,6 +178,11 @@ async fn migrate_cases(backend: &NodeBackend, migration: &Migration) -> Result<u
         }
         // A case that is unreachable or refuses the command is found again by the next scan.
         stream::iter(commands).buffer_unordered(CONCURRENCY).for_each(|_| async {}).await;
+        drop(if next.is_some() {
+            std::fs::write(&file, serde_json::json!([goal, found, next]).to_string())
+        } else {
+            std::fs::remove_file(&file)
+        });
         if next.is_none() || backend.stop.is_cancelled() || !is_leader(backend) {
             // An incomplete scan may have missed a case, so it must not return 0.
             return Ok(found + usize::from(next.is_some()));

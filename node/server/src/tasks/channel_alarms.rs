@@ -1,7 +1,7 @@
 //! The alarms about integration channels. The leader raises those about a channel's state, and each node those about the
 //! connectors that call it.
 
-use crate::metrics::channels::{CHANNELS_MAX, waiting};
+use crate::metrics::channels::waiting;
 use okno_api::{middleware::MiddlewareState, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
 use okno_domain::{
@@ -118,7 +118,7 @@ fn heads(backend: &NodeBackend) -> Result<Vec<ChannelHead>, StorageError> {
         return Ok(Vec::new());
     }
     let view = backend.query.snapshot()?;
-    view.channels(None, CHANNELS_MAX)?.iter().filter_map(|code| view.channel_head(code).transpose()).collect()
+    view.channels(None, usize::MAX)?.iter().filter_map(|code| view.channel_head(code).transpose()).collect()
 }
 
 async fn check_channels(

@@ -26,7 +26,7 @@ const FILE: &str = "purged";
 section! {
     /// The removal of erased records' remains from this node's disk. Nothing runs until a record is erased.
     pub struct PurgeSection {
-        /// The longest time from an erasure to the start of the next purge. A purge rewrites the whole database.
+        /// The longest time from an erasure to the start of the next purge. A purge rewrites about a third of the database.
         interval: Duration = Duration::from_secs(7 * 24 * 3_600), at_least(Duration::from_secs(1));
     }
 }

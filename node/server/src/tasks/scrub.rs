@@ -34,6 +34,8 @@ const STEP_BYTES: u64 = 256 * 1024;
 const PAUSE_FACTOR: u32 = 9;
 /// The number of orphaned rows listed in the alarm. The log lists more.
 const ORPHANS_LISTED: usize = 3;
+/// The interval at which a pass saves its position for the next process.
+const SAVE_EVERY: Duration = Duration::from_secs(60);
 
 section! {
     /// A periodic background read of the whole store that detects corruption. It uses at most a tenth of one
@@ -107,7 +109,9 @@ impl ScrubTask {
     /// panicked.
     async fn pass(&self) -> Result<Option<ScrubStats>, StorageError> {
         let rate = self.settings.rate.as_u64().max(1);
-        let mut pass = Pass::default();
+        // Losing this file only causes repeated work.
+        let (file, mut saved) = (self.home.live().path().with_file_name("scrubbed"), Instant::now());
+        let mut pass = Pass::resume(&std::fs::read(&file).unwrap_or_default());
         loop {
             let began = Instant::now();
             let (engine, before) = (self.home.engine(), pass.stats().clone());
@@ -123,7 +127,12 @@ impl ScrubTask {
             self.metrics.rows.fetch_add(pass.stats().rows - before.rows, Relaxed);
             self.metrics.bytes.fetch_add(bytes, Relaxed);
             if step? {
+                drop(std::fs::remove_file(&file));
                 return Ok(Some(pass.stats().clone()));
+            }
+            if saved.elapsed() > SAVE_EVERY {
+                drop(std::fs::write(&file, pass.position()));
+                saved = Instant::now();
             }
             let (took, due) = (began.elapsed(), Duration::from_secs_f64(bytes as f64 / rate as f64));
             tokio::select! {

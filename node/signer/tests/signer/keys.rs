@@ -14,13 +14,33 @@ async fn a_command_signs_in_either_byte_order_and_one_that_fails_at_first_is_not
         key("outside", &sign, "officer"),
         key("reversed", &format!("{sign} | {reverse}"), "officer"),
         key("stranger", &sign, "colleague"),
+        key(
+            "hashing",
+            &format!(
+                "openssl dgst -engine gost -md_gost12_256 -sign {} -out {{signature}} {{content}}; echo done",
+                trial.path("officer.key").display()
+            ),
+            "officer",
+        ),
+        key("unsteady", &format!("[ ! -e {} ] && {sign}", trial.path("away").display()), "officer"),
+        key(
+            "hanging",
+            &format!("[ ! -e {} ] || sleep 200; {sign}", trial.path("hangs").display()),
+            "officer",
+        ),
         key("locked", &format!("echo tried >> {}; exit 1", trial.path("tries").display()), "officer"),
     ];
     trial.set("[keys]\n", &format!("[keys]\n{}", keys.concat()));
     trial.start().await;
     let signer = Signer::new(trial.path("signer.sock"));
     trial.write("content", b"text");
-    for name in ["outside", "reversed"] {
+    // A key that is away while a new list arrives works again afterwards.
+    let before = signer.status().await.unwrap().revision;
+    trial.write("away", b"");
+    trial.good("trial --dir . --revoke smev-next");
+    until(async || signer.status().await.is_ok_and(|status| status.revision != before)).await;
+    std::fs::remove_file(trial.path("away")).unwrap();
+    for name in ["outside", "reversed", "hashing", "unsteady"] {
         trial.write("made.sig", &signer.sign_cms(name, b"text").await.unwrap());
         trial.openssl(
             "cms -verify -binary -inform DER -in made.sig -content content -CAfile ca.pem -purpose any",
@@ -34,7 +54,16 @@ async fn a_command_signs_in_either_byte_order_and_one_that_fails_at_first_is_not
         assert!(signer.sign_raw(name, b"text").await.unwrap_err().to_string().contains(words), "{name}");
     }
     assert_eq!(trial.read("tries"), b"tried\n");
-    assert_eq!(signer.status().await.unwrap().problems.iter().filter(|problem| problem.urgent).count(), 2);
+    assert_eq!(signer.status().await.unwrap().problems.iter().filter(|problem| problem.urgent).count(), 3);
+    trial.write("hangs", b"");
+    signer.sign_raw("hanging", b"text").await.unwrap_err();
+    until(async || {
+        signer
+            .status()
+            .await
+            .is_ok_and(|status| status.problems.iter().any(|one| one.text.contains("has not ended within")))
+    })
+    .await;
 }
 
 #[test]
@@ -63,7 +92,7 @@ fn a_token_is_opened_with_its_pin_and_a_wrong_pin_is_tried_once() {
         "[keys]\n",
         &format!(
             "[keys]\n{}{}{}",
-            key("a", "mfc", "system"),
+            key("a", "mfc", "system") + &key("d", "mfc", "").replace("label = ''", "id = '01'"),
             key("b", "mfc", "other"),
             key("c", "absent", "system")
         ),
@@ -80,10 +109,11 @@ fn a_token_is_opened_with_its_pin_and_a_wrong_pin_is_tried_once() {
         assert!(!passed && text.contains("there is no token `absent`"), "{text}");
         text
     };
-    assert_eq!(check("4321").matches("the PIN is wrong, and is not tried again").count(), 2);
+    assert_eq!(check("4321").matches("the PIN is wrong, and is not tried again").count(), 3);
     let text = check("1234\r\n");
     assert!(
         text.contains("key `a`: the token does not sign by GOST")
+            && text.contains("key `d`: the token does not sign by GOST")
             && text.contains("0 private keys with the label `other`"),
         "{text}"
     );

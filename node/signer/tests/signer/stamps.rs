@@ -94,4 +94,17 @@ async fn a_stamped_signature_outlives_its_certificate_and_a_bad_authority_stamps
     }
     assert!(signer.status().await.unwrap().problems.iter().any(|one| one.text.contains("no time stamp")));
     signer.sign_cms("system", TEXT).await.unwrap();
+    let short = okno_signing::forms::without_stamps(&stamped).unwrap();
+    assert!(short.len() + 500 < stamped.len() && signer.verify_cms(TEXT, &short).await.is_ok());
+
+    // A list from after the certificate's expiry says nothing of it, unless it keeps expired entries.
+    trial.write("index", b"");
+    trial.write("ca.cnf", b"[ca]\ndefault_ca = a\n[a]\ndatabase = index\ndefault_md = md_gost12_256\n[kept]\n2.5.29.60 = ASN1:GENTIME:20200101000000Z\n");
+    for (option, is_kept) in [("", false), (" -crlexts kept", true)] {
+        trial.openssl(&format!("ca -config ca.cnf -gencrl -cert ca.pem -keyfile ca.key -crl_lastupdate 20600101000000Z -crl_nextupdate 21600101000000Z -out crl.pem{option}"));
+        trial.start().await;
+        let late = trial.signer.verify_cms_from(TEXT, TEXT.len() as u64, &stamped, later).await;
+        assert_eq!(late.err().and_then(|error| error.reason()), (!is_kept).then_some(Reason::Expired));
+        assert_eq!(trial.signer.verify_cms(TEXT, &stamped).await.unwrap().revocation_checked, is_kept);
+    }
 }

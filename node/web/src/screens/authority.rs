@@ -262,7 +262,7 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction, grounds: &[v1:
             @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
             @else if action == AuthorityAction::Suspend { (l.t("Это увидят МФЦ и заявитель.", "The centre and the applicant will see this.")) }
                 @else if action == AuthorityAction::Resume { (l.t("Срок снова пойдёт с сегодняшнего дня.", "The term runs again from today.")) }
-                @else { (l.t("Это увидят МФЦ и заявитель, а комплект уйдёт из вашего списка. Возврат бумаг МФЦ отметит, когда получит их.", "The centre and the applicant will see this, and the set will leave your list. The centre checks the papers off when they arrive.")) }
+                @else { (l.t("Это прочтёт МФЦ, заявитель увидит новое состояние дела, а комплект уйдёт из вашего списка. Возврат бумаг МФЦ отметит, когда получит их.", "The centre will read this, the applicant will see the new state, and the set will leave your list. The centre checks the papers off when they arrive.")) }
         }
         button #confirm { (label) } " " a href=(path) { (l.t("Вернуться без изменений", "Go back without a change")) }
     } }

@@ -1,5 +1,6 @@
 //! The pages of a call-centre operator: the status of a caller's case, and visits to any office.
 
+use crate::screens::directory;
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -7,7 +8,6 @@ use crate::{
     screens::{
         absences::typed_day,
         desk::bookings::{self, BookingForm},
-        lists::every,
         names,
         reception::search::search,
         url_with,
@@ -71,7 +71,7 @@ async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> 
             found => Some(found?),
         },
     };
-    let offices = every!(signed.call, ListOfficesRequest {}, offices);
+    let offices = directory::all_offices(&signed).await?;
     let title = l.t("Звонки", "Calls");
     let content = html! {
         h1 { (title) }
@@ -87,7 +87,7 @@ async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> 
         }
         table {
             thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Адрес", "Address")) } th { (l.t("Телефон", "Telephone")) } } }
-            tbody #offices { @for office in &offices { tr {
+            tbody #offices { @for office in offices.iter() { tr {
                 th scope="row" { a href=(format!("/calls/{}/apply", office.code)) { (office.name) } }
                 td { (office.address) } td { @if let Some(details) = &office.details { (details.phone) } }
             } } }
@@ -106,7 +106,7 @@ fn statuses(l: Language, found: &v1::FindCaseStatusResponse) -> Markup {
                 tbody { @for case in &found.cases { @if let Some(status) = &case.status { tr {
                     th scope="row" { (labels::number(&status.number)) br; (case.applicant) }
                     td { (names::clipped(&status.service_name, names::TITLE_MAX)) }
-                    td { strong { (labels::case(l, status.state())) } br; (outlook(l, status)) (super::cases::papers::whereabouts(l, case.obligations.as_ref())) }
+                    td { strong { (labels::case(l, status.state())) } br; @if status.state() != CaseState::ReadyForIssue || !super::cases::papers::is_result_away(case.obligations.as_ref()) { (outlook(l, status)) } (super::cases::papers::whereabouts(l, case.obligations.as_ref())) }
                     td { (status.office_name) br; (status.office_address) br; (case.office_phone) }
                 } } } }
             }

@@ -16,6 +16,7 @@ mod complex;
 mod corrections;
 pub mod desk;
 mod device;
+pub mod directory;
 mod editor;
 mod esia;
 pub mod files;

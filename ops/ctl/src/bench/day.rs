@@ -5,7 +5,9 @@
 //! case, which runs through its whole life cycle at once; this represents the later steps of older cases
 //! that a real day contains.
 
-use super::{LATENCY_MAX_US, document, milliseconds, rounded};
+mod case;
+
+use super::{LATENCY_MAX_US, milliseconds, rounded};
 use crate::{
     cli::{self, Failure, Format},
     sample,
@@ -13,10 +15,7 @@ use crate::{
 use clap::Args;
 use futures::{StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
-use okno_client::{
-    Call, CallError, Client,
-    v1::{self, advance_case_request::Step},
-};
+use okno_client::{Call, CallError, Client, v1};
 use serde::Serialize;
 use std::{
     cell::RefCell,
@@ -30,7 +29,6 @@ use tokio::{sync::Semaphore, task::LocalSet};
 /// most 64 offices.
 const OFFICES_MAX: u32 = 60;
 const WINDOWS_PER_OFFICE: u32 = 20;
-const DOCUMENTS_PER_CASE: usize = 3;
 /// The run passes only if no visit started more than this long after its scheduled time.
 const LATE_MAX: Duration = Duration::from_secs(5);
 
@@ -94,8 +92,10 @@ pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Forma
         return Err(Failure::Usage("--cases: at most as many as --visitors".to_owned()));
     }
     let listed = officer.call(v1::ListServicesRequest { page_size: 200, ..Default::default() }).await?;
-    // The day passes every case to an authority, which an automatic service has no step for.
-    let suits = |one: &v1::Service| super::is_for_citizens(one) && one.route() != v1::Route::Automatic;
+    // The day passes every case to an authority, and hands out its result.
+    let suits = |one: &v1::Service| {
+        super::is_for_citizens(one) && matches!(one.route(), v1::Route::Unspecified | v1::Route::Authority)
+    };
     let services: Vec<_> = listed.response.services.into_iter().filter(suits).collect();
     if services.is_empty() {
         return Err(Failure::Usage("the catalogue has no service for citizens: load it first".to_owned()));
@@ -165,13 +165,24 @@ async fn create_offices(admin: &Client, officer: &Client, windows: u32) -> Resul
 
 impl Day {
     async fn call<C: Call>(&self, request: C) -> Result<C::Response, CallError> {
+        Ok(self
+            .timed(C::PATH.rsplit('/').next().unwrap_or_default(), self.client.call(request))
+            .await?
+            .response)
+    }
+
+    async fn timed<T>(
+        &self,
+        name: &'static str,
+        call: impl Future<Output = Result<T, CallError>>,
+    ) -> Result<T, CallError> {
         let began = Instant::now();
-        let answer = self.client.call(request).await?;
+        let answer = call.await?;
         let micros = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
         let histogram = || Histogram::new_with_bounds(1, LATENCY_MAX_US, 3).expect("bounds are constants");
-        let name = C::PATH.rsplit('/').next().unwrap_or_default();
+
         self.latencies.borrow_mut().entry(name).or_insert_with(histogram).saturating_record(micros.max(1));
-        Ok(answer.response)
+        Ok(answer)
     }
 
     async fn visit(self: Rc<Self>, n: u32, due: Instant, with_case: bool) {
@@ -220,7 +231,7 @@ impl Day {
             ticket: ticket.clone(),
             ..Default::default()
         };
-        let case = if with_case { self.case(open).await } else { Ok(()) };
+        let case = if with_case { self.case(n, open, service).await } else { Ok(()) };
         // Finish the visit even if the case failed, to free the window for the next visitor.
         self.call(v1::FinishServiceRequest {
             office: office(),
@@ -230,30 +241,6 @@ impl Day {
         })
         .await?;
         case
-    }
-
-    async fn case(&self, open: v1::OpenCaseRequest) -> Result<(), CallError> {
-        let case_id = self.call(open).await?.case_id;
-        for _ in 0..DOCUMENTS_PER_CASE {
-            self.call(v1::AddDocumentRequest { case_id: case_id.clone(), ..document() }).await?;
-        }
-        for step in [
-            Step::Accept(v1::AcceptStep {}),
-            Step::SendToAuthority(v1::SendToAuthorityStep::default()),
-            Step::ReceiveResult(v1::ReceiveResultStep { reference: "0/1".to_owned(), note: String::new() }),
-            Step::MakeReady(v1::MakeReadyStep::default()),
-            Step::Issue(v1::IssueStep {
-                received_by: "Заявитель".to_owned(),
-                paper_copy: false,
-                party_id: 0,
-            }),
-        ] {
-            self.call(v1::AdvanceCaseRequest { meta: None, case_id: case_id.clone(), step: Some(step) })
-                .await?;
-            // The web page reloads the case after each step.
-            self.call(v1::GetCaseRequest { read: None, case_id: case_id.clone() }).await?;
-        }
-        Ok(())
     }
 
     fn report(&self, took: Duration) -> Report {
@@ -280,9 +267,9 @@ impl Day {
 }
 
 fn table(report: &Report) -> String {
-    let mut lines = vec![format!("{:<14} {:>9} {:>9} {:>9}", "CALL", "COUNT", "P50 MS", "P99 MS")];
+    let mut lines = vec![format!("{:<16} {:>9} {:>9} {:>9}", "CALL", "COUNT", "P50 MS", "P99 MS")];
     for (name, CallStats { count, p50_ms, p99_ms }) in &report.calls {
-        lines.push(format!("{name:<14} {count:>9} {p50_ms:>9.1} {p99_ms:>9.1}"));
+        lines.push(format!("{name:<16} {count:>9} {p50_ms:>9.1} {p99_ms:>9.1}"));
     }
     lines.extend(report.failed.iter().map(|(reason, count)| format!("{count} visits failed: {reason}")));
     let Report { seconds, calls_per_s, late_ms, .. } = report;

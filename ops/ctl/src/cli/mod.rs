@@ -19,9 +19,13 @@ macro_rules! every_page {
         let (mut request, most) = ($request, $most);
         request.page_size = request.page_size.min(most);
         let mut response = $session.call(request.clone()).await?;
-        for _ in 1..$crate::cli::PAGES_MAX {
+        for fetched in 1.. {
             let left = most.saturating_sub(u32::try_from(response.$items.len()).unwrap_or(u32::MAX));
             if left == 0 || response.next_page_token.is_empty() {
+                break;
+            }
+            if fetched == $crate::cli::PAGES_MAX {
+                eprintln!("warning: the list is cut after {fetched} pages; narrow the request");
                 break;
             }
             request.page_size = request.page_size.min(left);

@@ -20,8 +20,8 @@ use okno_tables::{
     Layout, Record, Sheet, Skipped, Table,
     values::{clean, fold},
 };
-pub(crate) use values::receivers;
 use values::{items, read_cell, read_documents};
+pub(crate) use values::{receivers, receivers_doubt};
 
 /// A service of a list or a folder, before it has a code and a parent.
 #[derive(Debug, Clone, Default)]
@@ -350,7 +350,7 @@ fn current<'a>(
             let mapped = mapping.value(*key, text);
             (*text, is_ignored) = (mapped.unwrap_or(text), is_ignored || mapped == Some(IGNORED));
         }
-        record.values.retain(|(_, text)| !["", "NULL", "\\N"].contains(text));
+        record.values.retain(|(_, text)| !text.is_empty() && !okno_tables::values::is_null(text));
         let name = record.text(Key::Name);
         let first = fold(without_number(&name).unwrap_or(&name));
         if is_ignored {

@@ -94,13 +94,7 @@ pub(super) fn read_cell(
         Key::RegistryIds => service.registry_ids = items(text, &[';', ',', '\n', ' ']),
         Key::Receivers => {
             service.receivers = receivers(text)?;
-            let is_partial = items(text, &[';', ',', '\n']).iter().any(|item| receivers(item).is_err());
-            return Ok(is_partial.then(|| {
-                Message::new(
-                    "часть слов о заявителях не понята: проверьте их круг",
-                    "some words about the applicants were not understood: check who may apply",
-                )
-            }));
+            return Ok(receivers_doubt(text));
         }
         Key::Situations => service.situations = situations(text)?,
         _ => {}
@@ -113,6 +107,16 @@ pub(super) fn items(text: &str, separators: &[char]) -> Vec<String> {
     let mut seen = std::collections::BTreeSet::new();
     let items = text.split(separators).map(|item| clean(item.trim().trim_start_matches(['-', '–', '•'])));
     items.filter(|item| !item.is_empty() && seen.insert(fold(item))).collect()
+}
+
+/// Returns a remark if [`receivers`] has understood only a part of the text.
+pub(crate) fn receivers_doubt(text: &str) -> Option<Message> {
+    items(text, &[';', ',', '\n']).iter().any(|item| receivers(item).is_err()).then(|| {
+        Message::new(
+            "часть слов о заявителях не понята: проверьте их круг",
+            "some words about the applicants were not understood: check who may apply",
+        )
+    })
 }
 
 pub(crate) fn receivers(text: &str) -> Result<Vec<i32>, Message> {
@@ -134,9 +138,10 @@ pub(crate) fn receivers(text: &str) -> Result<Vec<i32>, Message> {
     let (mut named, mut denied) = (Vec::<ReceiverKind>::new(), Vec::new());
     named.extend([Person, NonCitizen, SoleTrader, LegalEntity].into_iter().filter(|_| text.is_empty()));
     for item in items(text, &[';', ',', '\n']) {
-        let (mut is_denied, mut is_foreign) = (false, false);
+        let (mut is_denied, mut is_foreign, mut is_about_people) = (false, false, false);
         for word in fold(&item).split(' ') {
             is_denied |= ["не", "кроме", "исключением"].contains(&word);
+            is_about_people &= !["и", "или", "также"].contains(&word);
             let has = |stem: &str| {
                 word == fold(stem) || (stem.chars().count() > 3 && word.starts_with(&fold(stem)))
             };
@@ -144,6 +149,11 @@ pub(crate) fn receivers(text: &str) -> Result<Vec<i32>, Message> {
                 .iter()
                 .rfind(|(stems, _)| stems.split(' ').any(has))
                 .map_or(&[][..], |(_, kinds)| kinds);
+            // The organisation in «работники организаций» or «дети, посещающие организации» does not apply itself.
+            is_about_people |= "работник сотрудник учащ обучающ студент выпускник воспитанник член ветеран пенсионер родител педагог посещающ работающ проживающ".split(' ').any(has);
+            if is_about_people && kinds == [LegalEntity] {
+                continue;
+            }
             // In «иностранные граждане», the second word adds nobody.
             if !(is_foreign && kinds == [Person]) {
                 if is_denied { &mut denied } else { &mut named }.extend(kinds);

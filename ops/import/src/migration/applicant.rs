@@ -44,8 +44,16 @@ pub(super) fn plain_fields() -> impl Iterator<Item = &'static party::Field> {
 
 fn is_organisation(name: &str) -> bool {
     const FORMS: &str = "ооо ао пао зао оао нао ано нко тсж тсн снт днт жск гск спк кфх муп гуп фгуп гбу мбу мку гку гау мау фгбу фку \
-                        мбоу маоу мбдоу мадоу гбоу гбуз общество товарищество кооператив предприятие компания банк исполком";
+                        мбоу маоу мбдоу мадоу гбоу гбуз общество товарищество кооператив предприятие компания банк исполком \
+                         казначейство прокуратура суд палата совет дума правительство комиссия центр школа университет институт больница \
+                         поликлиника союз ассоциация корпорация партнерство партнёрство организация федеральное федеральная государственное \
+                         муниципальное области района республики россии";
     let lower = name.to_lowercase();
+    let words = Vec::from_iter(name.split(' '));
+    // Some of these words are surnames too.
+    if matches!(words[..], [last, _, middle] if typed::is_patronymic(middle) && last != last.to_uppercase()) {
+        return false;
+    }
     is_name_of_body(name)
         || name.contains(['«', '"'])
         || lower.split([' ', '(', ')']).any(|word| FORMS.split(' ').any(|form| form == word))
@@ -81,7 +89,10 @@ fn likely_kind(name: &str, inn: &str, citizenship: &str) -> ReceiverKind {
 fn names(text: &str) -> Vec<String> {
     let is_name = |piece: &String| {
         let words: Vec<&str> = piece.split(' ').collect();
-        (2..=4).contains(&words.len()) && words[..2].iter().all(|word| word.starts_with(char::is_uppercase))
+        (2..=4).contains(&words.len())
+            && typed::split_name(piece)[..2]
+                .iter()
+                .all(|part| part.rsplit(' ').next().is_some_and(|word| word.starts_with(char::is_uppercase)))
     };
     let pieces: Vec<String> =
         text.split([';', ',', '/']).flat_map(|piece| piece.split(" и ")).map(clean).collect();
@@ -104,6 +115,10 @@ fn names(text: &str) -> Vec<String> {
 
 /// Splits a name from one cell, in which the surname may also come last.
 fn person_name(cells: &mut Cells, column: &str, whole: &str) -> v1::PersonName {
+    let titled = whole.split_once([' ', '.']).filter(|(title, _)| {
+        ["гр", "гр-н", "гр-ка", "г-н", "г-жа", "гражданин", "гражданка"].contains(&&*title.to_lowercase())
+    });
+    let whole = titled.map_or(whole, |(_, name)| name.trim());
     let [mut last_name, mut first_name, mut middle_name] = typed::split_name(trader(whole).unwrap_or(whole));
     let is_initials = |word: &str| word.ends_with('.') && word.chars().count() <= 4;
     if (typed::is_patronymic(&first_name) && !middle_name.is_empty() && !typed::is_patronymic(&middle_name))
@@ -113,6 +128,16 @@ fn person_name(cells: &mut Cells, column: &str, whole: &str) -> v1::PersonName {
         cells.remark(column, "фамилией считается последнее слово", "the last word is taken as the surname");
     } else if is_initials(&last_name) && middle_name.is_empty() && !first_name.is_empty() {
         std::mem::swap(&mut last_name, &mut first_name);
+    } else if let [second, middle] = Vec::from_iter(middle_name.split(' '))[..]
+        && typed::is_patronymic(middle)
+        && middle.chars().count() > 4
+    {
+        (first_name, middle_name) = (format!("{first_name} {second}"), middle.to_owned());
+        cells.remark(
+            column,
+            &format!("именем считается «{first_name}»: проверьте"),
+            &format!("the first name is taken to be {first_name}: check it"),
+        );
     } else if middle_name.contains([' ', ',']) && !typed::is_patronymic(&middle_name)
         || middle_name.matches(' ').count() > 1
     {
@@ -144,7 +169,9 @@ pub(super) fn representative(cells: &mut Cells) -> Option<v1::AuthorisedRepresen
         .map(|part| cells.optional(&format!("representative{part}")));
     let snils = cells.identifier("representative_snils", |text| typed::snils(text).is_some());
     let name = match () {
-        () if whole.contains(' ') => person_name(cells, "representative", &whole),
+        () if whole.contains(' ') && (last_name.is_empty() || first_name.is_empty()) => {
+            person_name(cells, "representative", &whole)
+        }
         () if !last_name.is_empty() => v1::PersonName { last_name, first_name, middle_name },
         () => {
             if [whole, first_name, phone, snils].iter().any(|text| !text.is_empty()) {
@@ -218,6 +245,8 @@ pub(super) fn read(cells: &mut Cells) -> (v1::Applicant, Vec<v1::Applicant>) {
     if whole.is_empty()
         || typed::is_absent(&whole)
         || ["не указан", "неизвест"].iter().any(|words| whole.to_lowercase().contains(words))
+            && whole.split(' ').filter(|word| word.starts_with(char::is_uppercase)).count()
+                < 2 + usize::from(whole == whole.to_uppercase())
     {
         cells.missing("applicant");
     }
@@ -321,6 +350,14 @@ pub(super) fn read(cells: &mut Cells) -> (v1::Applicant, Vec<v1::Applicant>) {
     (applicant, others)
 }
 
+/// Returns the cells of a name's parts, if its one cell would be split differently.
+fn write_parts(columns: [&'static str; 3], parts: [String; 3]) -> Written {
+    let is_plain = typed::split_name(&parts.join(" ")) == parts
+        && !typed::is_patronymic(&parts[1])
+        && !parts[2].contains(' ');
+    columns.into_iter().zip(parts).filter(|_| !is_plain).collect()
+}
+
 pub(super) fn write_parties(
     others: Vec<v1::Applicant>,
     representative: Option<v1::AuthorisedRepresentative>,
@@ -331,12 +368,17 @@ pub(super) fn write_parties(
     };
     let v1::AuthorisedRepresentative { name: own, snils, contact, .. } = representative.unwrap_or_default();
     let v1::PersonName { last_name, first_name, middle_name } = own.unwrap_or_default();
-    vec![
+    let parts = write_parts(
+        ["representative_last", "representative_first", "representative_middle"],
+        [&last_name, &first_name, &middle_name].map(String::clone),
+    );
+    let cells = vec![
         ("others", others.into_iter().filter_map(name).collect::<Vec<_>>().join("; ")),
         ("representative", clean(&[last_name, first_name, middle_name].join(" "))),
         ("representative_snils", snils),
         ("representative_phone", contact.unwrap_or_default().phone),
-    ]
+    ];
+    [cells, parts].concat()
 }
 
 pub(super) fn write(applicant: v1::Applicant) -> Written {
@@ -361,6 +403,10 @@ pub(super) fn write(applicant: v1::Applicant) -> Written {
         ("ogrn", text("ogrn ogrnip registration_number")),
     ];
     cells.extend(["phone", "email", "address"].map(|name| (name, text(&format!("contact.{name}")))));
+    const PARTS: [&str; 3] = ["last_name", "first_name", "middle_name"];
+    if name == person {
+        cells.extend(write_parts(PARTS, PARTS.map(|part| text(&format!("name.{part}")))));
+    }
     let plain = plain_fields().map(|field| field.path).chain(["snils", "inn", "kpp"]);
     cells.extend(plain.map(|path| (path, text(path))));
     if let Some(born) = applicant.field("birth_date") {

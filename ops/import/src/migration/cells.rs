@@ -21,8 +21,6 @@ use okno_tables::{
 };
 use std::{collections::HashMap, sync::LazyLock};
 
-/// What databases and scripts write for an absent value.
-const NULLS: [&str; 8] = ["NULL", "null", "\\N", "(null)", "<null>", "None", "NaN", "nan"];
 pub(crate) static YES_NO: LazyLock<Choices<bool>> = LazyLock::new(|| {
     Choices::new(&[
         (true, &["да", "есть", "1", "истина", "yes", "true", "t", "y"]),
@@ -124,7 +122,7 @@ impl Cells {
             else {
                 continue;
             };
-            if NULLS.contains(&value.as_str()) {
+            if values::is_null(value) {
                 continue;
             }
             let is_moment = field.kind == Kind::Moment || field.name == "ended";

@@ -31,6 +31,8 @@ pub struct Export {
     pub blocked: u32,
     /// The number of cases whose representative or further applicants are left out.
     pub more_parties: u32,
+    /// The numbers of cases that have what the table cannot hold, such as `answers`.
+    pub left_out: std::collections::BTreeMap<String, u32>,
 }
 
 fn written_fields(table: Table) -> impl Iterator<Item = &'static Field> {
@@ -79,18 +81,23 @@ fn hint(table: Table, field: &Field) -> String {
 impl Export {
     pub fn template(table: Table) -> Self {
         let header = written_fields(table).map(|field| field.headers[0].to_owned()).collect();
-        Self { table, rows: vec![header], blocked: 0, more_parties: 0 }
+        Self { table, rows: vec![header], blocked: 0, more_parties: 0, left_out: Default::default() }
     }
 
     pub(super) fn add(&mut self, mut cells: Written) {
-        let cell = |field: &Field| {
-            cells
-                .iter_mut()
-                .find(|(name, _)| *name == field.name)
-                .map(|(_, text)| std::mem::take(text))
-                .unwrap_or_default()
-        };
-        self.rows.push(written_fields(self.table).map(cell).collect());
+        let mut row = vec![String::new(); self.rows[0].len()];
+        for field in self.table.fields() {
+            let Some((_, text)) = cells.iter_mut().find(|(name, _)| *name == field.name) else { continue };
+            if let Some(at) = self.rows[0].iter().position(|title| title == field.headers[0]) {
+                row[at] = std::mem::take(text);
+            } else if !text.is_empty() {
+                // The column of a part appears only once a row needs it.
+                self.rows[0].push(field.headers[0].to_owned());
+                self.rows[1..].iter_mut().for_each(|earlier| earlier.push(String::new()));
+                row.push(std::mem::take(text));
+            }
+        }
+        self.rows.push(row);
     }
 
     /// Returns the number of rows under the header.
@@ -175,6 +182,7 @@ async fn add_page(
     export.blocked += page.blocked;
     for case in page.cases {
         export.more_parties += u32::from(case.more_parties);
+        case.left_out.iter().for_each(|what| *export.left_out.entry(what.clone()).or_default() += 1);
         export.add(cases::write(case, known));
     }
     Ok(page.next_page_token)

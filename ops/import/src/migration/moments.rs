@@ -66,10 +66,8 @@ impl<'a> Moment<'a> {
             .or_else(|| typed::short_date(self.day))
     }
 
-    /// Returns true for a date such as `01/02/2026`, which an American program writes for 2 January.
     pub fn is_ambiguous(&self) -> bool {
-        let mut parts = self.day.split('/').map(|part| part.parse::<u8>().ok());
-        matches!((parts.next(), parts.next()), (Some(Some(one @ 1..=12)), Some(Some(other @ 1..=12))) if one != other)
+        okno_tables::values::is_ambiguous_date(self.day)
     }
 }
 

@@ -47,6 +47,52 @@ fn check(table: Table, input: &str, stored: usize, expected: &[&str]) -> Vec<Str
 }
 
 #[test]
+fn names_are_split_as_meant_and_an_export_keeps_their_parts() {
+    let names = |bytes: &[u8]| format!("{:?}", mapped(Table::Cases, bytes, "").unwrap().rows);
+    let name = |last: &str, first: &str| format!("last_name: {last:?}, first_name: {first:?}");
+    let read = names(
+        include_str!("../../../../tests/inputs/t3-names.csv")
+            .replace("rosreestr.rights", "fns.inn")
+            .as_bytes(),
+    );
+    for words in [
+        name("Ден", "Олег"),
+        name("Пробный", "Олег"),
+        name("Пробная", "Анна Мария"),
+        name("Неизвестный", "Олег"),
+        "LegalEntity { name: \"Казначейство".into(),
+    ] {
+        assert!(read.contains(&words), "{words} in {read}");
+    }
+
+    let (mut export, all) = (
+        Export::template(Table::Cases),
+        [("Образцов", "Иван"), ("Гарсия Лопес", "Хуан"), ("Ли", "Ильич"), ("Пробная", "Анна Мария")],
+    );
+    for (last, first) in all {
+        let name =
+            Some(v1::PersonName { last_name: last.into(), first_name: first.into(), ..Default::default() });
+        let mut cells = applicant::write(v1::Applicant {
+            kind: Some(v1::applicant::Kind::Person(v1::Person { name, ..Default::default() })),
+            role: String::new(),
+        });
+        cells.extend(
+            [
+                ("old_number", last),
+                ("office", "tikhaya"),
+                ("service", "fns.inn"),
+                ("accepted_on", "14.12.2026"),
+                ("state", "принято"),
+            ]
+            .map(|(name, text)| (name, text.to_owned())),
+        );
+        export.add(cells);
+    }
+    let read = names(&export.to_bytes(FileFormat::Csv).unwrap());
+    assert!(all.iter().all(|(last, first)| read.contains(&name(last, first))), "{read}");
+}
+
+#[test]
 fn each_sample_gives_its_right_result() {
     use Table::{Bookings, Cases, Offices};
     let applicant = "Заявитель=Образцов Иван Петрович;";

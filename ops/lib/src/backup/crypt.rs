@@ -3,6 +3,7 @@
 //!
 //! A node knows only recipients (public keys), so it can write backups but never read them. Identities
 //! (secret keys) are supplied only for verifying or restoring.
+#![allow(deprecated, reason = "operators' keys are X25519, which Debian's `age` reads")]
 
 use super::BackupError;
 use age::{secrecy::ExposeSecret, x25519};

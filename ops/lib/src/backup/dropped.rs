@@ -15,6 +15,7 @@ use super::{
     verify::{DbSnapshot, assemble, low_memory_options, no_genesis},
 };
 use okno_storage::{
+    keys,
     rocks::RocksEngine,
     state::{StateStore, StateView},
 };
@@ -45,20 +46,20 @@ pub type Review<'a> =
     dyn FnMut(Histories, &mut dyn Write) -> Result<Vec<serde_json::Value>, BackupError> + 'a;
 
 /// Calls `review` if the target holds entries after `index`, and leaves its results in `work` for [`install`]. The
-/// restored database in `work` must be closed.
+/// restored database in `work` must be closed. Returns the index of the last erasure that it has read, or 0.
 pub(super) fn review(
     plan: &Plan<'_>,
     (generation, index): (u64, u64),
     work: &Path,
     review: &mut Review<'_>,
     observer: &dyn Observer,
-) -> Result<(), BackupError> {
+) -> Result<u64, BackupError> {
     let backups = manifest::readable(plan.folder)?.into_iter().filter(|made| made.generation == generation);
     let newest = backups.max_by_key(|made| made.index);
     let archived = archive::last_segment(plan.folder, generation, 0)?.map_or(0, |name| name.to);
     let end = archived.max(newest.as_ref().map_or(0, |made| made.index));
     if end <= index {
-        return Ok(());
+        return Ok(0);
     }
     let [replayed, assembled] = SCRATCH.map(|name| work.join(name));
     RocksEngine::open(work, &low_memory_options())?.checkpoint(&replayed)?;
@@ -84,6 +85,8 @@ pub(super) fn review(
         latest: DbSnapshot::open(latest)?.view(),
         unread,
     };
+    let erased =
+        histories.latest.last_row(keys::TABLE_BY_INDEX)?.map_or(Ok(0), |key| keys::journal_index(&key))?;
     let path = work.join(LIST);
     let io = BackupError::io(&path);
     let mut list =
@@ -94,7 +97,7 @@ pub(super) fn review(
         ledger::write(&work.join(WITHDRAWALS), &withdrawals)?;
     }
     remove(&replayed)?;
-    remove(&assembled)
+    remove(&assembled).map(|()| erased)
 }
 
 /// The last entry that a scratch database has, and the fault that ended its replay.

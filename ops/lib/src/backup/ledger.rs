@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! <target>/erasures/<h₀>/<cluster id>/<after>-<through>   that cluster's erasures in this range of its log
+//! <target>/<cluster id>/erased.json                       the index of its last recorded erasure
 //! <data directory>/erase-again/                           what a restored or recovered node has yet to repeat
 //! ```
 //!
@@ -13,8 +14,9 @@
 
 use super::{
     BackupError,
+    manifest::Manifest,
     medium::Medium,
-    target::{Target, make_folder, names, remove, sync_folder},
+    target::{Folder, Record, Target, make_folder, names, remove, sync_folder},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -34,6 +36,7 @@ pub(super) const FOLDER: &str = "erasures";
 const ORIGIN: &str = "origin";
 /// The file in which a standby notes, for each cluster, the index up to which its data has that cluster's erasures.
 const SETTLED: &str = "settled";
+const UNVERIFIED: &str = "unverified";
 /// The newest format that this binary writes and reads.
 const FORMAT: u32 = 1;
 const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;
@@ -187,6 +190,57 @@ impl Ledger {
     }
 }
 
+/// The log index that a cluster's ledger has reached. It lies outside the ledger, so that a lost end is noticed.
+#[derive(Serialize, Deserialize)]
+struct End(u64);
+
+impl Record for End {
+    const FILE: &'static str = "erased.json";
+}
+
+/// Records how far the ledger of a cluster with backups reaches. It replaces an unreadable record.
+pub fn note_end(folder: &Folder, reached: u64) -> Result<(), BackupError> {
+    let is_due = folder.record().map_or(true, |known| known.map_or(0, |End(index)| index) < reached);
+    if is_due && !folder.backup_ids()?.is_empty() { folder.put_record(&End(reached)) } else { Ok(()) }
+}
+
+/// Describes the erasures that a backup's ledger has lost. Of its own cluster, only those after the index `known` count, and one is at `last`.
+pub(super) fn gap(
+    folder: &Folder,
+    backup: &Manifest,
+    known: u64,
+    last: u64,
+) -> Result<Option<String>, BackupError> {
+    let target = Target::of(folder);
+    let ledger = Ledger::on(&target, &backup.chain_start()?);
+    for one in ledger
+        .medium
+        .names(&ledger.folder)?
+        .iter()
+        .filter_map(|name| Uuid::try_parse(name).ok())
+        .chain([backup.cluster])
+    {
+        let (mut reached, last) = if one == backup.cluster { (known, last) } else { (0, 0) };
+        let last = match target.folder(one).record() {
+            Err(error @ BackupError::Damaged { .. }) => return Ok(Some(error.to_string())),
+            end => end?.map_or(last, |End(index)| index.max(last)),
+        };
+        for (after, through) in
+            ledger.medium.names(&ledger.of(one))?.iter().filter_map(|name| range(name)).chain([(last, last)])
+        {
+            if after > reached {
+                return Ok(Some(format!(
+                    "{} lacks the erasures of entries {} to {after}",
+                    ledger.of(one).display(),
+                    reached + 1
+                )));
+            }
+            reached = reached.max(through);
+        }
+    }
+    Ok(None)
+}
+
 /// Where a restored or recovered node's data comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
@@ -278,6 +332,21 @@ impl Pending {
     /// not wait for a purge.
     pub fn is_warm(&self) -> bool {
         self.directory.join(SETTLED).exists()
+    }
+
+    /// Returns true if the restore has left the check of the rows to the node.
+    pub fn is_unverified(&self) -> bool {
+        !matches!(self.directory.join(UNVERIFIED).try_exists(), Ok(false))
+    }
+
+    pub fn set_unverified(&self, is_unverified: bool) -> Result<(), BackupError> {
+        let path = self.directory.join(UNVERIFIED);
+        if is_unverified {
+            std::fs::write(&path, []).map_err(BackupError::io(&path))?
+        } else {
+            remove(&path)?
+        }
+        sync_folder(&self.directory)
     }
 
     /// Returns the names of the files for [`Pending::records`].

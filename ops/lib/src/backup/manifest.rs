@@ -7,9 +7,11 @@ use sha2::{Digest, Sha256};
 use std::path::Path;
 use uuid::Uuid;
 
-/// The newest manifest format that this binary writes and reads.
-pub const FORMAT: u32 = 2;
-/// The format of earlier releases, which differs only in always having a digest. A manifest with a digest uses it.
+/// The newest manifest format that this binary writes and reads. It says that the indexes of files may have lists.
+pub const FORMAT: u32 = 3;
+/// The format of feature levels 9 and 10 for a manifest without a digest.
+pub const FORMAT_WITHOUT_LISTS: u32 = 2;
+/// The format of earlier releases, which differs only in always having a digest. Below feature level 11, a manifest with a digest uses it.
 pub const FORMAT_WITH_DIGEST: u32 = 1;
 pub const FILE: &str = "manifest.json";
 pub const SUM: &str = "manifest.sha256";
@@ -101,6 +103,14 @@ pub struct Manifest {
 }
 
 impl Manifest {
+    /// Returns the first value of the hash chain.
+    pub fn chain_start(&self) -> Result<[u8; 32], BackupError> {
+        let start = hex::decode(&self.genesis).ok().and_then(|bytes| bytes.try_into().ok());
+        start.ok_or_else(|| {
+            BackupError::damaged(format!("backup {}", self.id), "has no beginning of the hash chain")
+        })
+    }
+
     /// Returns the key that orders ids by age. It begins with the log index, because a clock may have been wrong.
     pub(crate) fn order(id: &str) -> (u64, &str) {
         (id.rsplit('-').next().and_then(|index| index.parse().ok()).unwrap_or(0), id)

@@ -386,6 +386,12 @@ impl Puller<'_> {
         // A new backup may have brought other forms, and the manifests that name the damaged files.
         let found = if has_arrived { Inventory::of(copy)? } else { found };
         self.heal(source, copy, &found, &mut lock)?;
+        if let Some(own) = manifest::readable(copy)?.pop() {
+            ledger::note_end(
+                copy,
+                ledger::Ledger::on(self.to, &own.chain_start()?).reached(own.cluster, 0)?,
+            )?;
+        }
         if let Some(sample) = self.noting(source.record::<Sample>())
             && (self.outcome.backups.contains(&sample.backup) || copy.record::<Sample>().is_err())
         {

@@ -16,7 +16,7 @@ use super::{
     files::referenced,
     generation,
     inventory::{Archive, Inventory},
-    ledger::{Ledger, Origin, PENDING, Pending},
+    ledger::{self, Ledger, Origin, PENDING, Pending},
     lineage::{self, Lineage},
     manifest::{self, Manifest},
     medium::Medium,
@@ -26,6 +26,7 @@ use super::{
     throttle::Throttle,
     verify::{
         assemble, check_against_manifest, check_software, digest_beside, low_memory_options, no_genesis,
+        open_checked,
     },
 };
 use crate::volume;
@@ -138,6 +139,8 @@ pub struct Restored {
     /// The numbers of records in the target's ledger that the restored data may still hold, by the cluster that erased
     /// them. The nodes erase them again before they serve.
     pub erasures: BTreeMap<Uuid, usize>,
+    /// Which erasures the ledger has lost, if that loss was accepted.
+    pub ledger_gap: Option<String>,
 }
 
 pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
@@ -154,12 +157,32 @@ pub fn run(
     rehearsal: bool,
     review: Option<&mut Review<'_>>,
 ) -> Result<Restored, BackupError> {
+    run_as(plan, observer, if rehearsal { Mode::Rehearsal } else { Mode::Verified }, review)
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    Verified,
+    Rehearsal,
+    /// Checks the hashes of all files, and leaves the rows and the hash chain to the running nodes. The digest is all zeros.
+    VerifiedLater,
+}
+
+/// Restores like [`run`], in any mode.
+pub fn run_as(
+    plan: &Plan<'_>,
+    observer: &dyn Observer,
+    mode: Mode,
+    review: Option<&mut Review<'_>>,
+) -> Result<Restored, BackupError> {
     check_members(plan)?;
     for (_, directory) in &plan.into {
         check_empty(directory)?;
     }
-    let _still = if rehearsal { None } else { plan.folder.lock_shared()? };
+    let _still = if mode == Mode::Rehearsal { None } else { plan.folder.lock_shared()? };
     let manifest = choose(plan)?;
+    // What can be told now should not cost hours.
+    ledger_gap(plan, &manifest, if plan.until == Until::Backup { manifest.index } else { u64::MAX }, 0)?;
     let Some((_, first)) = plan.into.first() else {
         return Err(BackupError::Refused("no directory to restore into was named".into()));
     };
@@ -172,12 +195,13 @@ pub fn run(
         remove(&directory.join(WORK))?;
     }
     let work = first.join(WORK);
-    let restored = prepare(plan, &manifest, &work, observer, rehearsal).and_then(|restored| {
-        if let Some(review) = review {
-            dropped::review(plan, (manifest.generation, restored.index), &work, review, observer)?;
-        }
-        let erasures = finish(plan, &manifest, &restored, &work, observer, rehearsal)?;
-        Ok(Restored { erasures, ..restored })
+    let restored = prepare(plan, &manifest, &work, observer, mode).and_then(|restored| {
+        let last_erasure = review.map_or(Ok(0), |review| {
+            dropped::review(plan, (manifest.generation, restored.index), &work, review, observer)
+        })?;
+        let ledger_gap = ledger_gap(plan, &manifest, restored.index, last_erasure)?;
+        let erasures = finish(plan, &manifest, &restored, &work, observer, mode)?;
+        Ok(Restored { erasures, ledger_gap, ..restored })
     });
     let restored = restored.map_err(|error| with_advice(plan, &manifest, error));
     if restored.is_err() {
@@ -189,6 +213,21 @@ pub fn run(
         }
     }
     restored
+}
+
+/// Refuses a ledger that has lost erasures which the data at `index` lacks, unless the plan accepts a loss.
+fn ledger_gap(
+    plan: &Plan<'_>,
+    manifest: &Manifest,
+    index: u64,
+    last_erasure: u64,
+) -> Result<Option<String>, BackupError> {
+    match ledger::gap(plan.folder, manifest, index, last_erasure)? {
+        Some(gap) if !plan.accept_loss => Err(BackupError::Refused(format!(
+            "{gap}, so erased people would come back. Copy its files from another target, restore a later moment, or pass --accept-loss and erase them again from the acts"
+        ))),
+        gap => Ok(gap),
+    }
 }
 
 /// Adds to the damage in a backup which older one can take its place.
@@ -263,7 +302,7 @@ fn prepare(
     manifest: &Manifest,
     work: &Path,
     observer: &dyn Observer,
-    rehearsal: bool,
+    mode: Mode,
 ) -> Result<Restored, BackupError> {
     assemble(plan.folder, manifest, plan.identities, work, observer)?;
     if !plan.skip_software {
@@ -277,7 +316,10 @@ fn prepare(
             other => other,
         })?;
     }
-    let mut digest = check_against_manifest(work, manifest, observer)?;
+    let mut digest = match mode {
+        Mode::VerifiedLater => open_checked(work, manifest).map(|_| [0; 32])?,
+        _ => check_against_manifest(work, manifest, observer)?,
+    };
     let engine = RocksEngine::open(work, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mut state = StateStore::open(shared, no_genesis())?;
@@ -293,7 +335,7 @@ fn prepare(
     let reached = replay(plan, manifest, &mut state, observer)?;
     observer.step("digest")?;
     let AppliedPosition { index, term, chain, time_ms, .. } = state.position().clone();
-    if index != manifest.index {
+    if index != manifest.index && mode != Mode::VerifiedLater {
         digest = digest_beside(&state.reader().view(), observer, || Ok(()))?;
     }
     let level = state.reader().level();
@@ -337,7 +379,7 @@ fn prepare(
             plan.folder.archive(manifest.generation).display()
         )));
     }
-    let claimed = if rehearsal {
+    let claimed = if mode == Mode::Rehearsal {
         generation::next(plan.folder, manifest.generation)?
     } else {
         generation::claim(plan.folder, manifest.generation, plan.cluster, index)?
@@ -360,6 +402,7 @@ fn prepare(
         archive_ended,
         lost,
         erasures: BTreeMap::new(),
+        ledger_gap: None,
     })
 }
 
@@ -458,11 +501,9 @@ fn finish(
     restored: &Restored,
     work: &Path,
     observer: &dyn Observer,
-    rehearsal: bool,
+    mode: Mode,
 ) -> Result<BTreeMap<Uuid, usize>, BackupError> {
-    let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
-    let genesis =
-        genesis.ok_or_else(|| BackupError::damaged(&manifest.id, "has no beginning of the hash chain"))?;
+    let genesis = manifest.chain_start()?;
     let new = NewMember {
         cluster: plan.cluster,
         generation: restored.generation,
@@ -487,6 +528,9 @@ fn finish(
     for (_, directory) in &plan.into {
         let pending = Pending::create(&directory.join(WORK), origin)?;
         pending.add(&ledger)?;
+        if mode == Mode::VerifiedLater {
+            pending.set_unverified(true)?;
+        }
         erasures = pending.counts()?;
     }
     for (node_id, directory) in &plan.into {
@@ -499,7 +543,7 @@ fn finish(
         let (replaces, replaces_generation) = new.from;
         Lineage { cluster: plan.cluster, replaces, replaces_generation, after: restored.index }
             .save(directory)?;
-        if rehearsal {
+        if mode == Mode::Rehearsal {
             lineage::mark_rehearsal(&Medium::Directory, directory)?;
         }
         member::install(directory, &directory.join(WORK), *node_id, &first)?;

@@ -179,6 +179,9 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
             other => read += u64::from(other?.is_some()),
         }
     }
+    if let Some(oldest) = manifest::readable(folder)?.into_iter().min_by_key(|one| one.index) {
+        damaged.extend(ledger::gap(folder, &oldest, oldest.index, 0)?);
+    }
     for generation in archive::generations(folder)?.into_iter().rev() {
         let (segments, found) = archive::scrub(folder, generation, &mut progress)?;
         read += segments;

@@ -16,7 +16,8 @@ use super::{
     format_time,
     known::{Known, Stamp, is_table},
     manifest::{
-        FILE, FORMAT, FORMAT_WITH_DIGEST, FileEntry, Manifest, MemberEntry, SUM, TRAIL_PREFIX, readable,
+        FILE, FORMAT, FORMAT_WITH_DIGEST, FORMAT_WITHOUT_LISTS, FileEntry, Manifest, MemberEntry, SUM,
+        TRAIL_PREFIX, readable,
     },
     objects::{Progress, StoredForms, store},
     target::{Folder, WorkLock, names, remove, rename_durably, sync_folder},
@@ -175,11 +176,19 @@ fn from_checkpoint(
     let software = software.into_iter().map(&mut put).collect::<Result<_, _>>()?;
     let progress =
         Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Blobs, done: 0, total: 0 };
-    let mut copier = Copier { folder, lock, recipients: options.recipients, store: options.store, progress };
+    let appends = level >= okno_storage::level::PARTIAL_UPKEEP;
+    let mut copier =
+        Copier { appends, folder, lock, recipients: options.recipients, store: options.store, progress };
     let scans = copier.copy_referenced(&opened.view(), mark.index, options.files_within)?;
     drop(opened);
     let manifest = Manifest {
-        format: if digest.is_some() { FORMAT_WITH_DIGEST } else { FORMAT },
+        format: if appends {
+            FORMAT
+        } else if digest.is_some() {
+            FORMAT_WITH_DIGEST
+        } else {
+            FORMAT_WITHOUT_LISTS
+        },
         id: Manifest::id_of(created_ms, mark.index),
         cluster,
         cluster_name: info.cluster_name.clone(),

@@ -95,35 +95,7 @@ impl DbSnapshot {
     /// Recomputes the hash chain over all journal rows, from `genesis` up to the applied index, and compares
     /// it at every row.
     pub fn check_chain(&self, genesis: [u8; 32], observer: &dyn Observer) -> Result<(), BackupError> {
-        let view = self.reader.view();
-        let damaged = |detail: String| BackupError::damaged("journal", detail);
-        let (mut at, mut chain) = (0, genesis);
-        loop {
-            observer.step("chain")?;
-            observer.progress(Phase::Chain, at, self.mark.index);
-            let rows = view.journal(at, ROWS)?;
-            if rows.is_empty() {
-                break;
-            }
-            for row in rows {
-                if row.index != at + 1 {
-                    return Err(damaged(format!("rows between {at} and {} are missing", row.index)));
-                }
-                let next =
-                    chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
-                if next != row.chain {
-                    return Err(damaged(format!("the hash chain breaks at entry {}", row.index)));
-                }
-                (at, chain) = (row.index, next);
-            }
-        }
-        if (at, chain) != (self.mark.index, self.mark.chain) {
-            return Err(damaged(format!(
-                "the hash chain ends at {at}, the data stand at {}",
-                self.mark.index
-            )));
-        }
-        Ok(())
+        check_chain(&self.view(), genesis, observer)
     }
 }
 
@@ -177,6 +149,57 @@ pub fn check_against_manifest(
     manifest: &Manifest,
     observer: &dyn Observer,
 ) -> Result<[u8; 32], BackupError> {
+    let (snapshot, genesis) = open_checked(path, manifest)?;
+    observer.step("digest")?;
+    let digest = check_rows(&snapshot.view(), genesis, observer)?;
+    if !manifest.digest.is_empty() && hex::encode(digest) != manifest.digest {
+        let detail =
+            format!("digest of the data is {}, the manifest says {}", hex::encode(digest), manifest.digest);
+        return Err(BackupError::damaged(format!("backup {}", manifest.id), detail));
+    }
+    Ok(digest)
+}
+
+/// Reads every row, which checks its block, and follows the hash chain from `genesis`. Returns the digest.
+pub fn check_rows(
+    view: &StateView,
+    genesis: [u8; 32],
+    observer: &dyn Observer,
+) -> Result<[u8; 32], BackupError> {
+    digest_beside(view, observer, || check_chain(view, genesis, observer))
+}
+
+fn check_chain(view: &StateView, genesis: [u8; 32], observer: &dyn Observer) -> Result<(), BackupError> {
+    let (end, _) = view.applied()?;
+    let damaged = |detail: String| BackupError::damaged("journal", detail);
+    let (mut at, mut chain) = (0, genesis);
+    loop {
+        observer.step("chain")?;
+        observer.progress(Phase::Chain, at, end);
+        let rows = view.journal(at, ROWS)?;
+        if rows.is_empty() {
+            break;
+        }
+        for row in rows {
+            if row.index != at + 1 {
+                return Err(damaged(format!("rows between {at} and {} are missing", row.index)));
+            }
+            let next =
+                chain_step(&chain, row.index, row.term, row.outcome_code, &row.events_hash(), &row.rest);
+            if next != row.chain {
+                return Err(damaged(format!("the hash chain breaks at entry {}", row.index)));
+            }
+            (at, chain) = (row.index, next);
+        }
+    }
+    if (at, chain) != (end, view.position()?.chain) {
+        return Err(damaged(format!("the hash chain ends at {at}, the data stand at {}", end)));
+    }
+    Ok(())
+}
+
+/// Opens an assembled database that stands where its manifest says, and returns the start of its hash chain too.
+pub(super) fn open_checked(path: &Path, manifest: &Manifest) -> Result<(DbSnapshot, [u8; 32]), BackupError> {
     let snapshot = DbSnapshot::open(path)?;
     let location = format!("backup {}", manifest.id);
     let check = |what: &str, found: String, expected: String| {
@@ -194,16 +217,7 @@ pub fn check_against_manifest(
     check("term", snapshot.mark.term.to_string(), manifest.term.to_string())?;
     check("chain", hex::encode(snapshot.mark.chain), manifest.chain.clone())?;
     check("level", snapshot.level.to_string(), manifest.level.to_string())?;
-    let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
-    let genesis =
-        genesis.ok_or_else(|| BackupError::damaged(&location, "has no beginning of the hash chain"))?;
-    observer.step("digest")?;
-    // The digest reads every row and checks its block, also if the manifest has none to compare.
-    let digest = digest_beside(&snapshot.view(), observer, || snapshot.check_chain(genesis, observer))?;
-    if !manifest.digest.is_empty() {
-        check("digest", hex::encode(digest), manifest.digest.clone())?;
-    }
-    Ok(digest)
+    Ok((snapshot, manifest.chain_start()?))
 }
 
 /// Computes the digest of all rows on other threads, while this one does `work`. Only this thread calls the observer.
@@ -275,6 +289,9 @@ pub fn verify(
     let removed = super::target::remove(&snapshot);
     let blobs = found?;
     removed?;
+    if let Some(gap) = super::ledger::gap(folder, &manifest, manifest.index, 0)? {
+        return Err(BackupError::damaged("the erasure ledger", gap));
+    }
     let archived_to = archive::check(folder, &manifest, identities, observer)?;
     Ok(Verified {
         id: manifest.id.clone(),

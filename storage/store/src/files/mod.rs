@@ -132,6 +132,13 @@ impl Files {
         Ok(fs::metadata(self.path(id)).map_err(missing)?.modified()?)
     }
 
+    /// Durably sets [`Self::written_at`].
+    pub fn touch(&self, id: &Id, at: SystemTime) -> Result<(), FileError> {
+        let file = fs::File::open(self.path(id)).map_err(missing)?;
+        file.set_modified(at)?;
+        Ok(file.sync_all()?)
+    }
+
     /// Opens a file for reading its plaintext. Each chunk is authenticated as it is read.
     pub fn read(&self, id: &Id) -> Result<Reader, FileError> {
         Reader::open_complete(File::open(self.path(id)).map_err(missing)?, &self.key, id)
@@ -218,7 +225,12 @@ impl Files {
 
     /// Lists up to `limit` file ids after `after`, in order.
     pub fn list(&self, after: Option<&Id>, limit: usize) -> Result<Vec<Id>, FileError> {
-        list(&self.folder, after, limit)
+        Ok(list(&self.folder, after, limit)?.into_iter().take(limit).collect())
+    }
+
+    /// Lists the ids after `after` up to the end of the first folder that has any, so that a pass reads no folder many times.
+    pub fn next_folder(&self, after: Option<&Id>) -> Result<Vec<Id>, FileError> {
+        list(&self.folder, after, 1)
     }
 
     /// Syncs `folder` and its parent, since another thread may have created `folder` without syncing yet.
@@ -253,7 +265,7 @@ fn list(folder: &Path, after: Option<&Id>, limit: usize) -> Result<Vec<Id>, File
         ids.sort_unstable();
         found.extend(ids);
     }
-    found.truncate(limit);
+
     Ok(found)
 }
 

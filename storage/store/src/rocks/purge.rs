@@ -5,6 +5,10 @@
 
 use super::{MIB, Shared, engine_error};
 use crate::{engine::Cf, error::StorageError};
+use crate::{
+    engine::{Batch, Engine, Read, Sync},
+    keys,
+};
 use rocksdb::{BottommostLevelCompaction, CompactOptions, DEFAULT_COLUMN_FAMILY_NAME, LiveFile};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,11 +25,24 @@ pub(super) const MANIFEST_BYTES: usize = MIB;
 /// several terabytes of tables.
 const PADDING_BYTES: usize = MIB / 4;
 const PADDINGS_MAX: usize = 1_024;
-/// How long to wait for older views to end. A digest of a large store holds one for minutes.
-const VIEWS_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// How long to wait for older views to end. A digest of a large store holds one for hours.
+const VIEWS_TIMEOUT: Duration = Duration::from_hours(12);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-pub(super) fn run(shared: &Shared) -> Result<(), StorageError> {
+/// The bounds of the size of a rewritten table of the journal. Between them, it is a 64th of the journal.
+const JOURNAL_TABLE_BYTES: (u64, u64) = (64 << 10, 64 << 20);
+
+pub(super) fn run(engine: &super::RocksEngine) -> Result<(), StorageError> {
+    let (shared, mut done, mut stale) = (&*engine.0, Batch::default(), Vec::new());
+    // Below this level, a node may go back to a release that marks nothing.
+    if crate::view::level(engine)? >= crate::level::PARTIAL_UPKEEP {
+        done.put(Cf::Meta, keys::PURGED.to_vec(), Vec::new());
+    }
+    engine.scan(Cf::Meta, keys::STALE.0, keys::STALE.1, &mut |key, _| {
+        stale.push(keys::journal_index(key));
+        done.delete(Cf::Meta, key.to_vec());
+        std::ops::ControlFlow::Continue(())
+    })?;
     wait_for_views(shared)?;
     let mut options = CompactOptions::default();
     // Ordinary compactions must go on, or writes would stall.
@@ -37,11 +54,22 @@ pub(super) fn run(shared: &Shared) -> Result<(), StorageError> {
         shared.db.flush_cf(shared.family(cf)).map_err(engine_error)?;
     }
     let io = |source| StorageError::Io { path: shared.path.clone(), source };
-    let old = shared.db.live_files().map_err(engine_error)?;
+    let mut old = shared.db.live_files().map_err(engine_error)?;
+    let ranges = match engine.get(Cf::Meta, keys::PURGED)? {
+        Some(_) => narrow(&mut old, &stale.into_iter().collect::<Result<_, _>>()?),
+        None => vec![[0, u64::MAX].map(keys::journal)],
+    };
     expect_room(&old, free_bytes(&shared.path).map_err(io)?)?;
-    for cf in Cf::ALL {
+
+    for cf in Cf::ALL.into_iter().filter(|cf| *cf != Cf::Journal) {
         shared.db.compact_range_cf_opt(shared.family(cf), None::<&[u8]>, None::<&[u8]>, &options);
     }
+
+    fit_journal_tables(shared, true)?;
+    for [first, last] in ranges {
+        shared.db.compact_range_cf_opt(shared.family(Cf::Journal), Some(first), Some(last), &options);
+    }
+    fit_journal_tables(shared, false)?;
     expect_rewritten(shared, &old)?;
     replace_manifest(shared, &options)?;
     for entry in fs::read_dir(&shared.path).map_err(io)? {
@@ -50,7 +78,51 @@ pub(super) fn run(shared: &Shared) -> Result<(), StorageError> {
             fs::remove_file(entry.path()).map_err(io)?;
         }
     }
-    Ok(())
+    engine.write(done, Sync::Yes)
+}
+
+/// Sizes the journal's tables so that one erasure rewrites a small share of them.
+///
+/// During a purge, a table of scattered redacted rows is also split, or it would be merged with all the tables between them. At other
+/// times, that limit would keep flushed tables from moving down unchanged.
+pub(super) fn fit_journal_tables(shared: &Shared, is_purging: bool) -> Result<(), StorageError> {
+    let journal = shared.family(Cf::Journal);
+    let bytes = shared
+        .db
+        .property_int_value_cf(journal, rocksdb::properties::LIVE_SST_FILES_SIZE)
+        .map_err(engine_error)?
+        .unwrap_or(0);
+    let size = (bytes / 64).clamp(JOURNAL_TABLE_BYTES.0, JOURNAL_TABLE_BYTES.1);
+    let spanned = if is_purging { 2 * size } else { 4 * JOURNAL_TABLE_BYTES.1 };
+    shared
+        .db
+        .set_options_cf(
+            journal,
+            &[("target_file_size_base", &size.to_string()), ("max_compaction_bytes", &spanned.to_string())],
+        )
+        .map_err(engine_error)
+}
+
+/// Returns the first and last keys of the journal's stale ranges. Of its tables, only the deepest of each range stay in `tables`.
+/// Ranges that share such a table are joined, so that it is rewritten once.
+fn narrow(tables: &mut Vec<LiveFile>, stale: &BTreeSet<u64>) -> Vec<[[u8; 8]; 2]> {
+    let (mut ranges, mut names) = (Vec::<[[u8; 8]; 2]>::new(), BTreeSet::new());
+    for [first, last] in stale.iter().map(|first| [*first, first + keys::STALE_ROWS - 1].map(keys::journal)) {
+        let mut own = Vec::from_iter(tables.iter().filter(|table| {
+            table.column_family_name == Cf::Journal.name()
+                && table.start_key.as_deref() <= Some(&last)
+                && table.end_key.as_deref() >= Some(&first)
+        }));
+        let deepest = own.iter().map(|table| table.level).max();
+        own.retain(|table| Some(table.level) == deepest);
+        match ranges.last_mut().filter(|_| own.iter().any(|table| names.contains(&table.name))) {
+            Some(range) => range[1] = last,
+            None => ranges.push([first, last]),
+        }
+        names.extend(own.iter().map(|table| table.name.clone()));
+    }
+    tables.retain(|table| table.column_family_name != Cf::Journal.name() || names.contains(&table.name));
+    ranges
 }
 
 /// Fails unless the largest family fits on the disk a second time, because its old tables go only after the new ones
@@ -106,7 +178,9 @@ fn wait_for_views(shared: &Shared) -> Result<(), StorageError> {
     // The oldest sequence is 0 if there is no view.
     while (1..sequence).contains(&property("rocksdb.oldest-snapshot-sequence").map_err(engine_error)?) {
         if began.elapsed() > VIEWS_TIMEOUT {
-            return Err(StorageError::Engine("a view of the database has been open for an hour".to_owned()));
+            return Err(StorageError::Engine(
+                "a view of the database has been open for twelve hours".to_owned(),
+            ));
         }
         std::thread::sleep(POLL_INTERVAL);
     }

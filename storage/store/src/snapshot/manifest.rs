@@ -15,9 +15,8 @@ use uuid::Uuid;
 
 const VERSION: u16 = 1;
 const WHAT: &str = "snapshot manifest";
-/// The maximum number of files in a snapshot. With 64 MiB tables that is half a terabyte, and the manifest
-/// still fits in one record.
-pub const FILES_MAX: usize = 8_192;
+/// The maximum number of files in a snapshot. Its manifest then takes 13 MB, which one message between members can carry.
+pub const FILES_MAX: usize = 262_144;
 /// The maximum length of a file name in bytes. RocksDB's names are shorter than 30.
 pub const FILE_NAME_BYTES_MAX: usize = 64;
 
@@ -98,7 +97,10 @@ impl Manifest {
             level: self.level,
             files: self.files.iter().map(|f| FileV1(&f.name, f.bytes, f.sha256)).collect(),
         };
-        codec::frame_own(kind::MANIFEST, VERSION, &v1)
+        // It may exceed the size limit of other records.
+        let payload = bincode::Options::serialize(bincode::DefaultOptions::new(), &v1)
+            .map_err(|why| StorageError::TooLarge(why.to_string()))?;
+        Ok(codec::frame(crate::commit::RecordTag { kind: kind::MANIFEST, version: VERSION }, &payload))
     }
 
     /// Decodes an untrusted manifest. It rejects too many files, duplicate or unsorted names, and names that

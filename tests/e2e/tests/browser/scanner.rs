@@ -95,7 +95,7 @@ async fn one_button_scans_at_a_reception_and_on_a_case_and_explains_every_fault(
     browser.is_accessible().await;
     browser.press("Проверить сканер").await;
     browser.see(".note.good", "стекло, лоток, две стороны").await;
-    let list = proto::ListWindowsRequest { read: None, office: QUIET_OFFICE.into() };
+    let list = proto::ListWindowsRequest { office: QUIET_OFFICE.into(), ..Default::default() };
     let for_portal = cluster.desk("portal", "region").call(list).await.expect("windows are public").windows;
     assert!(!for_portal.is_empty() && for_portal.iter().all(|window| window.scanner.is_none()));
     browser.press("Выйти").await;

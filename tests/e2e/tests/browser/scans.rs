@@ -124,7 +124,10 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     let cluster = centre_with(1, |cluster| cluster.set("files", "case_bytes_max", "2 MiB")).await;
     let (clerk, home) = (officer(&cluster, 1, 1).await, home(&cluster, 1));
     to_the_documents(&clerk, &home).await;
+    let watch = "document.addEventListener('load', (event) => { if (event.target.src?.startsWith('data:')) window.previewed = event.target.naturalHeight; }, true); return true";
+    clerk.until("a listener", watch, vec![]).await;
     scan_in_reception(&clerk, &["pages.tif"], "3 страницы").await;
+    clerk.until("the first page during the check", "return window.previewed === 240", vec![]).await;
     check_page(&clerk, "reception").await;
 
     // Two scans become one document; the signature finds its file by its name.

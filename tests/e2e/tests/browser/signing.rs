@@ -382,6 +382,29 @@ async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_att
     b.see("[name=rep_last_name]", "").await;
     assert_eq!([b.value("rep_last_name").await, b.value("rep_poa_number").await], ["Образцова", "7-7"]);
 
+    let applicant = format!("{home}{}", b.path().await);
+    b.go(&applicant.replace("/applicant", "/documents")).await;
+    assert_eq!(b.value("own.0.name").await, "Машиночитаемая доверенность");
+    b.go(&applicant).await;
+
+    for (name, is_misplaced) in [("Чужая", true), ("Образцова", false)] {
+        b.fill("rep_last_name", name).await;
+        b.fill("rep_poa_valid_until", if is_misplaced { "" } else { "никогда" }).await;
+        b.click("#applicant [data-next]").await;
+        b.see(
+            if is_misplaced {
+                "[name=rep_poa_certified_by][aria-invalid=true]"
+            } else {
+                "[name=rep_poa_valid_until][aria-invalid=true]"
+            },
+            "",
+        )
+        .await;
+        assert_eq!(b.text("main").await.contains("выдана другому человеку"), is_misplaced);
+    }
+
+    b.go(&applicant).await;
+
     // The passport of the visitor does not become the principal's.
     for (field, value) in [("snils", ""), ("last_name", ""), ("first_name", ""), ("document", "0000 000077")]
     {
@@ -419,4 +442,43 @@ async fn an_applicants_certificate_identifies_fills_and_signs_and_a_power_of_att
         answer(&b, &rig).await;
         b.see("main", words).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_employee_is_not_taken_for_the_head_and_an_expired_passport_is_named() {
+    let (_cluster, rig, b, home) = at_the_desk().await;
+    b.go(&format!("{home}/reception")).await;
+    super::reception::find_service(&b, "выписка из ЕГРН", okno_e2e::people::SERVICE).await;
+    for (field, value) in [("last_name", "Образцова"), ("first_name", "Анна"), ("phone", "1")] {
+        b.fill(field, value).await;
+    }
+    b.click("#applicant [data-next]").await;
+    b.see("[aria-invalid=true]", "").await;
+    b.click("#by-certificate").await;
+    b.see("#statement", "Одноразовый код").await;
+    std::fs::write(rig.keys.join("text"), b.text("#statement").await).unwrap();
+    for line in [
+        "req -engine gost -x509 -utf8 -key officer.key -CA ca.pem -CAkey ca.key -out courier.pem \
+         -subj /SN=Образцова/GN=Анна/SNILS=11223344595/O=Пример/title=Курьер/INN=009900000024",
+        "cms -engine gost -sign -binary -in text -signer courier.pem -inkey officer.key -outform DER -out text.sig",
+    ] {
+        let made = std::process::Command::new("openssl")
+            .args(line.split(' '))
+            .current_dir(&rig.keys)
+            .output()
+            .unwrap();
+        assert!(made.status.success(), "{made:?}");
+    }
+    super::scans::choose(&b, "#certificate", &[rig.keys.join("text.sig")]).await;
+    b.click("#sign [type=submit]").await;
+    b.see("#signer", "Пример, Курьер").await;
+    b.is_accessible().await;
+    b.click("#capacity [value=representative]").await;
+    b.see("[name=rep_last_name]", "").await;
+    assert_eq!(
+        [b.value("organisation").await, b.value("last_name").await, b.value("rep_last_name").await],
+        ["Пример", "", "Образцова"]
+    );
+    b.fill("rep_document", &include_str!("../../../inputs/t6-expired-passport.txt").replace('\n', "")).await;
+    b.see("main", "истёк 01.01.2020").await;
 }

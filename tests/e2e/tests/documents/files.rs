@@ -502,3 +502,150 @@ async fn a_file_of_100_mb_takes_at_most_8_mb_of_a_nodes_memory() {
     println!("a file of 100 MB took {grown:?} KiB of the nodes' memory");
     assert!(grown.iter().all(|kib| kib * 1024 <= 8_000_000), "{grown:?} KiB");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_start_trusts_the_watermark_until_a_folder_is_gone() {
+    let mut cluster = cluster(Plan::of(1)).await;
+    let (officer, mut ids) = (cluster.officer(), Vec::new());
+    for number in 0..260 {
+        ids.push(
+            officer
+                .client
+                .upload_file(OFFICE, "a.txt", format!("paper {number}").as_bytes())
+                .await
+                .unwrap()
+                .id,
+        );
+    }
+    restart(&mut cluster, 1).await;
+    let watermark = cluster.entry(1).data.join("blobs/complete");
+    eventually("the watermark", PATIENCE, async || {
+        std::fs::read(&watermark).ok().filter(|bytes| !bytes.is_empty()).ok_or("none")
+    })
+    .await;
+
+    // The sample has only the first file of each folder, so the second is left to the scrub.
+    ids.sort();
+    let pair = ids.windows(2).find(|pair| pair[0][..2] == pair[1][..2]).unwrap();
+    for (id, lost) in [(&pair[1], 0), (&pair[0], 2)] {
+        std::fs::remove_file(replica_path(&cluster, 1, id)).unwrap();
+        restart(&mut cluster, 1).await;
+        wait_status(&cluster, 1, "the comparison", |status| {
+            status.compared && status.lacking.max(status.lost) == lost
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_takes_a_scan_that_only_the_persons_draft_names() {
+    let cluster = cluster(Plan::of(1)).await;
+    let officer = cluster.officer();
+    let (record, id) = (
+        officer.open(1).await.unwrap(),
+        officer.client.upload_file(OFFICE, "a.png", &png()).await.unwrap().id,
+    );
+    for (name, text) in [
+        ("parked", format!("snils={}&scans=pages", people::snils(1))),
+        ("pages", format!(r#"{{"id":"{id}"}}"#)),
+    ] {
+        officer
+            .call(proto::PutDraftRequest {
+                office: OFFICE.into(),
+                name: name.into(),
+                text: text.into(),
+                ..Default::default()
+            })
+            .await
+            .unwrap();
+    }
+    officer.call(get(&id)).await.unwrap();
+    cluster
+        .admin()
+        .call(proto::EraseRecordRequest {
+            record,
+            reason: "Обращение № 7".into(),
+            confirm_open: true,
+            ..Default::default()
+        })
+        .await
+        .unwrap();
+    assert_eq!(reason(officer.call(get(&id)).await), "FILE_UNKNOWN");
+    okno_e2e::members::oknoctl(&cluster, &["privacy", "purge"]).await.done();
+    assert!(!replica_path(&cluster, 1, &id).exists());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_leaves_only_after_the_others_have_compared_every_file() {
+    let mut cluster = Cluster::start(3).await;
+    queue::wait_level(&cluster).await;
+    // A node with fewer files compares them all at every start.
+    let (officer, mut ids) = (cluster.officer(), Vec::new());
+    for number in 0..260 {
+        ids.push(
+            officer
+                .client
+                .upload_file(OFFICE, "paper.txt", format!("paper {number}").as_bytes())
+                .await
+                .unwrap()
+                .id,
+        );
+    }
+    restart(&mut cluster, 1).await;
+    let watermark = cluster.entry(1).data.join("blobs/complete");
+    eventually("a watermark", PATIENCE, async || watermark.exists().then_some(()).ok_or("there is none"))
+        .await;
+    // The sample has only the first file of each folder.
+    let unseen = ids.iter().find(|id| ids.iter().any(|other| other[..2] == id[..2] && other < *id)).unwrap();
+    std::fs::remove_file(replica_path(&cluster, 1, unseen)).unwrap();
+    restart(&mut cluster, 1).await;
+    wait_status(&cluster, 1, "the sample is checked", |status| status.compared).await;
+    assert!(!replica_path(&cluster, 1, unseen).exists(), "a start reads only a sample");
+
+    let leaving = if cluster.leader().await == 2 { 3 } else { 2 };
+    eventually("the removal", PATIENCE, async || cluster.remove_member(leaving).await.result()).await;
+    assert!(replica_path(&cluster, 1, unseen).exists());
+}
+
+#[tokio::test]
+async fn a_preview_shows_the_first_page_and_accepts_nothing() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let (officer, whole) = (cluster.officer(), include_bytes!("../../samples/pages.tif"));
+    // The tag StripByteCounts of the last page points to its two values, and the first becomes a billion.
+    let mut damaged = whole.to_vec();
+    let tag = damaged.windows(8).rposition(|tag| tag == [0x17, 1, 4, 0, 2, 0, 0, 0]).unwrap();
+    damaged[usize::from(u16::from_le_bytes([whole[tag + 8], whole[tag + 9]])) + 3] = 0x40;
+    for (id, bytes, outcome) in [("whole", &whole[..], Ok(3)), ("damaged", &damaged, Err("FILE_REFUSED"))] {
+        let upload = proto::Upload { name: "scan.tif".into(), ..upload(id, bytes) };
+        piece(&officer, &upload, 0, bytes).await.unwrap();
+        let shown =
+            officer.call(proto::FinishUploadRequest { preview: true, ..finish(&upload) }).await.unwrap();
+        assert_eq!((image::load_from_memory(&shown.first_page).unwrap().height(), shown.file), (240, None));
+        let finished = officer.call(finish(&upload)).await.map(|done| done.file.unwrap().pages);
+        assert_eq!(finished.as_ref().copied().map_err(CallError::reason), outcome);
+    }
+}
+
+#[tokio::test]
+async fn a_purge_after_a_restart_removes_an_erased_scan() {
+    let mut cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let (case, scan) = (
+        cluster.officer().open(1).await.unwrap(),
+        cluster.officer().client.upload_file(OFFICE, "scan.png", &png()).await.unwrap(),
+    );
+    cluster.officer().add(&case, "a paper").await.unwrap();
+    let files = vec![proto::NamedFile { id: scan.id.clone(), name: scan.name }];
+    cluster
+        .officer()
+        .call(proto::AddScanRequest { meta: None, case_id: case.clone(), document: 1, files })
+        .await
+        .unwrap();
+    okno_e2e::erased::erase(&cluster, &case).await;
+    // A start within a second of the upload would pass for the upload's own pin.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    restart(&mut cluster, 1).await;
+    oknoctl(&cluster, &["privacy", "purge"]).await.done();
+    assert!(!replica_path(&cluster, 1, &scan.id).exists());
+}

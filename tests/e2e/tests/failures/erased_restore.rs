@@ -187,3 +187,82 @@ async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     assert_erased_again(&cluster, &[&early, &late]).await;
     extend_and_prove(&cluster, &kept, "after the recovery").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_verifies_what_its_restore_has_not_before_any_backup() {
+    use okno_storage::{
+        engine::{Batch, Cf, Engine, Sync},
+        keys,
+        rocks::RocksEngine,
+    };
+    let mut cluster = Cluster::prepare(1);
+    let (target, data) = (cluster.scratch().join("target"), cluster.entry(1).data.clone());
+    cluster.set("backup", "target", text(&target));
+    cluster.set("backup", "same_medium", true);
+    cluster.set("backup", "rate", "0B");
+    oknoctl(&cluster, &["backup", "init", "--target", text(&target)]).await.done();
+    cluster.start_all();
+    cluster.wait_ready().await;
+    queue::wait_level(&cluster).await;
+    cluster.fill().await;
+    let (kept, gone) = (cluster.officer().open(1).await.unwrap(), erased::open(&cluster.officer()).await);
+    let made =
+        eventually("a backup", BACKUP_WITHIN, async || oknoctl(&cluster, &["backup", "now"]).await.result())
+            .await;
+    erased::erase(&cluster, &gone).await;
+    erased::wait_recorded(&target, &gone).await;
+
+    eventually("a backup", BACKUP_WITHIN, async || oknoctl(&cluster, &["backup", "now"]).await.result())
+        .await;
+    cluster.kill_all();
+    let (founders, aside, to) =
+        (cluster.founders().to_owned(), cluster.scratch().join("aside"), format!("1={}", text(&data)));
+    let restore = [
+        "restore",
+        "--from",
+        text(&target),
+        "--backup",
+        made["backup"]["id"].as_str().unwrap(),
+        "--until",
+        "backup",
+        "--verify-later",
+        "--members",
+        &founders,
+        "--to",
+        &to,
+    ];
+    fs::rename(target.join("erasures"), &aside).unwrap();
+    cluster.wipe(1);
+    let refused = async |arguments: &[&str]| {
+        let said = oknoctl(&cluster, arguments).await.result().unwrap_err();
+        assert!(said.contains("lacks the erasures"), "{said}");
+    };
+    refused(&[&restore[..], &["--later", "ignore"]].concat()).await;
+    // On a target of an earlier release, only the later history shows the loss.
+    fs::remove_file(target.join(cluster.file.cluster_id.to_string()).join("erased.json")).unwrap();
+    refused(&restore).await;
+    fs::rename(&aside, target.join("erasures")).unwrap();
+
+    for is_damaged in [true, false] {
+        cluster.kill_all();
+        cluster.wipe(1);
+        let restored = oknoctl(&cluster, &restore).await.done();
+        assert_eq!(restored["digest"], Value::Null);
+        if is_damaged {
+            let mut batch = Batch::default();
+            batch.delete(Cf::Journal, keys::journal(1).to_vec());
+            RocksEngine::open(data.join("db"), &Default::default()).unwrap().write(batch, Sync::Yes).unwrap();
+        }
+        cluster.set("cluster", "id", restored["cluster"].as_str().unwrap());
+        cluster.start_all();
+        erased::check_hidden(&cluster, 1, &gone).await.unwrap();
+        cluster.officer().case(&kept).await.unwrap();
+        let backup = async || oknoctl(&cluster, &["backup", "now"]).await.result();
+        if is_damaged {
+            wait_alarm(&cluster, "ERASURES_PENDING", "rows between 0 and 2 are missing").await;
+            assert!(backup().await.unwrap_err().contains("BACKUP_BUSY"));
+        } else {
+            eventually("a backup", BACKUP_WITHIN, backup).await;
+        }
+    }
+}

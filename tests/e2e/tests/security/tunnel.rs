@@ -11,8 +11,7 @@ use std::{
 async fn start(cluster: &Cluster, shipped: &str, certificate: &str, to: SocketAddr) -> (Process, SocketAddr) {
     let (folder, address) =
         (cluster.scratch(), TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap());
-    let mut text =
-        format!("foreground = quiet\ndebug = info\nsyslog = no\noutput = {}/tunnel.log\n", folder.display());
+    let mut text = format!("debug = info\noutput = {}/tunnel.log\n", folder.display());
     for line in shipped.lines() {
         text += &match line.split(' ').next() {
             Some("accept") => format!("accept = {address}\n"),

@@ -169,8 +169,8 @@ async fn a_visitor_is_served_from_the_ticket_to_the_archive() {
             break;
         }
     }
-    // Opened, found by names, three documents, ten steps, the queue's answer, and the number.
-    assert_eq!(events.len(), 17, "{events:#?}");
+    // Opened, indexed twice, three documents, ten steps, the queue's answer, and the number.
+    assert_eq!(events.len(), 18, "{events:#?}");
     assert!(events.windows(2).all(|pair| (pair[0].index, pair[0].number) < (pair[1].index, pair[1].number)));
 
     // Each node has it in its own store, and all rows are alike.

@@ -259,6 +259,9 @@ async fn closing_a_day_reports_affected_bookings() {
         let request = proto::PutQueueSettingsRequest { meta: None, settings: Some(settings) };
         admin.call(request).await.expect("good settings").hindered_bookings
     };
+    // Past days do not count against the limit of 64.
+    let past = Vec::from_iter((1960..2025).map(|year| format!("{year}-05-08")));
+    assert_eq!(put(settings(&Vec::from_iter(past.iter().map(String::as_str)))).await, Some(0));
     assert_eq!(put(settings(&[])).await, Some(0));
 
     // Nobody is promised a visit on New Year's Day.

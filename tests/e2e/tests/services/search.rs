@@ -128,19 +128,27 @@ async fn a_case_is_found_by_name_and_its_applicant_corrected() {
 async fn an_applicants_whole_history_comes_in_pages() {
     let cluster = Cluster::start(1).await;
     let (officer, mut opened) = (cluster.officer(), Vec::new());
-    for _ in 0..45 {
-        opened.insert(0, officer.open(1).await.unwrap());
+    for at in 0..45 {
+        let (own, office) = if at % 9 == 8 {
+            (cluster.desk("operator", &people::writer(0)), people::BUSY_OFFICE)
+        } else {
+            (cluster.officer(), people::QUIET_OFFICE)
+        };
+        opened.insert(0, own.call(desk::open(office, 1)).await.unwrap().case_id);
     }
-    let by = proto::case_filter::By::Applicant(people::snils(1));
-    let mut request =
-        proto::SearchRegionRequest { filter: Some(proto::CaseFilter { by: Some(by) }), ..Default::default() };
-    let mut found = Vec::new();
-    for _ in 0..3 {
-        let page = officer.call(request.clone()).await.unwrap();
-        found.extend(page.cases.into_iter().map(|case| case.case_id));
-        request.page_token = page.next_page_token;
+    for by in [By::Applicant(people::snils(1)), by_name("", &people::person(1).name.unwrap().last_name)] {
+        let mut request = proto::SearchRegionRequest {
+            filter: Some(proto::CaseFilter { by: Some(by) }),
+            ..Default::default()
+        };
+        let mut found = Vec::new();
+        for _ in 0..3 {
+            let page = officer.call(request.clone()).await.unwrap();
+            found.extend(page.cases.into_iter().map(|case| case.case_id));
+            request.page_token = page.next_page_token;
+        }
+        assert_eq!((found, request.page_token), (opened.clone(), String::new()));
     }
-    assert_eq!((found, request.page_token), (opened, String::new()));
 }
 
 #[tokio::test]

@@ -84,7 +84,10 @@ async fn only_a_positive_answer_becomes_a_signed_result_without_an_officer() {
         println!("ready after {:?}", began.elapsed());
         assert!(began.elapsed() < Duration::from_secs(10));
         let text = String::from_utf8(results(&officer, &rig, &id).await.concat()).unwrap();
-        assert!([number, words, &case.number].iter().all(|part| text.contains(part)), "{text}");
+        assert!(
+            [number, words, &case.number, "ИдЗап=", "SignatureValue"].iter().all(|part| text.contains(part)),
+            "{text}"
+        );
     }
     // The register lacks the first number, and the second has a wrong check digit.
     for (visitor, number, state, words) in [
@@ -133,7 +136,7 @@ async fn an_automatic_service_completes_once_although_the_leader_dies_at_each_st
     kill_leader(&mut cluster).await;
     // A later case shows that the new leader has looked at the index.
     reaches(&portal, &apply(&portal, 2, "304000000000007").await, CaseState::ReadyForIssue).await;
-    assert_eq!(results(&officer, &rig, &id).await.len(), 1);
+    assert_eq!(results(&officer, &rig, &id).await.len(), 2);
     assert_eq!((officer.case(&id).await.unwrap().steps.len(), rig.received().await.len()), (5, 2));
 }
 
@@ -141,7 +144,20 @@ async fn an_automatic_service_completes_once_although_the_leader_dies_at_each_st
 async fn a_case_goes_to_rosreestr_as_its_statement_and_the_signed_extract_is_the_result() {
     let (cluster, rig) = Rig::start(1).await;
     let officer = cluster.officer();
-    for (visitor, number) in [(1, "50:00:0000000:1"), (2, "50:00:0000000:9999"), (3, "50:00:0000000:3")] {
+    let copy = async |id: &str, of| {
+        let original = Some(v1::CopyOriginal { of: Some(of), ..Default::default() });
+        officer
+            .call(v1::PrintCaseFormRequest {
+                case_id: id.into(),
+                form: "paper-copy".into(),
+                original,
+                ..Default::default()
+            })
+            .await
+    };
+    for (visitor, number) in
+        [(1, "50:00:0000000:1"), (4, "50:00:0000000:9004"), (2, "50:00:0000000:9999"), (3, "50:00:0000000:3")]
+    {
         let answers_json = format!(r#"{{"extract":"main","cadastral_number":"{number}"}}"#);
         let open = v1::OpenCaseRequest {
             service: "rosreestr.extract".into(),
@@ -161,9 +177,26 @@ async fn a_case_goes_to_rosreestr_as_its_statement_and_the_signed_extract_is_the
         assert_eq!(officer.call(ask).await.unwrap().state, "at-authority");
         if visitor == 1 {
             reaches(&officer, &id, CaseState::ResultReceived).await;
-            let [text, archive] = <[_; 2]>::try_from(results(&officer, &rig, &id).await).unwrap();
-            assert!(String::from_utf8(text).unwrap().contains(number) && archive.starts_with(b"PK"));
+            let [text, archive, ..] = &results(&officer, &rig, &id).await[..] else {
+                panic!("a file is missing")
+            };
+            assert!(String::from_utf8_lossy(text).contains(number) && archive.starts_with(b"PK"));
             officer.step(&id, Step::MakeReady(Default::default())).await.unwrap();
+            let sheet = copy(&id, v1::copy_original::Of::Document(2)).await.unwrap().sheet;
+            assert!(
+                ["quarter_cad_number", "Пробное ведомство", "МФЦ, верна"]
+                    .iter()
+                    .all(|words| sheet.contains(words)),
+                "{sheet}"
+            );
+            let sheet = copy(&id, v1::copy_original::Of::Document(1)).await.unwrap().sheet;
+            assert!(sheet.contains(&format!("Кадастровый номер: {number}")), "{sheet}");
+        } else if visitor == 4 {
+            assert!(stopped(&officer, &id).await.contains("расходится с запросом"));
+            assert_eq!(
+                copy(&id, v1::copy_original::Of::Answer(1)).await.unwrap_err().reason(),
+                "FIELD_INVALID"
+            );
         } else {
             assert!(stopped(&officer, &id).await.contains(if visitor == 2 {
                 "Объект не найден"

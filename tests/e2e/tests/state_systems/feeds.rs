@@ -16,7 +16,7 @@ const WINDOW: &str = "1";
 /// The types of one visitor's facts, in the order in which they happen.
 const VISIT: [&str; 13] = ["4", "2", "3", "34", "5", "9", "8", "25", "11", "18", "17", "22", "23"];
 
-async fn switch_on(cluster: &Cluster, module: &str) {
+pub async fn switch_on(cluster: &Cluster, module: &str) {
     let text = std::fs::read_to_string(rig::modules().join(module).join("module.toml")).unwrap();
     cluster.admin().call(channel::install(&text.replace("on = false", "on = true"))).await.unwrap();
 }

@@ -7,6 +7,8 @@ mod feeds;
 mod forgeries;
 mod kinds;
 mod signatures;
+mod sizing;
 mod smev;
 mod subjects;
 mod transports;
+mod verdicts;

@@ -97,9 +97,17 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
         .await;
     }
     wait_stats(&admin, "a request that waits at SMEV", |figures| figures.awaiting == 1).await;
+    // A retry that the dying connector has just leased would wait five minutes for the lease's end.
+    admin
+        .call(v1::PauseChannelRequest { meta: None, channel: CHANNEL.into(), reason: "работы".into() })
+        .await
+        .unwrap();
+    wait_stats(&admin, "no lease", |figures| figures.out == 0).await;
     let leader = cluster.leader().await;
     cluster.kill(leader);
     rig.kill_connector();
+    cluster.leader().await;
+    admin.call(v1::ResumeChannelRequest { meta: None, channel: CHANNEL.into() }).await.unwrap();
     rig.order(json!({"do": "behave", "hold": true})).await;
 
     // Restart the connector as if on another host, with a new certificate and instance and no old state.
@@ -152,7 +160,9 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     let poll = v1::HoldPolling { queue: "q".into(), holder: "h".into(), for_ms: 60_000 };
     let notes = vec![v1::MessageNote { said: Some(v1::message_note::Said::Poll(poll)) }];
     let stranger = channel::connector(&cluster, "egrn-1");
-    let refused = stranger.call(v1::NoteMessagesRequest { meta: None, channel: CHANNEL.into(), notes }).await;
+    let refused = stranger
+        .call(v1::NoteMessagesRequest { meta: None, channel: CHANNEL.into(), notes, awaited_from: Some(0) })
+        .await;
     assert_eq!(refused.unwrap_err().reason(), "CHANNEL_FOREIGN");
     let first = rig.connector().unwrap();
     first.signal(libc::SIGTERM);

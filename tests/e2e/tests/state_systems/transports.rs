@@ -37,8 +37,24 @@ async fn the_adapter_carries_requests_without_a_signer_and_a_lost_answer_is_foun
     assert!(text.contains("Посетителев Ребёнок") && text.contains("02.01.2020"), "{text}");
     let absent = ask(&officer, &case, "zags.marriage", &[("last_name", "Неизвестнова")]).await;
     assert!(answer(&officer, &case, absent).await.contains("no-data"));
+    for (name, words) in [
+        ("5501", "Посетителев 5501"),
+        ("5502", "Посетителев 5502"),
+        ("5503", "не принял содержимое"),
+        ("5504", "Посетителев 5504"),
+    ] {
+        let text =
+            answer(&officer, &case, ask(&officer, &case, "zags.birth", &[("first_name", name)]).await).await;
+        assert!(text.contains(words), "{text}");
+    }
     rig.kill_connector();
+    let (new, began) = (
+        ask(&officer, &case, "zags.birth", &[("first_name", "Новый"), ("birth_date", "00.00.1950")]).await,
+        std::time::Instant::now(),
+    );
     rig.start_connector();
+    assert!(answer(&officer, &case, new).await.contains("Посетителев Новый"));
+    println!("behind 10,000 old messages, an answer took {:?}", began.elapsed());
     assert!(answer(&officer, &case, lost).await.contains("Посетителев 5555"));
     rig.kill_connector();
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();

@@ -19,6 +19,9 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+/// The maximum number of a feed's requests, or of their answers, in one message.
+pub const TOGETHER_MAX: usize = 32;
+
 /// A message from one entity to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
@@ -105,6 +108,10 @@ pub enum Message {
     Privacy(crate::message::privacy::PrivacyMessage),
     /// A message between the cases of a complex request.
     Complex(crate::message::complex::ComplexMessage),
+    /// Feed → channel: requests that share a commit. Each is answered like a [`Message::ChannelRequest`].
+    ChannelRequests(Vec<ChannelRequest>),
+    /// Channel → feed: the answers of one commit.
+    ChannelAnswers(Vec<ChannelAnswer>),
 }
 
 /// The role of a message in flow control between two entities.
@@ -138,6 +145,7 @@ impl Message {
             | Self::Synced(_)
             | Self::Offline(_)
             | Self::HallLost
+            | Self::ChannelRequests(_)
             | Self::FileReleased => MessageRole::Request,
             Self::Refused { .. }
             | Self::TransferReport(_)
@@ -154,8 +162,14 @@ impl Message {
             | Self::OfflineNoted(_)
             | Self::Erased(_)
             | Self::FileErased
+            | Self::ChannelAnswers(_)
             | Self::FileNoted => MessageRole::Answer,
         }
+    }
+
+    /// Returns true for an answer on which no entity acts. The runtime spares its commit.
+    pub const fn is_unread(&self) -> bool {
+        matches!(self, Self::FileNoted | Self::OfficerNoted)
     }
 
     /// Returns true if the message may be dropped when its target has no room. The source then continues
@@ -201,6 +215,8 @@ impl Message {
             Self::OfflineNoted(_) => "alone-noted",
             Self::HallLost => "hall-lost",
             Self::Erased(_) => "erased",
+            Self::ChannelRequests(_) => "channel-requests",
+            Self::ChannelAnswers(_) => "channel-answers",
             Self::FileErased => "file-erased",
         }
     }
@@ -210,6 +226,7 @@ impl Message {
         match self {
             Self::Refused { of, .. } => of.level(),
             Self::Complex(_) => level::SERVICES,
+            Self::ChannelRequests(_) | Self::ChannelAnswers(_) => level::LEDGERS,
             Self::Privacy(
                 privacy::PrivacyMessage::WithdrawConsentOf(_) | privacy::PrivacyMessage::Keep(_),
             ) => level::PARTIES,

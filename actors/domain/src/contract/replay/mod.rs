@@ -20,7 +20,7 @@ const TIMESTAMP_MAX_MS: i64 = 253_402_300_800_000;
 /// A commit's limit on the size of a part name. Its limits on row keys and on rows per part follow.
 const PART_NAME_BYTES_MAX: usize = 256;
 const ROW_KEY_BYTES_MAX: usize = 1_024;
-const ROWS_MAX: usize = 9;
+const ROWS_MAX: usize = 51;
 
 impl<E: Entity> Replay<E> {
     /// Returns a result that applies the entry as this decision.

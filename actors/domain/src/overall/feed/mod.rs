@@ -133,22 +133,27 @@ impl Feed {
             .extend(withdrawn.map(|&number| Event::Ended { number, given_up: Some("revoked".to_owned()) }));
         if !self.root.resting {
             let staying = self.held.values().filter(|held| !batch.withdrawn.contains(&held.number));
-            self.send(staying.chain(&new), &mut decision);
+            self.send(staying.chain(&new), context, &mut decision);
         }
         Ok(decision)
     }
 
     /// Sends the oldest message of each ordering key in `held` to the channel, unless it is already there,
     /// within [`OUT_MAX`] and [`AT_ONCE`]. The channel's answers trigger sending the rest.
-    fn send<'a>(&self, held: impl Iterator<Item = &'a Arc<Held>> + Clone, decision: &mut Decision<Self>) {
+    fn send<'a>(
+        &self,
+        held: impl Iterator<Item = &'a Arc<Held>> + Clone,
+        context: &Context<'_>,
+        decision: &mut Decision<Self>,
+    ) {
         let Some(settings) = &self.root.settings else { return };
         let room = OUT_MAX.saturating_sub(held.clone().filter(|one| one.out).count()).min(AT_ONCE);
         let mut keys = BTreeSet::new();
         let heads = held.filter(|one| keys.insert(one.key.as_str()) && !one.out);
-        let mut numbers = Vec::new();
+        let (mut numbers, mut requests) = (Vec::new(), Vec::new());
         for one in heads.take(room) {
             numbers.push(one.number);
-            let request = ChannelRequest {
+            requests.push(ChannelRequest {
                 id: format!("{}-{}", self.id, one.number),
                 case: one.case.clone(),
                 kind: settings.kind.clone(),
@@ -157,8 +162,17 @@ impl Feed {
                 body: one.body.clone(),
                 expires_ms: None,
                 depth: 0,
+            });
+        }
+        for together in requests.chunks(if level::allows(context.level, level::LEDGERS) {
+            crate::message::TOGETHER_MAX
+        } else {
+            1
+        }) {
+            let message = match together {
+                [one] => Message::ChannelRequest(Box::new(one.clone())),
+                _ => Message::ChannelRequests(together.to_vec()),
             };
-            let message = Message::ChannelRequest(Box::new(request));
             decision.sends.push(Send { target: channel(&settings.channel), message });
         }
         if !numbers.is_empty() {
@@ -172,40 +186,75 @@ impl Feed {
         self.held.get(&number).filter(|held| held.out).map(|held| held.number)
     }
 
-    /// Takes back a message that the channel did not deliver, and schedules a retry.
-    fn retry(&self, number: u64, reason: &str, context: &Context<'_>) -> Decision<Self> {
-        let mut decision = decided(vec![Event::Returned { number, reason: line(reason) }], Reply::None);
-        if !self.root.resting {
-            decision
+    /// Takes back the messages that the channel has refused.
+    fn refused(
+        &self,
+        requests: &[ChannelRequest],
+        reason: &str,
+        context: &Context<'_>,
+    ) -> Option<Decision<Self>> {
+        let events = requests
+            .iter()
+            .filter_map(|one| Some(Event::Returned { number: self.out(&one.id)?, reason: line(reason) }));
+        self.settle(events.collect(), &[], context)
+    }
+
+    fn answered(&self, answers: &[ChannelAnswer], context: &Context<'_>) -> Option<Decision<Self>> {
+        let events = answers.iter().filter_map(|answer| {
+            let number = self.out(&answer.id)?;
+            Some(match &answer.outcome {
+                Outcome::Answered => Event::Ended { number, given_up: None },
+                Outcome::Rejected { reason } | Outcome::Discarded { reason } => {
+                    Event::Ended { number, given_up: Some(line(reason)) }
+                }
+                Outcome::Expired | Outcome::Withdrawn | Outcome::Refused { .. } => {
+                    Event::Returned { number, reason: line(answer.outcome.name()) }
+                }
+            })
+        });
+        self.settle(events.collect(), answers, context)
+    }
+
+    /// Sends the next messages after some have ended, or pauses if one has come back. Returns `None` without events.
+    fn settle(
+        &self,
+        events: Vec<Event>,
+        answers: &[ChannelAnswer],
+        context: &Context<'_>,
+    ) -> Option<Decision<Self>> {
+        events.first()?;
+        let ended =
+            Vec::from_iter(events.iter().filter_map(|event| {
+                if let Event::Ended { number, .. } = event { Some(*number) } else { None }
+            }));
+        let (has_returned, mut decision) = (ended.len() < events.len(), decided(events, Reply::None));
+        self.discard_bodies(answers, context, &mut decision);
+        match (self.root.resting, has_returned) {
+            (true, _) => {}
+            (_, true) => decision
                 .timers
-                .push(TimerChange::Set { name: PAUSE.to_owned(), due_ms: context.now_ms + PAUSE_MS });
+                .push(TimerChange::Set { name: PAUSE.to_owned(), due_ms: context.now_ms + PAUSE_MS }),
+            _ => self.send(
+                self.held.values().filter(|held| !ended.contains(&held.number)),
+                context,
+                &mut decision,
+            ),
         }
-        decision
+        Some(decision)
     }
 
-    fn answered(&self, number: u64, answer: &ChannelAnswer, context: &Context<'_>) -> Decision<Self> {
-        let given_up = match &answer.outcome {
-            Outcome::Answered => None,
-            Outcome::Rejected { reason } | Outcome::Discarded { reason } => Some(line(reason)),
-            Outcome::Expired | Outcome::Withdrawn | Outcome::Refused { .. } => {
-                let mut decision = self.retry(number, answer.outcome.name(), context);
-                self.discard_bodies(answer, context, &mut decision);
-                return decision;
-            }
-        };
-        let mut decision = decided(vec![Event::Ended { number, given_up }], Reply::None);
-        self.discard_bodies(answer, context, &mut decision);
-        if !self.root.resting {
-            self.send(self.held.values().filter(|held| held.number != number), &mut decision);
-        }
-        decision
-    }
-
-    /// Queues an answer's bodies for deletion, since nobody reads them. The channel is asked to delete them
+    /// Queues the answers' bodies for deletion, since nobody reads them. The channel is asked to delete them
     /// in batches.
-    fn discard_bodies(&self, answer: &ChannelAnswer, context: &Context<'_>, decision: &mut Decision<Self>) {
-        let bodies =
-            answer.body.iter().chain(&answer.others).filter(|body| body.holder.kind == Kind::Channel);
+    fn discard_bodies(
+        &self,
+        answers: &[ChannelAnswer],
+        context: &Context<'_>,
+        decision: &mut Decision<Self>,
+    ) {
+        let bodies = answers
+            .iter()
+            .flat_map(|answer| answer.body.iter().chain(&answer.others))
+            .filter(|body| body.holder.kind == Kind::Channel);
         let bodies: Vec<_> = bodies.map(|body| (body.holder.id.clone(), body.number)).collect();
         if self.root.spent.len() + bodies.len() >= AT_ONCE {
             sweep(self.root.spent.iter().chain(&bodies), decision);
@@ -302,13 +351,13 @@ impl Entity for Feed {
         let decision = match message {
             Message::Erased(notice) => Some(self.erase_case(notice)),
             _ if source.kind != Kind::Channel => None,
-            Message::ChannelAnswer(answer) => {
-                self.out(&answer.id).map(|number| self.answered(number, answer, context))
-            }
+            Message::ChannelAnswer(answer) => self.answered(std::slice::from_ref(answer), context),
+            Message::ChannelAnswers(answers) => self.answered(answers, context),
             Message::Refused { reason, of } => match of.as_ref() {
                 Message::ChannelRequest(request) => {
-                    self.out(&request.id).map(|number| self.retry(number, reason, context))
+                    self.refused(std::slice::from_ref(request), reason, context)
                 }
+                Message::ChannelRequests(requests) => self.refused(requests, reason, context),
                 _ => Some(nothing()),
             },
             Message::ChannelProgress { .. } | Message::BodiesForgotten { .. } => Some(nothing()),
@@ -317,12 +366,12 @@ impl Entity for Feed {
         decision.ok_or_else(|| unexpected(source, message))
     }
 
-    fn fire(&self, timer: &str, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    fn fire(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let mut decision = decided(Vec::new(), Reply::None);
         match timer {
             PAUSE => {
                 decision.events.push(Event::Rested);
-                self.send(self.held.values(), &mut decision);
+                self.send(self.held.values(), context, &mut decision);
             }
             SWEEP => {
                 sweep(self.root.spent.iter(), &mut decision);

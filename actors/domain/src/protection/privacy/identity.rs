@@ -108,11 +108,18 @@ impl Party {
         type Rule<'r> = &'r dyn Fn(&Party, &Party) -> bool;
         let given =
             |new: &Self| ids.get(usize::from(new.position) - 1).copied().filter(|_| !new.representative);
-        let rules: [Rule<'_>; 6] = [
+        let rules: [Rule<'_>; 7] = [
             &|old, new| mutants::is_active(Fault::MatchByPosition) && old.position == new.position,
             &|old, new| given(new) == Some(old.id),
             &|old, new| old.shares_name(new) && old.is_same(new) && !old.differs_from(new),
             &|old, new| given(new).is_none() && old.shares_number(new),
+            // A client cannot name the id of a former member, who may return under another surname.
+            &|old, new| {
+                old.is_former()
+                    && old.shares_number(new)
+                    && old.shares(new, "name.first_name")
+                    && !old.differs_from(new)
+            },
             &|old, new| {
                 given(new).is_none()
                     && (old.is_same(new) || old.shares_name(new) && old.shares(new, "birth_date"))

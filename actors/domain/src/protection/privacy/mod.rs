@@ -8,6 +8,7 @@
 //! [`crate::erasure`] does the erasing.
 
 mod identity;
+pub mod mentions;
 mod party;
 pub mod request;
 mod restrictions;

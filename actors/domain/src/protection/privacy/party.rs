@@ -15,6 +15,16 @@ pub struct Party {
     pub fields: Vec<(String, String)>,
 }
 
+/// The length of a passport's number, below which digits among words identify nobody.
+const NUMBER_DIGITS_MIN: usize = 10;
+
+/// Returns the digits of each long number between a text's words.
+pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = String> {
+    let runs = text.split(|letter: char| letter.is_alphabetic() || [',', ';'].contains(&letter));
+    runs.map(|run| String::from_iter(run.chars().filter(char::is_ascii_digit)))
+        .filter(|digits| digits.len() >= NUMBER_DIGITS_MIN)
+}
+
 impl Party {
     /// Returns the people among a case's applicants. An organisation is not a person, but its head is.
     pub fn all<'a>(applicants: impl IntoIterator<Item = &'a Applicant>) -> Vec<Self> {
@@ -105,7 +115,16 @@ impl Party {
         let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
         let mut parts =
             self.name_parts().map(|part| name_key(part.split_whitespace().next().unwrap_or_default()));
-        let Some(last) = parts.next().filter(|last| words.contains(last)) else { return false };
+        // A double surname may be typed without its hyphen.
+        let has = |last: &String| {
+            words.contains(last)
+                || words.windows(2).any(|pair| {
+                    pair[1].chars().count() > 1
+                        && last.strip_prefix(&pair[0]) == Some(&pair[1])
+                        && self.field("name.last_name").contains('-')
+                })
+        };
+        let Some(last) = parts.next().filter(has) else { return false };
         let (Some(first), middle) = (parts.next(), parts.next()) else { return true };
         let is_initial = |word: &str| word.chars().count() == 1;
         let fits = |word: &str, name: &str| word == name || is_initial(word) && name.starts_with(word);
@@ -121,6 +140,23 @@ impl Party {
         (0..words.len()).any(|at| fits(&words[at], &first) && !is_second(at) && !is_relative(at))
     }
 
+    /// Returns true if a value has the person's telephone or the digits of one of their numbers. Either may be somebody else's too.
+    pub fn has_number_in(&self, values: &[&str]) -> bool {
+        let own = crate::typed::phone_key(self.field("contact.phone"));
+        values
+            .iter()
+            .flat_map(|value| numbers_in(value))
+            .any(|number| crate::typed::phone_key(&number) == own || self.has_identifier(&number))
+    }
+
+    /// Returns true if a text has a valid СНИЛС, and the person has another one.
+    pub fn is_ruled_out_by(&self, text: &str) -> bool {
+        !self.field("snils").is_empty()
+            && numbers_in(text).any(|number| {
+                okno_application::validators::snils(&number).is_ok() && !self.has_number_in(&[&number])
+            })
+    }
+
     /// Returns true if a list of typed values is about the person. A name alone does not say so.
     pub fn is_identified_by(&self, values: &[&str]) -> bool {
         let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
@@ -134,11 +170,41 @@ impl Party {
             [born, &born.rsplit('-').collect::<String>(), &phone, self.field("identity.number")].map(digits);
         let (text, given) =
             (values.join(" ").replace([',', ';'], " "), name_key(self.field("name.first_name")));
+        // Ten digits among words may also be a stranger's telephone or contract.
         // A surname may have been corrected since, while a family that shares a telephone has different given names.
         let has_given_name = !given.is_empty() && text.split_whitespace().any(|word| name_key(word) == given);
-        values.iter().any(|value| self.has_identifier(value))
-            || has_given_name && has(digits(&phone))
+        values.iter().any(|value| {
+            self.has_identifier(value)
+                || numbers_in(value).any(|number| {
+                    self.has_identifier(&number)
+                        && (number.len() > NUMBER_DIGITS_MIN || value.to_lowercase().contains("пасп"))
+                })
+        }) || has_given_name && has(digits(&phone))
             || self.is_named_in(&text)
                 && details.into_iter().chain(self.identifiers().iter().map(|number| digits(number))).any(has)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_among_words_identifies_only_if_it_is_unambiguous() {
+        let mut person = Party::named("Образцов Иван");
+        person.fields.extend(
+            [("snils", "112-233-445 95"), ("identity.series", "9000"), ("identity.number", "000012")]
+                .map(|(path, text)| (path.into(), text.into())),
+        );
+        let texts = [
+            "СНИЛС 112-233-445 95",
+            "Паспорт 9000 000012",
+            "Образцов И. 9000000012",
+            "Примеров Лев 9000000012",
+            "договор 9000000012",
+        ];
+        assert_eq!(texts.map(|text| person.is_identified_by(&[text])), [true, true, true, false, false]);
+        assert!(texts.iter().all(|text| person.has_number_in(&[text]) && !person.is_ruled_out_by(text)));
+        assert!(person.is_ruled_out_by("Образцов Иван, СНИЛС 123-456-789 64"));
     }
 }

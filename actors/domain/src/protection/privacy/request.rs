@@ -34,7 +34,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::retention::RequestKind;
 
 /// The maximum number of records in one request. A person with more needs several requests.
-pub const RECORDS_MAX: usize = 200;
+pub const RECORDS_MAX: usize = okno_application::limits::PRIVACY_RECORDS_MAX;
 /// The working days by which the answer to a request for information may be put off (article 20).
 const EXTENSION_DAYS: u16 = 5;
 /// The maximum number of days by which a request may be backdated. An earlier date is treated as a typo.

@@ -303,6 +303,11 @@ impl Catalogue {
             hasher.update(format!("{:?}\n", (&office.code, &office.region, office.utc_offset_minutes)));
             hasher.update(&office.details.successor);
         }
+        for agreement in
+            self.authorities().filter_map(|own| own.agreement.as_ref()).filter(|own| own.transfer.is_some())
+        {
+            hasher.update(format!("{:?}\n", (&agreement.contract, agreement.transfer)));
+        }
         hasher.finalize().into()
     }
 

@@ -91,8 +91,13 @@ impl<'a> Reader<'a> {
             return;
         }
         for (n, authority) in parsed.authority.into_iter().enumerate() {
-            self.authorities.push(Location { file, n });
-            self.load.authorities.push(Arc::new(authority.into()));
+            let authority = Arc::new(authority.into());
+            // Each exported service carries its authority.
+            let mut earlier = self.authorities.iter().zip(&self.load.authorities);
+            if !earlier.any(|(at, known)| at.file != file && *known == authority) {
+                self.authorities.push(Location { file, n });
+                self.load.authorities.push(authority);
+            }
         }
         for (n, service) in parsed.service.into_iter().enumerate() {
             self.services.push(Location { file, n });

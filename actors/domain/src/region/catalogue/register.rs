@@ -251,6 +251,10 @@ impl Column {
 
 /// Normalises a typed number, e.g. `−1 234,5` to `-1234.5`.
 fn number(text: &str) -> Option<String> {
+    // A space may only separate thousands.
+    if text.contains(' ') {
+        decimal(text)?;
+    }
     let text = text.replace(' ', "").replace(',', ".").replace(['−', '–'], "-");
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     let good = text.strip_prefix('-').unwrap_or(&text).splitn(2, '.').all(digits);

@@ -95,6 +95,15 @@ impl Directory {
         self.root.cases_level
     }
 
+    /// Returns the offices whose lists by name or telephone cover the region.
+    pub fn index_offices(&self) -> Vec<String> {
+        if self.cases_level() >= level::LEDGERS {
+            vec![crate::rows::ALL_OFFICES.to_owned()]
+        } else {
+            self.offices.keys().cloned().collect()
+        }
+    }
+
     /// Returns true if the strict defaults apply, as they do in a new cluster. A cluster that was upgraded or
     /// restored from a release before [`level::ACCESS`] keeps that release's defaults until an administrator
     /// switches the mode.
@@ -212,7 +221,9 @@ impl Directory {
         }
     }
 
-    fn put_queue_settings(&self, settings: &QueueSettings) -> Result<Vec<Event>, Refusal> {
+    fn put_queue_settings(&self, settings: &QueueSettings, now_ms: i64) -> Result<Vec<Event>, Refusal> {
+        let closed_days = queue_settings::with_room(&settings.closed_days, |day| *day, now_ms);
+        let settings = &QueueSettings { closed_days, ..settings.clone() };
         let existing = self.queue_settings.get(&settings.office).map(Arc::as_ref);
         queue_settings::check(settings, existing)?;
         self.known_office(&settings.office)?;
@@ -263,9 +274,10 @@ impl Directory {
             Command::PutPerson(person) => self.put_person(person, context)?,
             Command::PutAbsence { person, absence } => self.put_absence(person, absence, context.now_ms)?,
             Command::RemoveAbsence { person, first_day } => self.remove_absence(person, *first_day)?,
-            Command::PutQueueSettings(settings) => self.put_queue_settings(settings)?,
+            Command::PutQueueSettings(settings) => self.put_queue_settings(settings, context.now_ms)?,
             Command::PutTimetable { settings, days } => {
-                let mut events = self.put_queue_settings(settings)?;
+                let mut events = self.put_queue_settings(settings, context.now_ms)?;
+                let days = &queue_settings::with_room(days, |one| one.day, context.now_ms);
                 queue_settings::check_special(days)?;
                 events.extend(self.put_special_days(&settings.office, days));
                 events
@@ -364,7 +376,7 @@ impl Entity for Directory {
         let changes = events.iter().filter(|event| event.bumps_version()).count();
         // A region without offices has no cases to migrate.
         if self.root.version == 0 && changes > 0 && level::allows(context.level, level::PARTIES) {
-            events.push(Event::CasesUpToDate { level: level::PARTIES });
+            events.push(Event::CasesUpToDate { level: context.level.min(level::LEDGERS) });
         }
         let reply = Reply::Version(self.root.version + changes as u64);
         Ok(Decision { events, reply, sends: Vec::new(), timers: Vec::new() })

@@ -326,6 +326,13 @@ pub(super) fn check(settings: &QueueSettings, before: Option<&QueueSettings>) ->
     booking(&settings.booking, at_most)
 }
 
+/// Drops the past days of a list that is too long.
+pub(super) fn with_room<T: Clone>(days: &[T], day: impl Fn(&T) -> Date, now_ms: i64) -> Vec<T> {
+    // Any earlier day has ended in every time zone.
+    let yesterday = crate::time::local_date(now_ms - crate::time::DAY_MS, 0);
+    days.iter().filter(|one| days.len() <= CLOSED_DAYS_MAX || day(one) >= yesterday).cloned().collect()
+}
+
 /// Validates special days. A special day that is also a closed day is closed.
 pub(super) fn check_special(days: &[SpecialDay]) -> Result<(), Refusal> {
     const FIELD: &str = "settings.special_days";

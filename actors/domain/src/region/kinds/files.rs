@@ -107,6 +107,8 @@ struct FieldV1 {
 enum FieldTypeV1 {
     Text,
     Day,
+    #[serde(rename = "birth_date")]
+    BirthDate,
     Uin,
     Inn,
     Ogrn,
@@ -178,6 +180,7 @@ impl From<FieldV1> for Field {
         let (length, choices) = (field.length, field.choices.into_iter());
         let holds = match field.holds {
             FieldTypeV1::Text => FieldType::Text { max: field.max.unwrap_or(TEXT_DEFAULT_MAX) },
+            FieldTypeV1::BirthDate => FieldType::Day { not_before: super::PARTIAL.to_owned() },
             FieldTypeV1::Day => FieldType::Day { not_before: field.not_before },
             FieldTypeV1::Uin => FieldType::Uin,
             FieldTypeV1::Inn => FieldType::Inn { length },
@@ -300,7 +303,7 @@ impl Checker {
                 let day =
                     kind.field(not_before).is_some_and(|other| matches!(other.holds, FieldType::Day { .. }));
                 self.must(
-                    not_before.is_empty() || day,
+                    not_before.is_empty() || not_before == super::PARTIAL || day,
                     format!("{at}.not_before"),
                     "a field of type day",
                     not_before,

@@ -108,6 +108,9 @@ pub struct Field {
     pub fixed: bool,
 }
 
+/// This is the name of no field, so earlier releases ignore it and take only full dates.
+pub const PARTIAL: &str = "*";
+
 /// The type of a field's value. A `length` of 0 allows every length that is valid for the identifier.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FieldType {
@@ -115,7 +118,7 @@ pub enum FieldType {
     Text {
         max: u16,
     },
-    /// A date that is not before the one in the field `not_before`, if that is set.
+    /// A date that is not before the one in the field `not_before`, if that is set. With [`PARTIAL`] there, it may lack its day or month.
     Day {
         not_before: String,
     },

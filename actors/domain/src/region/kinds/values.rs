@@ -106,6 +106,12 @@ impl FieldType {
                 let (line, max) = (typed::line(typed), usize::from(*max));
                 validators::expect_line("", &line, max).map(|()| line.into()).map_err(|_| long(max))
             }
+            Self::Day { not_before }
+                if not_before == super::PARTIAL
+                    && let Some(born) = BirthDate::parse(typed).filter(|born| born.complete().is_none()) =>
+            {
+                Ok(born.written().into())
+            }
             Self::Day { .. } => typed::date(typed)
                 .filter(|day| (1900..=2100).contains(&day.year()))
                 .map(|day| day.to_string().into())

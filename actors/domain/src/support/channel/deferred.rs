@@ -89,10 +89,11 @@ impl Turn<'_> {
                     None
                 };
                 let duplicate = self.knows_inbound(&letter.outside_id);
-                // Messages that need no person may use only half of the capacity, to leave room for those
-                // that do.
-                let have = self.channel.inbound.len() + self.recent.inbound.len();
-                let half = usize::try_from(self.settings.inbound.depth / 2).unwrap_or(usize::MAX);
+                // These stay for a year, and must leave room for the ids of those that cases have taken.
+                let (have, half) = (
+                    self.channel.index.inbound_due.len() - self.channel.index.taken.len(),
+                    super::settings::REMEMBERED_MAX / 2,
+                );
                 if !duplicate && matches!(state, Some(InboundState::Dropped { .. })) && have >= half {
                     return Err(refuse(CHANNEL_FULL).with("inbound.depth", format!("at most {half} settled")));
                 }

@@ -81,10 +81,29 @@ impl Channel {
             return Err(refuse(LETTER_ID_REUSED).with("outside_id", new.outside_id.clone()));
         }
         let depth = turn.settings.inbound.depth;
-        if u32::try_from(self.inbound.len() + fresh.len()).map_or(true, |have| have >= depth) {
+        let is_settled = |state: &InboundState| matches!(state, InboundState::Dropped { .. });
+        let pending = turn
+            .events
+            .iter()
+            .filter(|event| matches!(event, Event::LetterMoved { letter } if !is_settled(&letter.state)))
+            .count()
+            + self.inbound.len()
+            - self.index.inbound_due.len();
+        if !state.as_ref().is_some_and(is_settled)
+            && u32::try_from(pending).map_or(true, |have| have >= depth)
+        {
             return Err(refuse(CHANNEL_FULL).with("inbound.depth", format!("at most {depth}")));
         }
         turn.expect_room(new.body.0.len() + INBOUND_BYTES + files.len() * FILE_BYTES)?;
+        let displaced = self
+            .index
+            .taken
+            .iter()
+            .nth(fresh.len())
+            .filter(|_| self.index.inbound_due.len() >= super::settings::REMEMBERED_MAX);
+        turn.events.extend(
+            displaced.map(|number| Event::LettersForgotten { numbers: vec![*number], bodies: Vec::new() }),
+        );
         let case = case_of(&new.about);
         let state = if let Some(state) = state {
             state

@@ -46,6 +46,7 @@ pub(super) struct Index {
     pub expiring: BTreeSet<(i64, u64)>,
     pub inbound_by_id: BTreeMap<String, u64>,
     pub parked: BTreeSet<u64>,
+    pub taken: BTreeSet<u64>,
     pub inbound_due: BTreeSet<(i64, u64)>,
 }
 
@@ -179,6 +180,7 @@ impl Index {
         if matches!(inbound.state, InboundState::Parked { .. }) {
             self.parked.insert(inbound.number);
         }
+        self.taken.extend(matches!(inbound.state, InboundState::Taken { .. }).then_some(inbound.number));
         if let Some(due) = self.removal_ms(inbound) {
             self.inbound_due.insert((due, inbound.number));
         }
@@ -187,6 +189,7 @@ impl Index {
     pub fn remove_inbound(&mut self, inbound: &InboundRecord) {
         self.inbound_by_id.remove(&inbound.outside_id);
         self.parked.remove(&inbound.number);
+        self.taken.remove(&inbound.number);
         if let Some(due) = self.removal_ms(inbound) {
             self.inbound_due.remove(&(due, inbound.number));
         }

@@ -51,6 +51,17 @@ impl Channel {
             (Message::ForgetBodies { numbers }, Kind::Case) => self.forget(source, numbers, context),
             (Message::FileNoted, Kind::File) => Ok(Turn::begin(self, context)?.finish(Reply::None)),
             (Message::ChannelRequest(request), Kind::Feed) => self.accept(source, request, context),
+            (Message::ChannelRequests(requests), Kind::Feed) => {
+                let mut turn = Turn::begin(self, context)?;
+                for request in requests {
+                    if let Err(Refusal { reason, .. }) = self.enqueue(&mut turn, source, request) {
+                        let of = Box::new(Message::ChannelRequest(Box::new(request.clone())));
+                        turn.sends
+                            .push(Send { target: source.clone(), message: Message::Refused { reason, of } });
+                    }
+                }
+                Ok(turn.finish(Reply::None))
+            }
             (Message::ForgetBodies { numbers }, Kind::Feed) => self.forget(source, numbers, context),
             (Message::ChannelRequest(request), Kind::Reporting) => self.accept(source, request, context),
             (Message::ForgetBodies { numbers }, Kind::Reporting) => self.forget(source, numbers, context),
@@ -81,6 +92,17 @@ impl Channel {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let mut turn = Turn::begin(self, context)?;
+        self.enqueue(&mut turn, source, request)?;
+        Ok(turn.finish(Reply::None))
+    }
+
+    /// Adds a request to a decision that has done nothing but add others.
+    fn enqueue(
+        &self,
+        turn: &mut Turn<'_>,
+        source: &EntityRef,
+        request: &ChannelRequest,
+    ) -> Result<(), Refusal> {
         if self.root.mode == Mode::Draining {
             return Err(refuse(CHANNEL_DRAINING).with("channel", self.id.clone()));
         }
@@ -88,7 +110,7 @@ impl Channel {
             return Err(refuse(SUBREQUEST_IMPOSSIBLE).with("depth", format!("at most {DEPTH_MAX}")));
         }
         let depth = turn.settings.depth;
-        if u32::try_from(self.messages.len()).map_or(true, |have| have >= depth) {
+        if u32::try_from(self.messages.len() + turn.events.len()).map_or(true, |have| have >= depth) {
             return Err(refuse(CHANNEL_FULL).with("depth", format!("at most {depth}")));
         }
         if self.index.by_id.contains_key(&request.id) {
@@ -119,7 +141,7 @@ impl Channel {
             outside: super::notes::ExternalState::default(),
         };
         turn.put(message, Move::Accepted);
-        Ok(turn.finish(Reply::None))
+        Ok(())
     }
 
     /// Withdraws a request. An idle message ends at once, while one being worked on is flagged and ends when

@@ -18,8 +18,11 @@ pub const PARALLEL_MAX: u16 = 1_024;
 /// The upper limit for a channel's backlog, including dead letters. Each message takes about 500 bytes of the
 /// leader's memory; bodies take none.
 pub const DEPTH_MAX: u32 = 100_000;
-/// The upper limit for a channel's inbound messages, including remembered ones; see [`Inbound`].
+/// The upper limit for a channel's pending inbound messages; see [`Inbound`].
 pub const INBOUND_MAX: u32 = 100_000;
+/// The number of remembered inbound messages from which a new one displaces the oldest that a case has taken. At most half
+/// are those that nobody had to handle.
+pub const REMEMBERED_MAX: usize = 400_000;
 /// The upper limit for durations in the settings, other than those in days: a week.
 pub const SPAN_MAX_MS: u32 = 7 * DAY_MS as u32;
 /// The shortest lease. It must allow for network delay and a garbage collection pause.
@@ -84,8 +87,7 @@ pub struct BreakerSettings {
 /// The retention settings for inbound messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inbound {
-    /// The maximum number of inbound messages that are being routed, parked or remembered. At the limit, new
-    /// ones are refused rather than forgetting an id early.
+    /// The maximum number of inbound messages that are being routed or parked. At the limit, new ones are refused.
     pub depth: u32,
     /// The number of days within which a repeated external id is recognised as a duplicate.
     pub remember_days: u16,

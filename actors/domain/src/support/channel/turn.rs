@@ -5,6 +5,7 @@ use super::{
     Channel, Ended, Event, FlowState, InboundRecord, MessageState, Move, Outgoing, RECEIVED_MAX, Reply,
     Settings, SubRequest, Take, Token, notes::Recent, policy, types::TAKE_MAX,
 };
+use crate::message::TOGETHER_MAX;
 use crate::{
     entity::{Context, Decision, EntityRef, Kind, Origin, Refusal, Send, TimerChange},
     exchange::{BodyRef, ChannelAnswer, Content, LINE_MAX, OTHERS_MAX, Outcome},
@@ -253,9 +254,9 @@ impl<'a> Turn<'a> {
             .chain(message.subs.iter().flat_map(bodies_of));
         let others: Vec<_> = others.take(OTHERS_MAX).cloned().collect();
         self.spend((others.len() + message.received.len()) * REF_BYTES);
-        self.sends.push(Send {
-            target: message.source.clone(),
-            message: Message::ChannelAnswer(Box::new(ChannelAnswer {
+        self.send_answer(
+            &message.source,
+            ChannelAnswer {
                 id: message.id.clone(),
                 outcome: outcome.clone(),
                 summary: summary.to_owned(),
@@ -263,8 +264,8 @@ impl<'a> Turn<'a> {
                 others,
                 connector: connector.to_owned(),
                 files: [files, &message.outside.files].concat(),
-            })),
-        });
+            },
+        );
         self.events.push(Event::Ended(Box::new(Ended {
             sequence: message.sequence,
             id: message.id.clone(),
@@ -273,6 +274,22 @@ impl<'a> Turn<'a> {
             attempts: message.attempts,
             received: message.received.clone(),
         })));
+    }
+
+    /// Answers a requester. A feed gets the answers of one decision in few messages.
+    fn send_answer(&mut self, target: &EntityRef, answer: ChannelAnswer) {
+        let message = match self.sends.iter_mut().rfind(|send| send.target == *target) {
+            Some(Send { message: Message::ChannelAnswers(answers), .. }) if answers.len() < TOGETHER_MAX => {
+                return answers.push(answer);
+            }
+            _ if target.kind == Kind::Feed
+                && crate::level::allows(self.context.level, crate::level::LEDGERS) =>
+            {
+                Message::ChannelAnswers(vec![answer])
+            }
+            _ => Message::ChannelAnswer(Box::new(answer)),
+        };
+        self.sends.push(Send { target: target.clone(), message });
     }
 
     /// Ends the message if it was withdrawn or has expired, so that it is not requeued. Returns true if it

@@ -88,6 +88,9 @@ pub struct Root {
     /// True once the draft counts towards its author's quota, which it does from its first change in strict mode.
     #[serde(with = "Since::<9>")]
     pub counted: bool,
+    /// True while the draft is in the index of unfinished work.
+    #[serde(with = "Since::<11>")]
+    pub open: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,6 +120,8 @@ pub enum Event {
     Removed,
     /// The draft counts towards its author's quota from now on.
     Counted,
+    /// The draft enters or leaves the index of unfinished work.
+    Open(bool),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -180,6 +185,8 @@ impl Entity for Draft {
                 let mut events = vec![Event::Put { text: BodyRef::of(context.this, revision, text) }];
                 events
                     .extend((context.directory.is_strict() && !self.root.counted).then_some(Event::Counted));
+                let open = level::allows(context.level, level::LEDGERS) && !is_finished(&text.0);
+                events.extend((open != self.root.open).then_some(Event::Open(open)));
                 Ok(Decision {
                     events,
                     reply: Reply::Revision(revision),
@@ -205,6 +212,10 @@ impl Entity for Draft {
         let text = match event {
             Event::Put { text } => Some(text.clone()),
             Event::Removed => None,
+            Event::Open(open) => {
+                self.root.open = *open;
+                return;
+            }
             Event::Counted => {
                 self.root.counted = true;
                 return;
@@ -212,6 +223,7 @@ impl Entity for Draft {
         };
         self.root = Root {
             revision: self.root.revision + 1,
+            open: self.root.open && text.is_some(),
             text,
             counted: self.root.counted,
             changed_ms: meta.time_ms,
@@ -223,6 +235,7 @@ impl Entity for Draft {
         match event {
             Event::Put { .. } | Event::Removed => level::NUMBERS,
             Event::Counted => level::ACCESS,
+            Event::Open(_) => level::LEDGERS,
         }
     }
 
@@ -236,7 +249,9 @@ impl Entity for Draft {
 
     fn rows(&self, _part: Option<&str>) -> Vec<Row> {
         let text = self.root.text.iter().filter(|_| self.root.counted);
-        text.map(|text| keys::draft_by_author(&self.root.changed_by, u64::from(text.bytes))).collect()
+        text.map(|text| keys::draft_by_author(&self.root.changed_by, u64::from(text.bytes)))
+            .chain(self.root.open.then(keys::draft_open))
+            .collect()
     }
 
     fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<BodyWrite<'a>> {

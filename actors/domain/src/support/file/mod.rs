@@ -124,12 +124,15 @@ pub enum Command {
     /// Records that the file is in the bucket. It does nothing unless the file is still as it was stored at
     /// `stored_ms`, because the object may have been deleted otherwise.
     Moved { cold: Cold, stored_ms: i64 },
+    /// Removes a file that only the draft of an erased person names. It does nothing to a held file.
+    Erase(Box<crate::erasure::Order>),
 }
 
 // This is allowed while new work is blocked, because free space was checked before the upload began.
 rows! { Command {
     Self::Stored { .. } => completes(&[]).since(level::DOCUMENTS),
     Self::Moved { .. } => completes(&[]).since(level::LIFE_CYCLE),
+        Self::Erase(_) => crate::erasure::SPEC.since(level::LEDGERS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -165,6 +168,11 @@ pub enum Reply {
 impl File {
     pub fn head(&self) -> &Root {
         &self.root
+    }
+
+    /// Returns true if the file is stored, and nothing refers to it.
+    pub fn is_unheld(&self) -> bool {
+        self.root.kept.is_some() && self.root.references == 0
     }
 
     pub fn readers(&self) -> impl Iterator<Item = &Reader> {
@@ -217,6 +225,23 @@ impl Entity for File {
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let (mut facts, reader) = match command.clone() {
             Command::Stored { facts, reader } => (facts, reader),
+            Command::Erase(_) if self.is_unheld() => {
+                let mut removed = decision(
+                    Event::Removed { readers: self.readers.iter().cloned().collect() },
+                    None,
+                    Vec::new(),
+                );
+                removed.events.push(Event::Erased);
+                return Ok(removed);
+            }
+            Command::Erase(_) => {
+                return Ok(Decision {
+                    events: Vec::new(),
+                    reply: Reply::None,
+                    sends: Vec::new(),
+                    timers: Vec::new(),
+                });
+            }
             Command::Moved { cold, stored_ms } => {
                 let root = &self.root;
                 let is_current = root.kept.is_some() && root.cold.is_none() && root.changed_ms == stored_ms;
@@ -361,6 +386,7 @@ impl Entity for File {
     }
 
     fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
-        command.row().check(context)
+        command.row().check(context)?;
+        if let Command::Erase(order) = command { order.authorise(context) } else { Ok(()) }
     }
 }

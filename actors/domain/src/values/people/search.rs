@@ -106,7 +106,7 @@ impl NameQuery {
         (!words.is_empty()).then_some(Self { words, any_part: false })
     }
 
-    /// Widens the query to every part of a name. Such a search reads all the names of an office.
+    /// Widens the query to every part of a name.
     #[must_use]
     pub fn in_any_part(self) -> Self {
         Self { any_part: true, ..self }
@@ -120,6 +120,11 @@ impl NameQuery {
 
     pub const fn is_for_any_part(&self) -> bool {
         self.any_part
+    }
+
+    /// Returns the words that are also looked for inside words.
+    pub fn long_words(&self) -> impl Iterator<Item = &str> {
+        self.words.iter().map(String::as_str).filter(|word| word.chars().count() >= INSIDE_MIN)
     }
 
     /// Returns the first word, which is a prefix of every matching last name.

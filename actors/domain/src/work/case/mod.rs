@@ -219,7 +219,11 @@ impl Case {
             Command::Review(verdict) => self.decide_review(verdict, context),
             Command::GiveUpAsk { asking } => self.decide_give_up(*asking, context),
             Command::BringUpToDate => {
-                let events = self.missing_work_rows(context.level).into_iter().collect();
+                let events = self
+                    .missing_work_rows(context.level)
+                    .into_iter()
+                    .chain(self.missing_search_rows(context.level))
+                    .collect();
                 Ok(self.with_upgrade(decide::done(events, Reply::None), context))
             }
             Command::CorrectApplicants { applicants, reason, refilled, ids } => self
@@ -409,6 +413,9 @@ impl Entity for Case {
             Event::NoticesChosen(choice) => vec![part_name("choice", choice.slot())],
             Event::Identified(parties) => parties.iter().map(|party| part_name("party", party.id)).collect(),
             Event::Copied(_) => vec![part_name("copies", 1)],
+            Event::Ledger(entry) if let ledger::Entry::Indexed { applicants } = **entry => {
+                [listing::parts(applicants), vec![part_name("ledger", 1)]].concat()
+            }
             Event::Ledger(_) => vec![part_name("ledger", 1)],
             Event::Noticed(noticed) => noticed.touched(),
             Event::Amended(amended) => amended.touched(),

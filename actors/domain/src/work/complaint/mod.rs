@@ -575,6 +575,10 @@ impl Entity for Complaint {
         let mut rows = vec![keys::complaint_by_day(&lodged.office, *on, *at_ms)];
         rows.extend(self.is_pending().then(|| keys::complaint_open(&lodged.office, *on, *at_ms)));
         rows.extend(self.root.restrictions.row());
+        let case = lodged.case.iter().flat_map(|case| {
+            case.number.map(|number| number.to_string()).into_iter().chain([case.id.clone()])
+        });
+        rows.extend(crate::privacy::mentions::rows(&[&lodged.complainant], case, &at_ms.to_string()));
         rows
     }
 

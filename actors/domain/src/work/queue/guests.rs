@@ -33,6 +33,10 @@ pub const PENDING_PER_PHONE_MAX: usize = 3;
 pub const MOVES_MAX: u8 = 5;
 /// The maximum number of codes sent to one number in a day.
 pub const CODES_PER_PHONE_MAX: u8 = 5;
+/// The same for staff, who have proved their password and sign in again after each idle hour.
+pub const CODES_PER_ACCOUNT_MAX: u8 = 30;
+/// The start of the address from which a person's sign-in asks for a code.
+pub const ACCOUNT_ADDRESS: &str = "account ";
 /// The maximum number of telephone numbers that get codes in a day, for one address and for the whole office.
 const PHONES_PER_ADDRESS_MAX: usize = 20;
 const PHONES_PER_DAY_MAX: usize = 2_000;
@@ -179,6 +183,8 @@ impl Queue {
         if !confirms_phones(at.context) {
             return Err(refuse(FIELD_INVALID).with("phone", "none: the region sends no codes"));
         }
+        let most =
+            if address.starts_with(ACCOUNT_ADDRESS) { CODES_PER_ACCOUNT_MAX } else { CODES_PER_PHONE_MAX };
         let (phone, address) = (key.visitor_hash(number), key.visitor_hash(address));
         let mut draft = self.draft(at);
         let last = self.codes.get(&phone);
@@ -188,7 +194,7 @@ impl Queue {
         let last = last.filter(|last| last.day == at.day);
         let of_today = || self.codes.values().filter(|code| code.day == at.day);
         match last {
-            Some(last) if last.sent >= CODES_PER_PHONE_MAX => return Err(over_quota("codes")),
+            Some(last) if last.sent >= most => return Err(over_quota("codes")),
             Some(_) => {}
             None if of_today().count() >= PHONES_PER_DAY_MAX => return Err(over_quota("gateway")),
             None if of_today().filter(|code| code.address == address).count() >= PHONES_PER_ADDRESS_MAX => {

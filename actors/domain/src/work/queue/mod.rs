@@ -539,8 +539,12 @@ impl Entity for Queue {
     }
 
     /// A queue has no index rows. Tickets are listed by reading its parts.
-    fn rows(&self, _part: Option<&str>) -> Vec<Row> {
-        Vec::new()
+    fn rows(&self, part: Option<&str>) -> Vec<Row> {
+        let booking =
+            part.and_then(|name| self.bookings.get(&BookingRef::parse(name.strip_prefix("booking:")?)?));
+        let Some((booking, name)) = booking.zip(part) else { return Vec::new() };
+        let phone = booking.guest.and_then(|guest| Some(guest.phone?.to_string()));
+        crate::privacy::mentions::rows(&Vec::from_iter(booking.reference.split([',', ';'])), phone, name)
     }
 
     fn body_writes<'a>(&self, _input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {

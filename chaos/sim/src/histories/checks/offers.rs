@@ -103,9 +103,13 @@ impl World {
         let last = case.all_steps().next_back().filter(|last| last.number > before.head().steps_last);
         let Some(last) = last.filter(|last| last.step.kind().hands_out()) else { return };
         let reason = self.tried(case, &Action::Revoke { step: last.number }.because("ошибка"));
-        // A delayed message may have moved the paper since.
-        let holds =
-            reason.is_none() || before.placement() != case.placement() || self.cluster.has_task(case.id());
+        // A delayed message may have moved the paper since, and a sync may find the receipt signed.
+        let is_signed =
+            case.prints().any(|print| print.stamp.at_ms >= last.stamp.at_ms && !print.signed.is_empty());
+        let holds = reason.is_none()
+            || is_signed
+            || before.placement() != case.placement()
+            || self.cluster.has_task(case.id());
         self.expect(holds, NoDeadEnd, "nobody can take a hand-out back", &(&last.stamp.by.kind, reason));
     }
 

@@ -100,6 +100,19 @@ impl World {
             };
             let missed = naming.into_iter().find(|one| one.kind == Kind::Case && !is_found(one));
             self.expect(missed.is_none(), Found, "the search misses a case", &person);
+            let names =
+                Vec::from_iter(found.records.iter().filter(|one| !one.doubtful).map(|one| one.party.name()));
+            let complaints = self.cases.iter().filter_map(|one| {
+                Some((
+                    self.cluster.read::<okno_domain::complaint::Complaint>(&one.complaint)?,
+                    one.complaint.clone(),
+                ))
+            });
+            let mut own = complaints.filter(|(one, _)| {
+                one.head().recorded.iter().any(|own| names.contains(&own.lodged.complainant))
+            });
+            let has_all = own.all(|(_, id)| is_found(&EntityRef { kind: Kind::Complaint, id }));
+            self.expect(has_all, Found, "the search misses a complaint", &person);
             let queue = self.cluster.read::<Queue>(HOME);
             let listed =
                 found.copies.iter().filter(|copy| copy.kind() == "booking" && copy.kept.is_none()).count();

@@ -77,7 +77,7 @@ fn change_order(w: &mut World) -> Option<()> {
     let opening = Arc::make_mut(&mut order.opening);
     opening.applicants = case.applicants().cloned().map(Arc::new).collect();
     match (w.pick(4), Arc::make_mut(&mut opening.applicants[0])) {
-        (0, Applicant::Person(person)) => person.contact.phone = "+79000000000".into(),
+        (0, Applicant::Person(person)) => person.contact.email = "other@mail.example".into(),
         (1, _) => (order.documents[0].note, order.documents[0].files) = (w.text(), vec![w.file(Media::Pdf)]),
         _ => opening.answers = answers(w, &opening.service, true),
     }
@@ -121,6 +121,7 @@ fn pay(w: &mut World) -> Option<()> {
 fn add_to_batch(w: &mut World) -> Option<()> {
     let case = w.case().filter(|case| w.has_rules() && !case.is_blocked())?;
     let (root, free) = (case.head(), w.cases.iter().position(|tracked| tracked.id.is_empty())?);
+
     let mut opening = Opening::new(&root.office, &root.service, case.applicants().cloned());
     opening.details.batch = format!("batch-{}", w.slot);
     let share = root.fee.as_deref().filter(|fee| w.payments.contains_key(&fee.reference));

@@ -4,7 +4,7 @@ use super::cases::{document, start};
 use crate::clients::fixtures::SUSPENSION;
 use crate::histories::{
     checks::Invariant::{Custody, Money, Offered, Plans},
-    region::working,
+    region::{Resident, working},
     services::FEE,
     world::World,
 };
@@ -92,8 +92,16 @@ impl World {
         for (id, command) in plan {
             let (told, listeners) =
                 (matches!(command, case::Command::ChooseNotices(_)), self.tracked().listeners.clone());
+            let own = cases.iter().find(|one| one.id() == id)?;
+            let collects = |id| matches!(command.step(), Some(Step::HandOut { party, .. }) if *party == id);
+            let collector = own
+                .applicants()
+                .zip(own.parties())
+                .find(|(_, party)| collects(party.id))
+                .map(|(one, _)| Resident::of(one));
             self.send::<Case>(&by, &id, command)?;
             let other = self.cases.iter_mut().find(|one| one.id == id)?;
+            other.collectors.extend(collector);
             other.listeners.extend(listeners.into_iter().filter(|_| told));
             other.twin = None;
         }

@@ -62,6 +62,7 @@ fn agree(w: &mut World) -> Option<()> {
     let load = Load { authorities: vec![authority.into()], ..Load::default() };
     w.send::<Catalogue>(&admin(), catalogue::ENTITY_ID, catalogue::Command::Load(load))?;
     w.agreed_until = until;
+    recount_all(w);
     Some(())
 }
 
@@ -118,14 +119,18 @@ fn close_office(w: &mut World) -> Option<()> {
         world.directory.offices().filter(|office| office.code != code && office.details.successor.is_empty());
     let successor = w.one_of(open)?.code.clone();
     change(w, Command::CloseOffice { code: code.into(), successor })?;
-    // The leader's task recounts the open cases.
+    recount_all(w);
+    Some(())
+}
+
+/// Recounts the open cases, as the leader's task does.
+fn recount_all(w: &mut World) {
     for id in w.cases.each_mut().map(|tracked| {
         tracked.twin = None;
         tracked.id.clone()
     }) {
         w.send::<Case>(&node(), &id, case::Command::Recount);
     }
-    Some(())
 }
 
 fn cut(w: &mut World) -> Option<()> {

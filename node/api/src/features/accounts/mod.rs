@@ -519,8 +519,20 @@ async fn list_accounts(
     let meta = backend.read_meta();
     let after = page.after.as_deref().map(|after| String::from_utf8_lossy(after).into_owned());
     let prefix = only.map(|holder| account_id(holder, ""));
-    let found =
-        backend.blocking_read(|| backend.query.accounts(prefix.as_deref(), after.as_deref(), page.size))?;
+    let found = match only {
+        _ if message.ids.is_empty() => backend
+            .blocking_read(|| backend.query.accounts(prefix.as_deref(), after.as_deref(), page.size))?,
+        Some(holder) if message.ids.len() <= 200 => backend.blocking_read(|| {
+            backend.query.named_accounts(message.ids.iter().map(|id| account_id(holder, id)))
+        })?,
+        _ => {
+            return Err(Failure::field(
+                "ids",
+                "не более 200, и вместе с kind",
+                "expected at most 200, and a kind",
+            ));
+        }
+    };
     let next_page_token =
         found.next.map(|next| backend.next_page(&context, filter, next.as_bytes())).unwrap_or_default();
     let now = backend.platform.now_ms();
@@ -576,7 +588,7 @@ fn account_view(account: &Account, now: i64) -> Option<v1::Account> {
 impl Backend {
     /// Refuses an operator who is neither an administrator nor an auditor, and records the denial. Other
     /// kinds of caller are limited only by the method's access rule.
-    fn expect_admin_or_auditor(&self, context: &CallContext) -> Result<(), Failure> {
+    pub(crate) fn expect_admin_or_auditor(&self, context: &CallContext) -> Result<(), Failure> {
         use okno_domain::directory::Role;
         let caller = context.caller();
         let world = self.query.world();

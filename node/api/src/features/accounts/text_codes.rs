@@ -1,4 +1,4 @@
-//! Sign-in codes by text message (R-S2). They are the codes that confirm a visitor's number, with the same limits.
+//! Sign-in codes by text message (R-S2). They are the codes that confirm a visitor's number.
 
 use crate::{
     backend::{Backend, WriteRequest},
@@ -8,7 +8,7 @@ use crate::{
 };
 use okno_domain::{
     entity::RefusalClass,
-    queue::{GuestCommand, Reply},
+    queue::{GuestCommand, Reply, guests::ACCOUNT_ADDRESS},
     refusal::PHONE_CODE_VOID,
 };
 use std::sync::Arc;
@@ -40,10 +40,14 @@ impl TextCodes<'_> {
     pub async fn ask(&self) -> Failure {
         let send = GuestCommand::SendCode {
             phone: self.phone.to_owned(),
-            address: format!("account {}", self.person),
+            address: format!("{ACCOUNT_ADDRESS}{}", self.person),
         };
         let (russian, english) = match self.give(send).await {
             Ok(_) => ("Введите код из СМС", "the code from the text message is needed"),
+            Err(failure) if failure.reason() == okno_domain::refusal::BOOKING_QUOTA.code => (
+                "СМС не отправлено: исчерпан суточный лимит. Введите код из приложения или запасной код",
+                "today's limit of text messages is reached: use the authenticator or a recovery code",
+            ),
             Err(_) => (
                 "СМС не отправлено. Введите код из приложения или запасной код",
                 "no text message could be sent: use the authenticator or a recovery code",

@@ -179,7 +179,12 @@ async fn get_progress(
     let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
     backend.record_read(&context, case.id())?;
     let world = backend.query.world();
-    let displayed = cases::convert::case(&case, &world.catalogue, context.language);
+    let mut displayed = cases::convert::case(&case, &world.catalogue, context.language);
+    if let Some(owed) = displayed.obligations.as_mut().filter(|owed| owed.refundable_kopecks > 0)
+        && !backend.rivals(&case)?.is_empty()
+    {
+        owed.refundable_kopecks = 0;
+    }
     let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     let issuer = world.directory.office(case.issuing_office());
     let issuer = issuer.filter(|issuer| case.is_open() && issuer.code != office.code);

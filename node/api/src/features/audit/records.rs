@@ -128,10 +128,22 @@ impl Inquiry {
                 std::iter::once(typed::applicant_number(text)).chain(typed::applicant_numbers(text));
             filters.extend(numbers.filter_map(|number| applicant_key(&number)).map(CaseFilter::Applicant));
             if let Some(phone) = typed::phone_key(&typed::phone(text)) {
-                filters.extend(offices().map(|office| CaseFilter::Phone { office, phone: phone.clone() }));
+                filters.extend(
+                    world
+                        .directory
+                        .index_offices()
+                        .into_iter()
+                        .map(|office| CaseFilter::Phone { office, phone: phone.clone() }),
+                );
             }
         } else if let Some(name) = NameQuery::parse(text) {
-            filters.extend(offices().map(|office| CaseFilter::Name { office, name: name.clone() }));
+            filters.extend(
+                world
+                    .directory
+                    .index_offices()
+                    .into_iter()
+                    .map(|office| CaseFilter::Name { office, name: name.clone() }),
+            );
             wider.extend(
                 offices().map(|office| CaseFilter::Name { office, name: name.clone().in_any_part() }),
             );

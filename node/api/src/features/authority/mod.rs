@@ -104,13 +104,18 @@ async fn list(
     context: CallContext,
     message: v1::ListAuthoritySetsRequest,
 ) -> Result<v1::ListAuthoritySetsResponse, Failure> {
-    let page = backend.page(&context, message.page_size, PAGE, b"", &message.page_token)?;
+    let is_indexed = backend.query.world().directory.cases_level() >= okno_domain::level::LEDGERS;
+    let order: &[u8] = if is_indexed { b"due" } else { b"" };
+    let page = backend.page(&context, message.page_size, PAGE, order, &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let person = staff_member(&backend, &context)?;
     backend.record_read(&context, &format!("list authority={}", person.position.authority))?;
     let (meta, catalogue) = (backend.read_meta(), backend.query.world().catalogue.clone());
     let (mut cases, next) = match message.number.trim() {
+        "" if is_indexed => backend.blocking_read(|| {
+            backend.query.snapshot()?.indexed_sets(&person, &catalogue, after.as_ref(), page.size)
+        })?,
         "" => backend.blocking_read(|| {
             backend.query.snapshot()?.authority_sets(&person, &catalogue, after.as_ref(), page.size)
         })?,
@@ -132,7 +137,7 @@ async fn list(
         meta,
         sets: cases.iter().map(|case| convert(&backend, case, context.language)).collect(),
         next_page_token: next
-            .map(|next| backend.next_page(&context, b"", &cursor_bytes(&next)))
+            .map(|next| backend.next_page(&context, order, &cursor_bytes(&next)))
             .unwrap_or_default(),
         authority_name: authority
             .map_or("", |one| one.name.of(context.language == Language::English))

@@ -5,7 +5,7 @@
 mod result;
 
 use crate::{failure::Failure, node_backend::NodeBackend};
-use okno_client::state::{Answer, verdict};
+use okno_client::state::Answer;
 use okno_cluster::api::Proposer as _;
 use okno_domain::{
     case::{
@@ -165,7 +165,7 @@ impl Worker {
         answer: &Answer,
     ) -> Result<(), Halt> {
         let body = self.backend.body_bytes(&exchange.body)?.unwrap_or_default();
-        let subject = |field: &str| answer.details.get(&format!("{}{field}", verdict::SUBJECT));
+
         self.with_filling(case, |filling| {
             let (_, kind) = filling
                 .catalogue
@@ -177,10 +177,8 @@ impl Worker {
             if kind.finds_namesake(&answer.details, filling) {
                 return Err(Halt::Officer("В ответе другой СНИЛС или ИНН, чем у заявителя".to_owned()));
             }
-            match kind.differs_from_answer(&body, subject) {
-                Some(label) => {
-                    Err(Halt::Officer(format!("Ответ расходится с запросом в поле «{}»", label.ru)))
-                }
+            match self.backend.differing_field(exchange, answer)? {
+                Some(label) => Err(Halt::Officer(format!("Ответ расходится с запросом в поле «{label}»"))),
                 None => Ok(()),
             }
         })

@@ -1,6 +1,7 @@
 //! Makes the signed files of a result from an authority's answer.
 
 use super::{Halt, Worker};
+use crate::features::forms::STYLE;
 use crate::{blobs::RangeReader, failure::Failure, features::signatures::signer::holder, written::moment};
 use okno_client::state::{Answer, Outcome, verdict};
 use okno_domain::{
@@ -61,7 +62,38 @@ impl Worker {
         Ok(ResultFile { file, signature: Some((signature, check)) })
     }
 
-    /// Returns the answer as a document that the centre signs, followed by the answer's attachments with the authority's signatures.
+    /// Stores a file with the centre's signature.
+    async fn sealed(&self, office: &str, name: &str, media: Media, bytes: &[u8]) -> Result<ResultFile, Halt> {
+        let der = self.signer()?.sign_cms(&self.key, bytes).await?;
+        self.signed(office, (self.store(office, name, media, bytes.to_vec()).await?, bytes), der).await
+    }
+
+    /// Returns the authority's message with its XML signatures, and the extension and type of its file.
+    async fn message(
+        &self,
+        Answer { received, .. }: &Answer,
+    ) -> Result<(bytes::Bytes, &'static str, Media), Halt> {
+        let body = bytes::Bytes::from(if received.file.is_empty() {
+            received.text.clone().into_bytes()
+        } else {
+            self.read(&received.file).await?.1
+        });
+        let parts = okno_mtom::Parts::of(&received.content_type, &body)
+            .ok()
+            .filter(|_| !body.is_empty() && body.len() as u64 == received.size);
+        let envelope =
+            parts.ok_or_else(|| Halt::Officer("Ответ ведомства сохранён не целиком".to_owned()))?.envelope;
+        // An envelope that refers to other parts is whole only with them.
+        Ok(if String::from_utf8_lossy(&envelope).contains("http://www.w3.org/2004/08/xop/include") {
+            let head = format!("MIME-Version: 1.0\r\nContent-Type: {}\r\n\r\n", received.content_type);
+            ([head.as_bytes(), &body].concat().into(), "eml", Media::Other)
+        } else {
+            (envelope, "xml", Media::Xml)
+        })
+    }
+
+    /// Returns a readable form of the answer, its attachments with the authority's signatures, and the whole message. An
+    /// attachment is the authority's document, so it replaces a message that is no plain XML.
     pub(super) async fn result(&self, case: &Case, exchange: &Exchange) -> Result<Vec<ResultFile>, Halt> {
         let request = case.requests().find(|request| request.number == exchange.number);
         let failed = || {
@@ -87,6 +119,7 @@ impl Worker {
         let (world, office) = (self.backend.query.world(), case.head().office.as_str());
         let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();
         let mut text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Результат>\n".to_owned();
+        text += STYLE;
         let head = [
             ("Дело", number.as_str()),
             ("Услуга", case.service(&world.catalogue).map_or("", |service| &service.name.ru)),
@@ -96,6 +129,10 @@ impl Worker {
             ("Подписал", &answer.signed_by),
             ("Сообщение", &answer.answer_id),
             ("Ответ", &answer.summary),
+            (
+                "Примечание",
+                "Это изложение составил МФЦ. Полный ответ с подписью ведомства выдаётся вместе с ним.",
+            ),
         ];
         for (name, value) in head {
             text += &format!("  <{name}>{}</{name}>\n", escape(value));
@@ -112,16 +149,20 @@ impl Worker {
             text += "  </Раздел>\n";
         }
         text += "</Результат>\n";
-        let der = self.signer()?.sign_cms(&self.key, text.as_bytes()).await?;
-        let file = self
-            .store(office, &format!("Результат {number}.xml"), Media::Xml, text.clone().into_bytes())
-            .await?;
-        let mut files = vec![self.signed(office, (file, text.as_bytes()), der).await?];
+        let mut files =
+            vec![self.sealed(office, &format!("Результат {number}.xml"), Media::Xml, text.as_bytes()).await?];
         for attachment in &answer.attachments {
             let (file, bytes) = self.read(&attachment.file).await?;
             let der = okno_signing::signature_der(attachment.signature.as_bytes()).unwrap_or_default();
             let file = FileRef { name: okno_domain::file::plain_name(&attachment.name), ..file };
             files.push(self.signed(office, (file, &bytes), der.to_vec()).await?);
+        }
+        let (message, extension, media) = self.message(&answer).await?;
+        if media == Media::Xml || answer.attachments.is_empty() {
+            files.push(
+                self.sealed(office, &format!("Ответ ведомства {number}.{extension}"), media, &message)
+                    .await?,
+            );
         }
         // An officer may have corrected the case while the files were signed.
         if let Some(now) = self.backend.blocking_read(|| self.backend.query.case(case.id()))? {

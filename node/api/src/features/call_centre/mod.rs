@@ -63,7 +63,7 @@ async fn find_case_status(
     backend.record_read(&context, "search in all offices")?;
     let (meta, mut found, mut more) = (backend.read_meta(), backend.cases_by_any_number(text)?, false);
     for filter in applicant_filters(text) {
-        let (cases, truncated) = region::search(&backend, &filter)?;
+        let (cases, truncated) = region::search(&backend, &filter, None)?;
         found.extend(cases);
         more |= truncated;
     }

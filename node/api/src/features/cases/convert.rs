@@ -258,6 +258,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
     let root = case.head();
     v1::CaseSummary {
         obligations: None,
+        refused: case.complex_status() == okno_domain::case::complex::Status::Refused,
         set_at_authority: case.set_holder() == Holder::Authority,
         batch: root.details.batch.clone(),
         object: case.object().to_owned(),

@@ -6,6 +6,7 @@ use crate::{
     failure::{Failure, Language},
     lookup::case_ref,
     middleware::CallContext,
+    preview::as_caller,
 };
 use okno_client::money::roubles;
 use okno_domain::{
@@ -16,7 +17,7 @@ use okno_domain::{
             money::{Payment, PaymentChange},
         },
     },
-    refusal::PAYMENT_REUSED,
+    refusal::{PAYMENT_CONFLICT, PAYMENT_REUSED, Refusal, refuse},
     typed,
 };
 use okno_proto::v1;
@@ -62,8 +63,8 @@ pub(super) fn record_from(backend: &Backend, message: &v1::RecordFeeRequest) -> 
 }
 
 impl Backend {
-    /// Returns the numbers of the cases together with which this one claims more of a payment than was paid.
-    pub(crate) fn rivals(&self, case: &Case) -> Result<Vec<String>, Failure> {
+    /// Returns the cases together with which this one claims more of a payment than was paid.
+    pub(crate) fn rivals(&self, case: &Case) -> Result<Vec<Case>, Failure> {
         let mut others = BTreeMap::new();
         for key in case.payments().iter().flat_map(Payment::keys) {
             let page = self.blocking_read(|| {
@@ -72,11 +73,38 @@ impl Backend {
             others.extend(page.cases.into_iter().map(|read| (read.value.id().to_owned(), read.value)));
         }
         let others = Vec::from_iter(others.into_values());
-        Ok(case
-            .rivals(&others, &self.query.world().catalogue)
-            .into_iter()
-            .map(super::convert::number)
-            .collect())
+        Ok(case.rivals(&others, &self.query.world().catalogue).into_iter().cloned().collect())
+    }
+
+    /// Refuses a change after which a case would spend money whose refund another case has applied for.
+    async fn expect_unrefunded(
+        &self,
+        context: &CallContext,
+        id: &str,
+        command: &Command,
+    ) -> Result<(), Failure> {
+        let target = case_ref(id)?;
+        self.read_barrier(context, None).await?;
+        let Some(mut case) = self.blocking_read(|| self.query.case(&target.id))?.map(|read| read.value)
+        else {
+            return Ok(());
+        };
+        let known = self.rivals(&case)?;
+        // The command itself gives any other refusal.
+        if as_caller(self, context, &target, |domain| super::plans::try_on(&mut case, command, domain))
+            .is_err()
+        {
+            return Ok(());
+        }
+        let is_refunded =
+            |one: &Case| one.refunds().next().is_some() && known.iter().all(|other| other.id() != one.id());
+        if self.rivals(&case)?.iter().any(is_refunded) {
+            return Err(Failure::Refused(Refusal {
+text_ru: "Этот платёж заявлен к возврату в другом деле. Чтобы его зачесть, руководитель отменяет то заявление. Если это другая квитанция, допишите к номеру её дату".into(),
+text_en: "Another case has applied for this payment's refund, which a head can cancel. If this is another receipt, add its date to the number".into(),
+..refuse(PAYMENT_CONFLICT) }));
+        }
+        Ok(())
     }
 
     /// Returns a warning for staff if a payment is overspent. An outside system learns nothing about other cases.
@@ -113,14 +141,12 @@ pub(super) async fn put(
         exemption: message.exemption.as_deref().map(typed::code),
         assessed: message.assessed_kopecks,
     };
-    let (_, meta) = backend
-        .command_to::<Case>(
-            &context,
-            request,
-            case_ref(&message.case_id)?,
-            ledger::Command::Pay(change).into(),
-        )
-        .await?;
+    let command = ledger::Command::Pay(change).into();
+    if !crate::access::grants::is_outside(context.caller()) {
+        backend.expect_unrefunded(&context, &message.case_id, &command).await?;
+    }
+    let (_, meta) =
+        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
     let case = backend.case_after(&message.case_id, meta.as_ref()).await;
     Ok(v1::PutPaymentResponse {
         meta,

@@ -99,6 +99,15 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
             },
             note.text.clone(),
         ),
+        Entry::Indexed { .. } => {
+            return event_text(
+                "keys_listed",
+                language,
+                "Дело внесено в поиск по региону".into(),
+                "the case is found in the whole region".into(),
+                [],
+            );
+        }
         _ => {
             return event_text(
                 "ledger_changed",

@@ -74,18 +74,19 @@ impl Backend {
     ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
         let last = plan.pop().ok_or_else(crate::backend::unexpected_reply)?;
         plan.retain(|(_, command)| level::allows(self.platform.level(), command.row().level));
+        let own = cases.iter().find(|case| case.id() == last.0).cloned();
         // A repeated call has only its last command left, which must get its remembered reply.
         for (id, command) in plan.iter().chain([&last]).filter(|_| !plan.is_empty()) {
             let Some(case) = cases.iter_mut().find(|case| case.id() == id) else { continue };
-            as_caller(self, context, &case_ref(id)?, |domain| {
-                let decided = case.authorise(command, domain).and_then(|()| case.decide(command, domain));
-                let is_own = *id == last.0 || case.head().due.is_none();
-                let events =
-                    decided.map_err(|refusal| if is_own { refusal } else { naming(case, refusal) })?.events;
-                let meta = EventMeta { time_ms: domain.now_ms, origin: domain.origin.clone() };
-                events.iter().for_each(|event| case.evolve(event, &meta));
-                Ok(())
-            })?;
+            let tried = as_caller(self, context, &case_ref(id)?, |domain| Ok(try_on(case, command, domain)))?;
+            let Err(refusal) = tried else { continue };
+            return as_caller(self, context, &case_ref(&last.0)?, |domain| {
+                // Input that the caller's own case refuses too is no fault of the other one.
+                let is_own = *id == last.0
+                    || case.head().due.is_none()
+                    || own.is_some_and(|mut own| try_on(&mut own, &last.1, domain).as_ref() == Err(&refusal));
+                Err(if is_own { refusal } else { naming(case, refusal) })
+            });
         }
         for (id, command) in plan {
             let hash = sha256(format!("{id} {command:?}").as_bytes());
@@ -97,6 +98,18 @@ impl Backend {
         }
         self.command_to::<Case>(context, request, case_ref(&last.0)?, last.1).await
     }
+}
+
+/// Applies a command to a copy of a case.
+pub(super) fn try_on(
+    case: &mut Case,
+    command: &Command,
+    context: &okno_domain::entity::Context<'_>,
+) -> Result<(), Refusal> {
+    case.authorise(command, context)?;
+    let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
+    case.decide(command, context)?.events.iter().for_each(|event| case.evolve(event, &meta));
+    Ok(())
 }
 
 /// Says which other case refuses. Its details would be taken for those of the caller's own case.

@@ -35,8 +35,6 @@ use uuid::Uuid;
 
 /// The default and maximum page size for lists of dead letters and parked inbound messages.
 const PAGE: (u32, u32) = (100, 1_000);
-/// The maximum number of channels in one response. A region has dozens.
-const CHANNELS_MAX: usize = 1_000;
 /// The roles that see the channels' state and settings. Officers do, because their requests wait there.
 const CHANNEL_READERS: [Role; 4] = [Role::Officer, Role::Head, Role::Administrator, Role::Auditor];
 
@@ -247,8 +245,8 @@ impl Backend {
     }
 }
 
-/// Derives the request for the `n`-th additional commit of an installation.
-fn derived_request(request: &WriteRequest, n: u32) -> WriteRequest {
+/// Derives the request for the `n`-th additional commit of a call.
+pub(crate) fn derived_request(request: &WriteRequest, n: u32) -> WriteRequest {
     WriteRequest {
         request_id: derived_id(request.request_id, n),
         principal: request.principal.clone(),
@@ -317,7 +315,7 @@ async fn list_channels(
     let heads = backend.blocking_read(|| {
         let view = backend.query.snapshot()?;
         let mut heads = Vec::new();
-        for code in view.channels(None, CHANNELS_MAX)? {
+        for code in view.channels(None, usize::MAX)? {
             heads.extend(view.channel_head(&code)?);
         }
         Ok(heads)

@@ -25,11 +25,10 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, message_note::Said};
 
-/// The maximum number of channels that are searched for another poller. A region has about a dozen.
-const CHANNELS_MAX: usize = 1_000;
 /// Connectors are advised to poll this many times slower than the budget allows. At exactly its rate, the messages
 /// that wait for admission never become fewer, and each batch of them is processed in a burst.
 const POLLING_SLACK: f64 = 1.25;
+const AWAITED_PAGE: usize = 500;
 
 impl NodeBackend {
     pub(crate) async fn note_messages(
@@ -68,7 +67,24 @@ impl NodeBackend {
                 });
                 let interval = self.gateway.budget().inbound_interval().mul_f64(POLLING_SLACK);
                 let inbound_interval_us = u32::try_from(interval.as_micros()).unwrap_or(u32::MAX);
-                Ok(v1::NoteMessagesResponse { results: results.collect(), meta, inbound_interval_us })
+                let mut response = v1::NoteMessagesResponse {
+                    results: results.collect(),
+                    meta,
+                    inbound_interval_us,
+                    ..Default::default()
+                };
+                // The command has shown that the caller serves this channel.
+                if let Some(from) = message.awaited_from {
+                    self.read_barrier(context, None).await?;
+                    let page = self.blocking_read(|| {
+                        self.query.snapshot()?.channel_messages_from(&message.channel, from, AWAITED_PAGE)
+                    })?;
+                    response.awaited =
+                        page.iter().filter_map(|one| one.outside.current()).map(str::to_owned).collect();
+                    response.awaited_next =
+                        Some(page.get(AWAITED_PAGE - 1).map_or(0, |last| last.sequence + 1));
+                }
+                Ok(response)
             }
             _ => Err(unexpected_reply()),
         }
@@ -80,7 +96,7 @@ impl NodeBackend {
     fn expect_sole_poller(&self, own: &str, queue: &str) -> Result<(), Failure> {
         let find_other = || {
             let view = self.query.snapshot()?;
-            for code in view.channels(None, CHANNELS_MAX)?.into_iter().filter(|code| code != own) {
+            for code in view.channels(None, usize::MAX)?.into_iter().filter(|code| code != own) {
                 let poller = view.channel_head(&code)?.and_then(|head| head.root.poller);
                 if poller.is_some_and(|poller| poller.queue == queue && poller.until_ms > view.time_ms) {
                     return Ok(Some(code));

@@ -437,6 +437,19 @@ async fn list_windows(
     context: CallContext,
     message: v1::ListWindowsRequest,
 ) -> Result<v1::ListWindowsResponse, Failure> {
+    if !message.workstations.is_empty() {
+        let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+        backend.expect_admin_or_auditor(&context)?;
+        let named = std::collections::BTreeSet::from_iter(&message.workstations)
+            .into_iter()
+            .filter_map(|name| directory.window_of(name));
+        let own = named.filter(|one| sees_office(&context, &directory, &one.office));
+        return Ok(v1::ListWindowsResponse {
+            meta,
+            windows: own.map(|one| convert::window(one, context.caller().kind)).collect(),
+            version: directory.version(),
+        });
+    }
     required("office", &message.office)?;
     let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
     let office =

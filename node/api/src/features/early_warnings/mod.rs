@@ -37,9 +37,6 @@ use tokio::sync::Mutex;
 const CACHE_TTL_FACTOR: u32 = 100;
 const CACHE_TTL: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
 const WARNINGS_MAX: usize = 100;
-/// The maximum number of open cases read for each of two groups: drafts, and cases due soon. It is three
-/// times the number expected at a million cases a year.
-const CASES_MAX: usize = 100_000;
 const PAGE: usize = 500;
 
 struct CachedWarnings {
@@ -114,7 +111,7 @@ fn compute(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<EarlyWarni
         CaseFilter::Deadline { from, to, office: None },
     ] {
         let mut after = None;
-        for _ in 0..CASES_MAX / PAGE {
+        loop {
             let page = backend
                 .query
                 .list_cases(&filter, after.as_ref(), PAGE)

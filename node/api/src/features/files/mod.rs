@@ -92,8 +92,18 @@ async fn finish_upload(
     // Storing a file is idempotent, so the request id is not recorded.
     let meta = message.meta.take();
     WriteRequest::of(&context, meta, &message)?;
+    if message.preview {
+        return Ok(v1::FinishUploadResponse {
+            first_page: backend.preview_upload(&context, message).await?.into(),
+            ..Default::default()
+        });
+    }
     let (file, index) = backend.finish_upload(&context, message).await?;
-    Ok(v1::FinishUploadResponse { meta: backend.write_meta(index), file: Some(file_ref(&file)) })
+    Ok(v1::FinishUploadResponse {
+        meta: backend.write_meta(index),
+        file: Some(file_ref(&file)),
+        ..Default::default()
+    })
 }
 
 async fn get_file(

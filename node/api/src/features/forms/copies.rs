@@ -11,12 +11,13 @@ use okno_domain::{
     validators::expect_len,
 };
 use okno_proto::v1::{self, copy_original::Of};
-use okno_scans::LaterChange;
+use std::io::Read as _;
+
 use okno_templates::data::Original;
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The maximum size of a printed text, in bytes. It fills some hundreds of pages.
-const TEXT_BYTES_MAX: usize = 1 << 20;
+pub(super) const TEXT_BYTES_MAX: usize = 1 << 20;
 
 /// Returns a file's text, with XML as labelled lines.
 fn text_of(bytes: &[u8]) -> Result<String, Failure> {
@@ -34,13 +35,56 @@ fn text_of(bytes: &[u8]) -> Result<String, Failure> {
     Ok(readable::xml(&text).unwrap_or(text))
 }
 
+/// Returns the XML documents of a signed archive as text, and names its other files.
+fn text_of_archive(bytes: &[u8]) -> Result<String, Failure> {
+    let unfit = || {
+        Failure::field(
+            "original",
+            "в архиве нет документа XML: распакуйте его и приложите документ и его подпись",
+            "expected an archive with an XML document: unpack it, and add the document and its signature",
+        )
+    };
+    let mut archive = zip::ZipArchive::new(std::io::Cursor::new(bytes)).map_err(|_| unfit())?;
+    let (mut text, mut unpacked) = (String::new(), 0);
+    for index in 0..archive.len() {
+        let (entry, mut content) = (archive.by_index(index).map_err(|_| unfit())?, Vec::new());
+        let name = okno_domain::file::plain_name(&String::from_utf8_lossy(entry.name_raw()));
+        if name.to_lowercase().ends_with(".xml") {
+            unpacked +=
+                entry.take(5 * TEXT_BYTES_MAX as u64).read_to_end(&mut content).map_err(|_| unfit())?;
+            expect_printable(unpacked / 4)?;
+            text += &format!("Файл «{name}»{}\n\n", text_of(&content)?);
+        } else {
+            text += &format!("Файл «{name}» не напечатан\n");
+        }
+    }
+    if unpacked == 0 { Err(unfit()) } else { Ok(text) }
+}
+
 impl Backend {
+    /// Returns the Russian label of a field in which an answer differs from its request.
+    pub(crate) fn differing_field(
+        &self,
+        request: &okno_domain::case::Exchange,
+        answer: &Answer,
+    ) -> Result<Option<String>, Failure> {
+        let (body, world) = (self.body_bytes(&request.body)?.unwrap_or_default(), self.query.world());
+        let subject =
+            |field: &str| answer.details.get(&format!("{}{field}", okno_client::state::verdict::SUBJECT));
+        Ok(world
+            .catalogue
+            .data_kind(&request.kind)
+            .and_then(|(_, kind)| kind.differs_from_answer(&body, subject))
+            .map(|label| label.ru.clone()))
+    }
+
     /// Returns a message that a channel has received. Its connector has verified the signature of a structured one.
     async fn message_original(
         self: &Arc<Self>,
         context: &CallContext,
         name: &str,
         body: Option<&BodyRef>,
+        request: Option<&okno_domain::case::Exchange>,
     ) -> Result<Original, Failure> {
         let none =
             || Failure::field("original", "такого сообщения у дела нет", "expected a message of this case");
@@ -51,6 +95,16 @@ impl Backend {
         let is_structured = |answer: &Answer| !answer.summary.is_empty() && !answer.answer_id.is_empty();
         Ok(match self.read_answer(context, body).await?.filter(is_structured) {
             None => Original { text: text_of(&bytes)?, ..original },
+            Some(ref answer)
+                if let Some(request) = request
+                    && let Some(label) = self.differing_field(request, answer)? =>
+            {
+                return Err(Failure::field(
+                    "original",
+                    &format!("ответ расходится с запросом в поле «{label}»: повторите запрос"),
+                    &format!("expected an answer about what was asked, but it differs in «{label}»"),
+                ));
+            }
             Some(answer) if !answer.whole.is_empty() => {
                 return Err(Failure::field(
                     "original",
@@ -59,6 +113,11 @@ impl Backend {
                 ));
             }
             Some(answer) => Original {
+                name: format!(
+                    "{name} (в изложении МФЦ{})",
+                    if answer.attachments.is_empty() { "" } else { ", без вложений" }
+                ),
+                extract: true,
                 text: readable::answer(&answer),
                 verified: !answer.signed_by.is_empty(),
                 signer: answer.signed_by,
@@ -83,7 +142,30 @@ impl Backend {
             )));
         }
         let scan = case.scan(number).filter(|scan| !scan.files.is_empty());
-        let is_xml = scan.is_some_and(|scan| scan.files.iter().all(|file| file.media == Media::Xml));
+        let is_xml = scan.is_some_and(|scan| {
+            scan.files.iter().all(|file| {
+                file.media == Media::Xml
+                    || file.name.to_lowercase().ends_with(".zip")
+                        && file.media == Media::Other
+                        && scan.signatures.iter().any(|one| one.signs == file.id)
+            })
+        });
+        if let Some(file) = scan
+            .filter(|scan| !is_xml && scan.pages.is_empty())
+            .and_then(|scan| scan.files.iter().find(|file| file.media != Media::Xml))
+        {
+            return Err(Failure::Refused(okno_domain::entity::Refusal {
+                text_ru: format!(
+                    "Файл «{}» нельзя напечатать: нужен PDF, XML или изображение. Архив распакуйте и приложите документ и его подпись",
+                    file.name
+                ),
+                text_en: format!(
+                    "{} cannot be printed, because it is no PDF, XML or picture. Unpack an archive, and add the document and its signature",
+                    file.name
+                ),
+                ..refuse(SCAN_MISSING).with("document", number.to_string())
+            }));
+        }
         let (document, scan) = document
             .zip(scan.filter(|scan| is_xml || !scan.pages.is_empty()))
             .ok_or_else(|| Failure::Refused(refuse(SCAN_MISSING).with("document", number.to_string())))?;
@@ -93,9 +175,13 @@ impl Backend {
         }
         let mut text = String::new();
         if is_xml {
+            // Markup takes up to three quarters of a file.
+            expect_printable(files().map(|file| file.size as usize / 4).sum())?;
             for file in files() {
-                text += &text_of(&self.read_file_bytes(context, file.id).await?.1)?;
-                expect_printable(&text)?;
+                let (_, bytes) = self.read_file_bytes(context, file.id).await?;
+                let read = if file.media == Media::Xml { text_of } else { text_of_archive };
+                text += &self.files.blocking(move || read(&bytes)).await??;
+                expect_printable(text.len())?;
             }
         } else {
             scan.expect_complete().map_err(Failure::Refused)?;
@@ -108,26 +194,24 @@ impl Backend {
         let at = |ms| moment(&world.directory, case.holding_office(), ms);
         let details = signatories.iter().map(|one| {
             let holder = &one.holder;
-            let remarks = [
-                (scan.files.len() > 1).then(|| format!("файл «{}»", one.file.name)),
-                one.later.map(|change| {
-                    let pages = match change {
-                        LaterChange::None => "страницы с тех пор не менялись",
-                        LaterChange::Stamps | LaterChange::Pages => {
-                            "позже на страницы нанесены штампы, которых эта подпись не заверяет"
-                        }
-                    };
-                    format!("подписана более ранняя версия файла, {pages}")
-                }),
-            ];
+            let remarks = (scan.files.len() > 1).then(|| format!("файл «{}»", one.file.name));
             let revoked = holder.revoked_ms.map(|ms| format!(", отозван {}", at(ms))).unwrap_or_default();
             [
                 remarks
-                    .into_iter()
-                    .flatten()
+                    .iter()
+                    .chain(&one.remarks)
                     .fold(holder.name.clone(), |name, remark| format!("{name} ({remark})")),
                 holder.serial.to_uppercase(),
-                format!("с {} по {}{revoked}", at(holder.from_ms), at(holder.until_ms)),
+                format!(
+                    "с {} по {}{revoked}{}",
+                    at(holder.from_ms),
+                    at(holder.until_ms),
+                    if holder.until_ms < self.platform.now_ms() {
+                        ", подпись поставлена в этот срок"
+                    } else {
+                        ""
+                    }
+                ),
             ]
         });
         let details = Vec::from_iter(details);
@@ -174,6 +258,7 @@ impl Backend {
                     context,
                     subject,
                     exchange.and_then(|exchange| exchange.answer.as_ref()),
+                    exchange,
                 )
                 .await?
             }
@@ -183,6 +268,7 @@ impl Backend {
                     context,
                     letter.map_or("", |letter| &letter.subject),
                     letter.map(|letter| &letter.body),
+                    None,
                 )
                 .await?
             }
@@ -194,8 +280,8 @@ impl Backend {
                 ));
             }
         };
-        expect_printable(&original.text)?;
-        original.extract = extract;
+        expect_printable(original.text.len())?;
+        original.extract |= extract;
         for (known, typed) in [
             (&mut original.signer, signer),
             (&mut original.certificate, certificate),
@@ -209,8 +295,8 @@ impl Backend {
     }
 }
 
-fn expect_printable(text: &str) -> Result<(), Failure> {
-    if text.len() > TEXT_BYTES_MAX {
+fn expect_printable(bytes: usize) -> Result<(), Failure> {
+    if bytes > TEXT_BYTES_MAX {
         return Err(Failure::field(
             "original",
             "текст слишком велик для печати",

@@ -12,6 +12,8 @@ pub mod renderer;
 pub(crate) mod sheets;
 
 use self::convert::{form_from, template_from, template_invalid};
+pub(crate) use readable::STYLE;
+
 use crate::{
     access::offices::sees_office,
     backend::{Backend, WriteRequest, unexpected_reply},
@@ -169,9 +171,16 @@ async fn list_forms(
 ) -> Result<v1::ListFormsResponse, Failure> {
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let own = world.catalogue.services().map(|service| (Form::Application, service.code.as_str()));
+    let stored = backend.blocking_read(|| backend.query.snapshot()?.ids(okno_domain::entity::Kind::Form))?;
+    let own = stored
+        .iter()
+        .filter_map(|id| id.split_once(':'))
+        .filter(|(form, service)| {
+            *form == Form::Application.code() && world.catalogue.service(service).is_some()
+        })
+        .map(|(_, service)| (Form::Application, service));
     let mut forms = Vec::new();
-    // This blocks, because it reads the store once for each service in the catalogue.
+    // This blocks, because it reads the store once for each form.
     tokio::task::block_in_place(|| {
         for (form, service) in Form::ALL.iter().map(|form| (*form, "")).chain(own) {
             let versions = backend.form_versions(form, service)?;

@@ -189,8 +189,9 @@ pub(crate) async fn print(
             return Ok(v1::PrintCaseFormResponse { sheet, print, ..Default::default() });
         }
         case.expect_refundable(&world.catalogue).map_err(Failure::Refused)?;
-        if let Some(number) = backend.rivals(&case)?.first() {
-            let other = if number.is_empty() { "в незаконченном приёме" } else { number };
+        if let Some(number) = backend.rivals(&case)?.first().map(crate::features::cases::convert::number) {
+            let other =
+                if number.is_empty() { "в незаконченном приёме" } else { &number };
             let russian = format!(
                 "Этот платёж зачтён в другом деле ({other}). Если он общий, впишите на вкладке «Пошлина» всю его сумму и долю каждого дела"
             );

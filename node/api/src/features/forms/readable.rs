@@ -7,6 +7,18 @@ use quick_xml::{
     events::Event,
 };
 
+/// Makes a browser show an automatic result as a page.
+pub(crate) const STYLE: &str = r#"<style xmlns="http://www.w3.org/1999/xhtml">
+Результат { display: block; max-width: 50em; margin: 2em auto; padding: 0 1em; font: 16px/1.4 sans-serif; overflow-wrap: anywhere }
+Результат :not(style) { display: block; margin: .3em 0 }
+Услуга { font-size: 1.4em; font-weight: bold }
+Результат ::before { color: #555 }
+Результат Раздел::before { content: attr(название); display: block; margin-top: 1.2em; border-bottom: 1px solid; color: #000; font-weight: bold }
+Сведение::before { content: attr(название) ": " }
+Дело::before { content: "Дело № " } МФЦ::before { content: "МФЦ: " } Запрос::before { content: "Запрос: " } Ответ::before { content: "Ответ: " }
+Получен::before { content: "Ответ получен: " } Подписал::before { content: "Ответ подписал: " } Сообщение::before { content: "Сообщение СМЭВ: " }
+</style>"#;
+
 /// Deeper elements are indented no further.
 const INDENT_MAX: usize = 12;
 
@@ -16,12 +28,21 @@ fn line(depth: usize, label: &str) -> String {
 
 /// Returns every name and value of a document except its XML signatures, or `None` if the text is not XML.
 pub(super) fn xml(text: &str) -> Option<String> {
+    // Only the centre's own results have labels in attributes.
+    let (is_own, text) = (text.contains(STYLE), text.replace(STYLE, ""));
+    if okno_text::xml::check_limits(&text) == Err(okno_text::xml::Excess::Shape) {
+        return None;
+    }
     let mut reader = Reader::from_str(Some(text.trim_start()).filter(|text| text.starts_with('<'))?);
     reader.config_mut().expand_empty_elements = true;
     // `label` is the end of the line that a value continues.
     let (mut lines, mut value, mut depth, mut label) = (String::new(), String::new(), 0_usize, 0);
     let local = |name: &str| name.rsplit(':').next().unwrap_or_default().to_owned();
     loop {
+        // The caller refuses a longer text.
+        if lines.len() > super::copies::TEXT_BYTES_MAX {
+            return Some(lines);
+        }
         let event = reader.read_event().ok()?;
         if matches!(event, Event::Start(_) | Event::End(_)) && !value.trim().is_empty() {
             lines +=
@@ -35,10 +56,19 @@ pub(super) fn xml(text: &str) -> Option<String> {
                 reader.read_to_end(tag.name()).ok()?;
                 value.clear();
             }
+            Event::Start(ref tag)
+                if is_own
+                    && tag.attributes().count() == 1
+                    && let Ok(Some(name)) = tag.try_get_attribute("название") =>
+            {
+                lines += &line(depth, &unescape(&name.value).ok()?);
+                (depth, label) = (depth + 1, lines.len());
+                value.clear();
+            }
             Event::Start(tag) => {
                 lines += &line(depth, &local(tag.name().0));
                 (depth, label) = (depth + 1, lines.len());
-                for attribute in tag.attributes() {
+                for attribute in tag.attributes().with_checks(false) {
                     let attribute = attribute.ok()?;
                     if !attribute.key.0.starts_with("xmlns") {
                         lines += &line(

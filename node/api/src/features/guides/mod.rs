@@ -24,7 +24,8 @@ use std::sync::Arc;
 
 /// The default and maximum page sizes. They are small because a guide can be 64 KiB.
 const PAGE: (u32, u32) = (20, 50);
-const PUBLISHED_BYTES_MAX: usize = 1 << 20;
+/// The limit of all published articles, which leaves room for the services in the same response.
+const PUBLISHED_BYTES_MAX: usize = 6 << 20;
 
 /// Returns the guide id for a user-typed service code. An empty code means the general guide.
 fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String, Failure> {
@@ -67,6 +68,9 @@ pub(crate) fn published(backend: &Backend) -> Result<Vec<v1::Guide>, Failure> {
         }
         after = page.next;
         if after.is_none() {
+            if bytes > PUBLISHED_BYTES_MAX {
+                tracing::warn!(bytes, "the articles for applicants are too long, and some are not published");
+            }
             return Ok(all);
         }
     }

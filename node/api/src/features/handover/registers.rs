@@ -2,6 +2,7 @@
 //! cases to reply before it responds.
 
 use super::{convert, sheet};
+use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, unexpected_reply},
@@ -37,8 +38,8 @@ use std::{
 type ApiResult<T> = Result<T, Failure>;
 
 const PAGE: (u32, u32) = (25, 100);
-/// The maximum number of incoming registers in a list. A back office gets about one a day from each office.
-const INCOMING_MAX: usize = 300;
+/// The number of incoming registers on a page. A back office gets about one a day from each office.
+const INCOMING_PAGE: usize = 300;
 /// The number of consecutive register numbers that a call tries when concurrent calls take them first.
 const OPEN_TRIES: u32 = 8;
 /// The part of a call's deadline that is reserved for responding if the cases reply late.
@@ -371,10 +372,15 @@ pub async fn list(
     backend.check_scope(&context, &backend.transfer_scope(&context)?, &office)?;
     if message.incoming {
         let meta = backend.read_meta();
-        let found =
-            backend.blocking_read(|| backend.query.snapshot()?.incoming_transfers(&office, INCOMING_MAX))?;
-        let transfers = found.iter().map(convert::transfer).collect();
-        return Ok(v1::ListTransfersResponse { meta, transfers, next_page_token: String::new() });
+        let after = backend.page(&context, 0, PAGE, office.as_bytes(), &message.page_token)?.after;
+        let after = after.as_deref().map(cursor_from).transpose()?;
+        let found = backend.blocking_read(|| {
+            backend.query.snapshot()?.incoming_transfers(&office, after.as_ref(), INCOMING_PAGE)
+        })?;
+        let transfers = found.items.iter().map(|(_, one)| convert::transfer(one)).collect();
+        let next =
+            found.next.map(|next| backend.next_page(&context, office.as_bytes(), &cursor_bytes(&next)));
+        return Ok(v1::ListTransfersResponse { meta, transfers, next_page_token: next.unwrap_or_default() });
     }
     let filter = format!("{office} {}", message.unfinished);
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;

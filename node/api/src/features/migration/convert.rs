@@ -118,7 +118,15 @@ pub(super) fn exported(case: &Case, catalogue: &Catalogue, offset_minutes: i32) 
         }
         _ => {}
     }
+    let left_out = [
+        ("answers", case.answers().is_some()),
+        ("documents", case.documents().next().is_some()),
+        ("files", case.scans().next().is_some()),
+        ("payments", !case.payments().is_empty()),
+        ("requests", case.requests().next().is_some()),
+    ];
     v1::ExportedCase {
+        left_out: left_out.into_iter().filter(|(_, has)| *has).map(|(name, _)| name.to_owned()).collect(),
         case_id: case.id().to_owned(),
         number: number(case),
         row: Some(row),

@@ -234,18 +234,14 @@ fn of_case(
         return Err(in_use());
     }
     expect_no_request(backend, |named| named.id() == case.id())?;
-    let mut after = None;
-    loop {
-        let page = backend.blocking_read(|| {
-            snapshot.complaints_where(after.as_ref(), |one| okno_runtime::personal::is_about(one, &case))
-        })?;
-        if !page.items.is_empty() {
-            return Err(in_use());
-        }
-        after = page.next;
-        if after.is_none() {
-            break;
-        }
+    let data = okno_runtime::personal::Personal {
+        snapshot: &snapshot,
+        world: &world,
+        level: backend.platform.level(),
+        in_time: &|| true,
+    };
+    if backend.blocking_read(|| data.complaints_about(&case))?.is_none_or(|found| !found.is_empty()) {
+        return Err(in_use());
     }
     let command =
         case::Command::Erase(Order::take_back(region_day(&world.directory, backend.wall_ms())).into());

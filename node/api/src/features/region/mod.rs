@@ -25,7 +25,7 @@ use std::{cmp::Reverse, sync::Arc};
 
 /// The maximum number of cases that a search shows.
 const FOUND_MAX: usize = 20;
-/// The number of loaded cases at which a search ends.
+/// The number of cases that are loaded at a time.
 const LOADED_MAX: usize = 400;
 /// The number of one applicant's cases that a search reads.
 const HISTORY_MAX: usize = 10_000;
@@ -53,34 +53,42 @@ fn expect_clerk(backend: &Backend, context: &CallContext) -> Result<(), Failure>
     Ok(())
 }
 
-/// Applies a filter to every office. Returns the newest cases that are not blocked, and whether more may match.
-pub(crate) fn search(backend: &Backend, filter: &CaseFilter) -> Result<(Vec<Case>, bool), Failure> {
-    let world = backend.query.world();
-    let offices = world.directory.offices().map(|office| office.code.clone());
-    let (filters, limit): (Vec<_>, _) = match filter {
-        CaseFilter::Name { name, .. } => (
-            offices.map(|office| CaseFilter::Name { office, name: name.clone().by_beginning() }).collect(),
-            FOUND_MAX,
-        ),
+/// Applies a filter to every office. Returns the newest cases before a position that are not blocked, and whether there are more.
+pub(crate) fn search(
+    backend: &Backend,
+    filter: &CaseFilter,
+    before: Option<&[u8]>,
+) -> Result<(Vec<Case>, bool), Failure> {
+    let offices = backend.query.world().directory.index_offices().into_iter();
+    let filters: Vec<_> = match filter {
+        CaseFilter::Name { name, .. } => {
+            offices.map(|office| CaseFilter::Name { office, name: name.clone().by_beginning() }).collect()
+        }
         CaseFilter::Phone { phone, .. } => {
-            (offices.map(|office| CaseFilter::Phone { office, phone: phone.clone() }).collect(), FOUND_MAX)
+            offices.map(|office| CaseFilter::Phone { office, phone: phone.clone() }).collect()
         }
-        other => (vec![other.clone()], LOADED_MAX),
+        other => {
+            return history(backend, other, before).map(|(cases, older, is_cut)| (cases, older || is_cut));
+        }
     };
-    let (mut cases, mut more) = (Vec::new(), false);
+    let mut before = before.and_then(<[u8]>::split_first_chunk).map(|(opened, id)| {
+        (i64::from_be_bytes(*opened) ^ i64::MIN, String::from_utf8_lossy(id).into_owned())
+    });
     backend.blocking_read(|| {
-        let snapshot = backend.query.snapshot()?;
-        for filter in &filters {
-            let page = snapshot.list_cases(filter, None, limit)?;
-            more |= page.next.is_some();
-            cases.extend(page.cases.into_iter().map(|read| read.value));
-            if cases.len() >= LOADED_MAX {
-                break;
+        let (snapshot, mut cases) = (backend.query.snapshot()?, Vec::new());
+        loop {
+            let mut found = snapshot.newest_matches(&filters, before.as_ref(), FOUND_MAX + 1)?;
+            for (_, id) in &found {
+                cases.extend(
+                    snapshot.entity::<Case>(id)?.map(|read| read.value).filter(|case| !case.is_blocked()),
+                );
             }
+            if cases.len() > FOUND_MAX || found.len() <= FOUND_MAX {
+                return Ok(newest(cases, false));
+            }
+            before = found.pop_first();
         }
-        Ok(())
-    })?;
-    Ok(newest(cases, more))
+    })
 }
 
 /// Returns the newest of an applicant's cases before a position, whether there are older ones, and whether the scan was cut.
@@ -175,16 +183,17 @@ async fn search_region(
         Ok((filter, _)) => {
             let filter = backend.resolve_applicant_filter(filter, message.filter.as_ref())?;
             context.audit.note_search(backend.filter_hashes(&filter));
-            if let CaseFilter::Applicant(key) = &filter {
-                let page = backend.page(&context, 0, (1, 1), key, &message.page_token)?;
-                let (cases, older, is_cut) = history(&backend, &filter, page.after.as_deref())?;
-                if let Some(last) = cases.last().filter(|_| older) {
-                    next_page_token = backend.next_page(&context, key, &position(last));
-                }
-                (cases, older || is_cut)
+            let key = if let CaseFilter::Applicant(key) = &filter {
+                key.to_vec()
             } else {
-                search(&backend, &filter)?
+                format!("{filter:?}").into_bytes()
+            };
+            let page = backend.page(&context, 0, (1, 1), &key, &message.page_token)?;
+            let (cases, more) = search(&backend, &filter, page.after.as_deref())?;
+            if let Some(last) = cases.last().filter(|_| more) {
+                next_page_token = backend.next_page(&context, &key, &position(last));
             }
+            (cases, more)
         }
         Err(failure) if imported.is_empty() => return Err(failure),
         Err(_) => Default::default(),

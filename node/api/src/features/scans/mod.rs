@@ -2,6 +2,7 @@
 //! their pages.
 
 pub(crate) mod convert;
+mod envelopes;
 pub mod pictures;
 
 use self::convert::turn_from;
@@ -28,6 +29,7 @@ use okno_proto::v1;
 use std::sync::Arc;
 
 /// The document that a call changes, and the revision of its scan that the caller saw.
+#[derive(Clone)]
 struct ScanTarget {
     case: EntityRef,
     document: u32,
@@ -70,7 +72,14 @@ impl Backend {
         file: Option<&v1::NamedFile>,
     ) -> Result<FileRef, Failure> {
         let file = file.ok_or_else(|| Failure::field("signature", "обязательное поле", "required"))?;
-        self.resolve_file(context, &file.id, &file.name).await
+        let file = self.resolve_file(context, &file.id, &file.name).await?;
+        if envelopes::inner_name(&file).is_some() {
+            return Err(Failure::Refused(okno_domain::entity::Refusal {
+text_ru: "Здесь нужна отсоединённая подпись. Подпись с документом внутри добавляют как сам документ".to_owned(),
+text_en: "A detached signature is needed here. Add one with the document inside as the document itself".to_owned(),
+..refuse(okno_domain::refusal::SIGNATURE_EXPECTED).with("found", file.media.name()) }));
+        }
+        Ok(file)
     }
 
     /// Applies a change to a scan, and returns the new revision.
@@ -179,8 +188,11 @@ async fn add_scan(
     if message.files.is_empty() {
         return Err(Failure::field("files", "обязательное поле", "required"));
     }
-    let act = Action::Add(backend.resolve_files(&context, &message.files).await?);
-    let (revision, meta) = backend.change_scan(&context, request, target, act).await?;
+    let mut files = backend.resolve_files(&context, &message.files).await?;
+    let opened = backend.open_envelopes(&context, &target, &mut files).await?;
+    let (revision, meta) =
+        backend.change_scan(&context, request.clone(), target.clone(), Action::Add(files)).await?;
+    backend.attach_opened(&context, &request, &target, opened).await?;
     Ok(v1::AddScanResponse { meta, revision })
 }
 
@@ -198,12 +210,20 @@ async fn arrange_scan(
         let file = file_id(&format!("pages[{at}].file"), &page.file)?;
         Ok((file, page.page, turn_from(&format!("pages[{at}].turn"), page.turn)?))
     };
-    let act = Action::Arrange {
-        pages: message.pages.iter().enumerate().map(page).collect::<Result<_, Failure>>()?,
-        without: message.without.iter().map(|id| file_id("without", id)).collect::<Result<_, _>>()?,
-        more: backend.resolve_files(&context, &message.more).await?,
-    };
-    let (revision, meta) = backend.change_scan(&context, request, target, act).await?;
+    let mut pages: Vec<_> = message.pages.iter().enumerate().map(page).collect::<Result<_, Failure>>()?;
+    let mut without: Vec<_> =
+        message.without.iter().map(|id| file_id("without", id)).collect::<Result<_, _>>()?;
+    let mut more = backend.resolve_files(&context, &message.more).await?;
+    let opened = backend.open_envelopes(&context, &target, &mut more).await?;
+    for (file, _) in &opened {
+        without.retain(|id| *id != file.id);
+        if pages.iter().all(|page| page.0 != file.id) {
+            pages.extend((1..=file.pages).map(|page| (file.id, page, 0)));
+        }
+    }
+    let act = Action::Arrange { pages, without, more };
+    let (revision, meta) = backend.change_scan(&context, request.clone(), target.clone(), act).await?;
+    backend.attach_opened(&context, &request, &target, opened).await?;
     Ok(v1::ArrangeScanResponse { meta, revision })
 }
 

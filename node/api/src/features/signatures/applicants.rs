@@ -14,7 +14,7 @@ use okno_proto::v1::{self, SignedPerson};
 use std::sync::Arc;
 
 /// Reads the subject of a qualified certificate. RFC 9215 defines its attributes.
-fn holder(certificate: &[u8]) -> SignedPerson {
+pub(super) fn holder(certificate: &[u8]) -> SignedPerson {
     let all = okno_pki::subject_attributes(certificate);
     let part = |oid: &str| okno_domain::typed::line(all.get(oid).map_or("", String::as_str));
     let (given, inn) = (part("2.5.4.42"), part("1.2.643.3.131.1.1"));
@@ -36,33 +36,35 @@ fn holder(certificate: &[u8]) -> SignedPerson {
             .unwrap_or_else(|| older.to_owned()),
         ogrn: part("1.2.643.100.1"),
         kpp: String::new(),
+        post: part("2.5.4.12"),
     }
 }
 
 impl Backend {
-    /// Returns who has made a signature, and refuses unless it is valid now.
+    /// Returns the people who have made a signature and whether revocation was checked. Refuses unless it is valid now.
     async fn signed_by(
         self: &Arc<Self>,
         context: &CallContext,
         signature: &str,
         content: SignedContent,
-    ) -> Result<SignedPerson, Failure> {
-        let (_, file) = self.read_file_bytes(context, file_id("signature", signature)?).await?;
-        let (der, expected) = (
-            okno_signing::signature_der(&file).unwrap_or_default(),
-            Expected { content, officer: None, at_ms: None },
+    ) -> Result<(Vec<SignedPerson>, bool), Failure> {
+        let expected = Expected { content, officer: None, at_ms: None };
+        let signers = self.signers_in(context, file_id("signature", signature)?, &expected).await?;
+        if let Err(fault) = signers {
+            Check::Invalid(fault).expect_not_invalid().map_err(Failure::Refused)?;
+        }
+        let signers = signers.unwrap_or_default();
+        let found = Vec::from_iter(
+            signers.iter().map(|one| holder(&one.certificate.0)).filter(|one| !one.snils.is_empty()),
         );
-        let verdict = self.verify_in_time(context, self.required_signer()?, &der, &expected).await?;
-        let found = verdict.as_ref().map(|verified| holder(&verified.certificate.0)).unwrap_or_default();
-        self.check_of(verdict, None)?.expect_not_invalid().map_err(Failure::Refused)?;
-        if found.snils.is_empty() {
+        if found.is_empty() {
             return Err(Failure::field(
                 "signature",
                 "в сертификате нет СНИЛС: он выдан не человеку",
                 "expected a person's certificate, with a СНИЛС",
             ));
         }
-        Ok(found)
+        Ok((found, signers.iter().all(|one| one.revocation_checked)))
     }
 
     /// Refuses a signature unless one of the case's parties has made it.
@@ -76,12 +78,10 @@ impl Backend {
         self.read_barrier(context, None).await?;
         let case = self.unchecked_case(context, &crate::lookup::case_ref(case)?.id)?.value;
         self.check_case(context, &case)?;
-        let snils = self.signed_by(context, signature, SignedContent::File(signs)).await?.snils;
-        if case
-            .applicants()
-            .flat_map(|one| one.fields())
-            .any(|(path, value)| path.ends_with("snils") && digits(&value) == snils)
-        {
+        let (signers, _) = self.signed_by(context, signature, SignedContent::File(signs)).await?;
+        if case.applicants().flat_map(|one| one.fields()).any(|(path, value)| {
+            path.ends_with("snils") && signers.iter().any(|one| one.snils == digits(&value))
+        }) {
             return Ok(());
         }
         Check::Invalid(Fault::NotOwn).expect_not_invalid().map_err(|refusal| {
@@ -103,14 +103,46 @@ pub(super) async fn read_signed(
     backend.expect_role(&context, &[Role::Officer, Role::Head])?;
     context.audit.access_granted();
     backend.record_read(&context, "an applicant's certificate")?;
-    if message.power_of_attorney.is_empty() {
-        let signer = backend
-            .signed_by(&context, &message.signature, SignedContent::Bytes(message.text.into_bytes()))
-            .await?;
-        return Ok(v1::ReadSignedResponse { signer: Some(signer), ..Default::default() });
-    }
-    let (_, bytes) =
-        backend.read_file_bytes(&context, file_id("power_of_attorney", &message.power_of_attorney)?).await?;
-    let signer = backend.signed_by(&context, &message.signature, SignedContent::Bytes(bytes.clone())).await?;
-    super::attorney::read(&bytes, &signer, backend.catalogue_day())
+    let is_power = !message.power_of_attorney.is_empty();
+    let bytes = if is_power {
+        let id = file_id("power_of_attorney", &message.power_of_attorney)?;
+        super::attorney::expect_size(backend.file_readable(&context, id).await?.file.size)?;
+        backend.read_file_bytes(&context, id).await?.1
+    } else {
+        message.text.into_bytes()
+    };
+    let (signers, is_checked) =
+        backend.signed_by(&context, &message.signature, SignedContent::Bytes(bytes.clone())).await?;
+    let mut found = if is_power {
+        let today = backend.catalogue_day();
+        backend.files.blocking(move || super::attorney::read(&bytes, &signers, today)).await??
+    } else if let [signer] = &signers[..] {
+        v1::ReadSignedResponse { signer: Some(signer.clone()), ..Default::default() }
+    } else {
+        return Err(Failure::field(
+            "signature",
+            "текст подписали несколько человек, а нужна подпись одного посетителя",
+            "expected the signature of one person",
+        ));
+    };
+    let is_company = found.signer.as_ref().is_some_and(|one| !one.organisation_inn.is_empty());
+    let unchecked = [
+        (!is_checked, "Отзыв сертификата не проверен.", "The certificate's revocation is not checked."),
+        (
+            is_company,
+            "Право подписавшего действовать от имени организации не проверено. Сверьте его с выпиской из ЕГРЮЛ.",
+            "The signer's right to act for the organisation is not checked. Compare it with an extract from ЕГРЮЛ.",
+        ),
+        (
+            is_power,
+            "Отзыв не проверен. Проверьте его по этому номеру в реестре доверенностей ФНС.",
+            "Its revocation is not checked. Check this number in the tax service's registry.",
+        ),
+    ];
+    found.unchecked = unchecked
+        .into_iter()
+        .filter(|one| one.0)
+        .map(|(_, russian, english)| context.language.t(russian, english).to_owned())
+        .collect();
+    Ok(found)
 }

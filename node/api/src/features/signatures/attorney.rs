@@ -7,6 +7,8 @@ use okno_proto::v1::{self, SignedPerson};
 use roxmltree::Node;
 
 const NAMESPACE: &str = "urn://x-artefacts/EMCHD_1";
+/// The maximum size of a file. Real ones have under 13 kB.
+const KIB_MAX: u64 = 256;
 
 fn wrong(russian: &str, english: &str) -> Failure {
     let refusal =
@@ -16,6 +18,16 @@ fn wrong(russian: &str, english: &str) -> Failure {
         text_en: format!("The power of attorney is refused: {english}"),
         ..refusal
     })
+}
+
+pub(super) fn expect_size(bytes: u64) -> Result<(), Failure> {
+    if bytes > KIB_MAX << 10 {
+        return Err(wrong(
+            &format!("её файл больше {KIB_MAX} КиБ"),
+            &format!("its file exceeds {KIB_MAX} KiB"),
+        ));
+    }
+    Ok(())
 }
 
 fn all<'a, 'i>(node: Node<'a, 'i>, path: &str) -> Vec<Node<'a, 'i>> {
@@ -37,6 +49,7 @@ fn person(node: Node<'_, '_>) -> SignedPerson {
         snils,
         inn,
         ogrnip,
+        post: attribute(Some(&node), "Должность"),
         ..Default::default()
     }
 }
@@ -55,6 +68,35 @@ fn principals(node: Node<'_, '_>) -> Vec<SignedPerson> {
         .filter(is_company)
         .chain([all(node, "ИПДовер"), all(node, "ФЛДовер")].concat().into_iter().map(person))
         .collect()
+}
+
+/// Says why no certificate proves that the principal has signed.
+fn unproven(principal: Node<'_, '_>, signers: &[SignedPerson]) -> Failure {
+    let names = signers
+        .iter()
+        .filter_map(|one| one.name.as_ref())
+        .map(|name| format!("{} {}", name.last_name, name.first_name));
+    let (names, has) = (Vec::from_iter(names).join(", "), |path| !all(principal, path).is_empty());
+    let (russian, english) = if has("РосОргДовер/ЛицоБезДов/СВЮЛ") || has("РосОргДовер/ЛицоБезДов/СвИП")
+    {
+        (
+            "за доверителя действует управляющая организация или управляющий, и их полномочия проверяет специалист по ЕГРЮЛ",
+            "a managing company or a manager acts for the principal, which must be checked by hand",
+        )
+    } else if has("ИнОргДовер")
+        || all(principal, "РосОргДовер/ЛицоБезДов").iter().any(|head| head.attribute("ПолнЮЛ") == Some("2"))
+    {
+        (
+            "доверенность иностранной организации или совместно действующих руководителей проверяет специалист",
+            "a foreign principal, or heads who act jointly, must be checked by hand",
+        )
+    } else {
+        (
+            "её подписал не доверитель. За организацию подписывает руководитель, сертификатом с её ИНН",
+            "the principal has not signed it. A company's head needs a certificate with its ИНН",
+        )
+    };
+    wrong(&format!("{russian}. Подпись: {names}"), &format!("{english}. It is signed by {names}"))
 }
 
 /// Refuses a principal who differs from the signer in a detail that the certificate has. The signer wrote the file, so only the
@@ -80,6 +122,15 @@ fn expect_same(principal: &SignedPerson, signer: &SignedPerson) -> Result<(), Fa
             &format!("it names {named} as the principal, but {signed} has signed it"),
         ));
     }
+    // «Директор» also stands for «Генеральный директор», but not for «Заместитель директора».
+    let [own, certified] = [principal, signer].map(|one| name_key(&one.post));
+    if !principal.organisation_inn.is_empty() && !own.ends_with(&certified) && !certified.ends_with(&own) {
+        let (named, signed) = (&principal.post, &signer.post);
+        return Err(wrong(
+            &format!("в ней указана должность «{named}», а в сертификате подписавшего — «{signed}»"),
+            &format!("it has the post {named}, but the signer's certificate has {signed}"),
+        ));
+    }
     for (label, named, signed) in [
         ("ИНН", &principal.inn, &signer.inn),
         ("ОГРНИП", &principal.ogrnip, &signer.ogrnip),
@@ -95,10 +146,10 @@ fn expect_same(principal: &SignedPerson, signer: &SignedPerson) -> Result<(), Fa
     Ok(())
 }
 
-/// `signer` is the holder of the certificate whose signature of the file is valid.
+/// `signers` hold the certificates whose signatures of the file are valid.
 pub(super) fn read(
     bytes: &[u8],
-    signer: &SignedPerson,
+    signers: &[SignedPerson],
     today: Date,
 ) -> Result<v1::ReadSignedResponse, Failure> {
     let unreadable = || {
@@ -108,6 +159,10 @@ pub(super) fn read(
         )
     };
     let text = okno_settings::decode_text(bytes).map_err(|_| unreadable())?;
+    okno_text::xml::check_limits(&text).map_err(|excess| {
+        let (russian, english) = excess.texts();
+        wrong(&russian, &english)
+    })?;
     let document = roxmltree::Document::parse(&text).map_err(|_| unreadable())?;
     if !all(document.root(), "Доверенность/Документ/Передов").is_empty() {
         return Err(wrong(
@@ -120,6 +175,9 @@ pub(super) fn read(
     };
     let [number, issued_on, valid_until] =
         ["НомДовер", "ДатаВыдДовер", "СрокДейст"].map(|name| attribute(all(root, "СвДов").first(), name));
+    // An `xs:date` may end with a zone.
+    let [issued_on, valid_until] =
+        [issued_on, valid_until].map(|day| String::from_iter(day.chars().take(10)));
     let (Ok(from), Ok(until), false) =
         (issued_on.parse::<Date>(), valid_until.parse::<Date>(), number.is_empty())
     else {
@@ -139,19 +197,17 @@ pub(super) fn read(
         ));
     };
     // Anybody can call themselves a head in a file, so the certificate must name the organisation too.
-    let has_signed = |one: &SignedPerson| {
+    let has_signed = |one: &SignedPerson, signer: &SignedPerson| {
         !one.snils.is_empty()
             && one.snils == signer.snils
             && (one.organisation_inn.is_empty() || one.organisation_inn == signer.organisation_inn)
     };
-    let principal = principals(*principal).into_iter().find(has_signed);
-    let mut principal = principal.ok_or_else(|| {
-        wrong(
-            "её подписал не доверитель. За организацию подписывает руководитель, сертификатом с её ИНН",
-            "the principal has not signed it. A company's head needs a certificate with its ИНН",
-        )
-    })?;
+    let found = principals(*principal)
+        .into_iter()
+        .find_map(|one| signers.iter().find(|signer| has_signed(&one, signer)).zip(Some(one)));
+    let (signer, mut principal) = found.ok_or_else(|| unproven(*principal, signers))?;
     expect_same(&principal, signer)?;
+    principal.post.clone_from(&signer.post);
     // A company's name has a full and a short form, so it is taken from the certificate instead of being compared.
     if !principal.organisation_inn.is_empty() && !signer.organisation.is_empty() {
         principal.organisation.clone_from(&signer.organisation);
@@ -184,6 +240,7 @@ pub(super) fn read(
             .collect(),
         powers: texts("СвПолн/ТекстПолн").chain(codes).collect(),
         registry: texts("СвДов/СведСист").collect(),
+        unchecked: Vec::new(),
     })
 }
 
@@ -224,7 +281,7 @@ mod tests {
         let is_taken = |xml: &str, snils: &str, inn: &str, day: &str| {
             let signer =
                 SignedPerson { snils: snils.into(), organisation_inn: inn.into(), ..Default::default() };
-            read(xml.as_bytes(), &signer, day.parse().unwrap()).is_ok()
+            read(xml.as_bytes(), &[signer], day.parse().unwrap()).is_ok()
         };
         let (head, company, day) = ("11223344595", "9900000024", "2026-12-31");
         assert!(is_taken(xml, head, company, day));

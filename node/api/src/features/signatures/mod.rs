@@ -369,6 +369,10 @@ async fn check(
             // without recording the result.
             check.expect_not_invalid().map_err(Failure::Refused)?;
         }
+        // A list forgets an expired certificate, which must not undo what an earlier list has said.
+        let is_weaker = matches!(&check, Check::Valid(holder) if !holder.revocation_checked)
+            && matches!(signing.check, Check::Valid(_) | Check::Invalid(Fault::Revoked));
+        let check = if is_weaker { signing.check.clone() } else { check };
         if check != signing.check {
             let found = Recheck { subject, content, signature, stamp: stamp.clone(), check: check.clone() };
             let command = AnyCommand::Case(Command::NoteCheck(Box::new(found)));

@@ -1,6 +1,6 @@
 //! Finds out who has signed the files of a document, for its paper copy (R-C8).
 
-use super::signer::{Expected, SignedContent};
+use super::signer::{Expected, SignedContent, Signers, holder};
 use crate::{backend::Backend, failure::Failure, middleware::CallContext};
 use okno_domain::{
     case::{
@@ -21,8 +21,8 @@ const EMBEDDED_MAX: usize = 32;
 pub(crate) struct Signatory {
     pub holder: Holder,
     pub file: FileRef,
-    /// What was done to the pages if more was added to the PDF after this signature. Somebody else has then signed that.
-    pub later: Option<LaterChange>,
+    /// The signer's capacity, and what the signature does not cover or was not checked for, in Russian.
+    pub remarks: Vec<String>,
 }
 
 /// Returns what a PDF's signature signs, the signature, and the length of the signed version unless that is the whole file.
@@ -52,6 +52,65 @@ fn changed_after(signer: &str, file: &str) -> Failure {
     })
 }
 
+/// A signature's verdict, with what was done to the pages if more was added to its PDF afterwards.
+type Finding = (Signers, Option<LaterChange>);
+
+impl Signatory {
+    fn new(file: &FileRef, holder: Holder, certificate: &[u8], later: Option<LaterChange>) -> Self {
+        let person = super::applicants::holder(certificate);
+        let remarks = [
+            person.post.as_str(),
+            if person.organisation_inn.is_empty() || person.organisation == holder.name {
+                ""
+            } else {
+                &person.organisation
+            },
+            match later {
+                None => "",
+                Some(LaterChange::None) => {
+                    "подписана более ранняя версия файла, страницы с тех пор не менялись"
+                }
+                Some(_) => {
+                    "подписана более ранняя версия файла, позже на страницы нанесены штампы, которых эта подпись не заверяет"
+                }
+            },
+            if holder.revocation_checked {
+                ""
+            } else {
+                "отзыв сертификата не проверен"
+            },
+        ];
+        let remarks = remarks.into_iter().filter(|text| !text.is_empty()).map(str::to_owned).collect();
+        Self { holder, file: file.clone(), remarks }
+    }
+}
+
+/// Returns the signatories of one file. An expired signature is passed over only beside a valid one of the same pages.
+fn conclude(file: &FileRef, findings: &[Finding]) -> Result<Vec<Signatory>, Failure> {
+    let is_covered = findings
+        .iter()
+        .any(|(signers, later)| signers.is_ok() && later.is_none_or(|change| change == LaterChange::None));
+    let (mut found, mut expired) = (Vec::new(), 0);
+    for (signers, later) in findings {
+        let is_changed = *later == Some(LaterChange::Pages);
+        match signers {
+            Ok(all) if is_changed => {
+                return Err(changed_after(all.first().map_or("", |one| &one.name), &file.name));
+            }
+            Ok(all) => found
+                .extend(all.iter().map(|one| Signatory::new(file, holder(one), &one.certificate.0, *later))),
+            Err(Fault::Expired) if is_covered && !is_changed => expired += 1,
+            Err(fault) => Check::Invalid(*fault).expect_attestable(&file.name).map_err(Failure::Refused)?,
+        }
+    }
+    if let Some(last) = found.last_mut().filter(|_| expired > 0) {
+        last.remarks.push(format!(
+            "другие подписи файла не заверяются, так как срок их сертификатов истёк: {expired}"
+        ));
+    }
+    Ok(found)
+}
+
 impl Backend {
     /// Returns the valid signatures of a document, and refuses if it has an invalid one. Without a signer, only those that
     /// were verified before are known.
@@ -60,76 +119,86 @@ impl Backend {
         context: &CallContext,
         scan: &Scan,
     ) -> Result<Vec<Signatory>, Failure> {
-        let mut checks = Vec::new();
-        for signature in &scan.signatures {
-            let Some(file) = scan.files.iter().chain(&scan.composed).find(|file| file.id == signature.signs)
-            else {
-                continue;
-            };
-            let expected = Expected {
-                content: SignedContent::File(file.id),
-                officer: None,
-                at_ms: Some(signature.stamp.at_ms),
-            };
-            let check = match &signature.check {
-                // The certificate may have been revoked since.
-                Check::Unchecked | Check::Valid(_) if self.signer().is_some() => {
-                    self.check_signature(context, &signature.file, expected).await?
-                }
-                known => known.clone(),
-            };
-            checks.push((file, check, None));
-        }
-        for file in scan.files.iter().filter(|file| file.media == Media::Pdf) {
-            let inside = self.check_embedded(context, file, scan.changed.at_ms).await?;
-            checks.extend(inside.into_iter().map(|(check, later)| (file, check, later)));
-        }
         let mut found = Vec::new();
-        for (file, check, later) in checks {
-            check.expect_attestable(&file.name).map_err(Failure::Refused)?;
-            if let Check::Valid(holder) = check {
-                if later == Some(LaterChange::Pages) {
-                    return Err(changed_after(&holder.name, &file.name));
+        let composed = scan.composed.iter().filter(|whole| scan.files.iter().all(|file| file.id != whole.id));
+        for file in Vec::from_iter(scan.files.iter().chain(composed)) {
+            let mut findings = Vec::new();
+            for signature in Vec::from_iter(scan.signatures.iter().filter(|one| one.signs == file.id)) {
+                let expected = Expected {
+                    content: SignedContent::File(file.id),
+                    officer: None,
+                    at_ms: Some(signature.stamp.at_ms),
+                };
+                match &signature.check {
+                    Check::Invalid(_) => {
+                        signature.check.expect_attestable(&file.name).map_err(Failure::Refused)?
+                    }
+                    // The certificate may have been revoked since.
+                    _ if self.signer().is_some() => {
+                        findings.push((self.signers_in(context, signature.file.id, &expected).await?, None))
+                    }
+                    Check::Valid(known) => found.push(Signatory::new(file, (**known).clone(), &[], None)),
+                    Check::Unchecked => {}
                 }
-                found.push(Signatory { holder: *holder, file: file.clone(), later });
             }
+            if file.media == Media::Pdf && scan.files.contains(file) && self.signer().is_some() {
+                findings.extend(self.check_embedded(context, file, scan.changed.at_ms).await?);
+            }
+            found.extend(conclude(file, &findings)?);
         }
         Ok(found)
     }
 
-    /// Verifies the signatures inside a PDF. One must cover the whole file, and each other one comes with what changed after it.
+    /// Verifies the signatures inside a PDF. One must cover the whole file, except for time stamps and validation data that leave
+    /// the pages as they were. A document's time stamp is not verified, and nothing is concluded from it.
     async fn check_embedded(
         self: &Arc<Self>,
         context: &CallContext,
         file: &FileRef,
         at_ms: i64,
-    ) -> Result<Vec<(Check, Option<LaterChange>)>, Failure> {
-        let Some(signer) = self.signer() else { return Ok(Vec::new()) };
+    ) -> Result<Vec<Finding>, Failure> {
         let (ranges, invalid) =
-            (self.signed_ranges(context, file.id).await?, |fault| Ok(vec![(Check::Invalid(fault), None)]));
+            (self.signed_ranges(context, file.id).await?, |fault| Ok(vec![(Err(fault), None)]));
         if ranges.is_empty() {
             return Ok(Vec::new());
         } else if ranges.len() > EMBEDDED_MAX {
-            return invalid(Fault::Malformed);
+            return Err(Failure::field(
+                "original",
+                &format!("в файле больше {EMBEDDED_MAX} подписей"),
+                &format!("expected a file with at most {EMBEDDED_MAX} signatures"),
+            ));
         }
         let ((_, mut reader), mut pdf) = (self.read_file(context, file.id).await?, Vec::new());
         let read = self.files.blocking(move || reader.read_to_end(&mut pdf).map(|_| pdf)).await?;
-        let pdf = read.map_err(|error| Failure::Internal { detail: error.to_string() })?;
-        let mut checks = Vec::new();
-        for range in &ranges {
-            let Some((content, signature, length)) = embedded(&pdf, range) else {
+        let pdf = Arc::new(read.map_err(|error| Failure::Internal { detail: error.to_string() })?);
+        let (mut checks, mut is_stamped) = (Vec::new(), false);
+        for range in ranges {
+            let own = pdf.clone();
+            let Some((content, signature, length)) =
+                self.files.blocking(move || embedded(&own, &range)).await?
+            else {
                 return invalid(Fault::Mismatch);
             };
+            if okno_signing::forms::is_time_stamp(&signature) {
+                is_stamped = true;
+                continue;
+            }
             let expected =
                 Expected { content: SignedContent::Bytes(content), officer: None, at_ms: Some(at_ms) };
-            checks.push((self.check_der(context, signer, &signature, expected).await?, length));
+            checks.push((self.signers(context, &signature, &expected).await?, length));
         }
         let lengths = Vec::from_iter(checks.iter().filter_map(|(_, length)| *length));
-        if lengths.len() == checks.len() {
-            return invalid(Fault::Mismatch);
+        let mut changes = Vec::new();
+        if let Some(&last) = lengths.iter().max() {
+            let (is_extended, own) = (lengths.len() == checks.len(), pdf.clone());
+            let is_archived = is_stamped
+                || self.files.blocking(move || own[last..].windows(4).any(|name| name == b"/DSS")).await?;
+            changes = self.later_changes(Arc::unwrap_or_clone(pdf), lengths).await?;
+            if is_extended && !(is_archived && changes.contains(&LaterChange::None)) {
+                return invalid(Fault::Mismatch);
+            }
         }
-        let mut changes =
-            if lengths.is_empty() { Vec::new() } else { self.later_changes(pdf, lengths).await? }.into_iter();
+        let mut changes = changes.into_iter();
         Ok(checks
             .into_iter()
             .map(|(check, length)| (check, length.map(|_| changes.next().unwrap_or(LaterChange::Pages))))

@@ -45,6 +45,8 @@ pub struct Expected<'a> {
     pub at_ms: Option<i64>,
 }
 
+pub(super) type Signers = Result<Vec<Verified>, Fault>;
+
 /// The content that a signature claims to sign.
 pub enum SignedContent {
     File(FileId),
@@ -141,30 +143,66 @@ impl Backend {
         signature: &FileRef,
         expected: Expected<'_>,
     ) -> Result<Check, Failure> {
-        let signer = self.required_signer()?;
-        // Allow for Base64 encoding, which is about a third larger.
-        if signature.size > 2 * MAX_SIGNATURE as u64 {
-            return Ok(Check::Invalid(Fault::Malformed));
-        }
-        let (_, file) = self.read_file_bytes(context, signature.id).await?;
-        let Some(der) = okno_signing::signature_der(&file) else {
-            return Ok(Check::Invalid(Fault::Malformed));
+        let all = match self.signers_in(context, signature.id, &expected).await? {
+            Ok(all) => all,
+            Err(fault) => return Ok(Check::Invalid(fault)),
         };
-        self.check_der(context, signer, &der, expected).await
+        let own = expected.officer.map(|person| self.signatory(person)).transpose()?;
+        let chosen = all.iter().find(|one| own.is_some() && one.snils == own);
+        let mut verified = chosen
+            .or(all.first())
+            .cloned()
+            .ok_or_else(|| Failure::Internal { detail: "no signer".to_owned() })?;
+        // A case stores one certificate for a signature, so the other signers are only named.
+        if own.is_none() && all.len() > 1 {
+            let others = Vec::from_iter(all[1..].iter().map(|one| one.name.as_str()));
+            verified.name += &format!(" (также: {})", others.join(", "));
+            verified.revocation_checked = all.iter().all(|one| one.revocation_checked);
+        }
+        self.check_of(Ok(verified), expected.officer)
     }
 
-    /// Like [`Self::check_signature`], for a signature in binary form.
-    pub(super) async fn check_der(
+    /// Returns each signer of a signature in binary form, or the first fault. The list is never empty.
+    pub(super) async fn signers(
         self: &Arc<Self>,
         context: &CallContext,
-        signer: &Signer,
         der: &[u8],
-        expected: Expected<'_>,
-    ) -> Result<Check, Failure> {
-        self.check_of(self.verify_in_time(context, signer, der, &expected).await?, expected.officer)
+        expected: &Expected<'_>,
+    ) -> Result<Signers, Failure> {
+        let (signer, mut all) = (self.required_signer()?, Vec::new());
+        if der.len() > MAX_SIGNATURE {
+            return Ok(Err(Fault::Malformed));
+        }
+        for own in okno_signing::forms::each_signer(der) {
+            let verdict = self.verify_in_time(context, signer, &own, expected).await?;
+            all.extend(verdict.clone());
+            if let Check::Invalid(fault) = self.check_of(verdict, None)? {
+                return Ok(Err(fault));
+            }
+        }
+        Ok(Ok(all))
     }
 
-    pub(super) async fn verify_in_time(
+    /// Like [`Self::signers`], for a signature in a file.
+    pub(super) async fn signers_in(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signature: FileId,
+        expected: &Expected<'_>,
+    ) -> Result<Signers, Failure> {
+        let size = self.file_readable(context, signature).await?.file.size;
+        self.required_signer()?;
+        // Allow for Base64 encoding, which is about a third larger.
+        if size > 2 * MAX_SIGNATURE as u64 {
+            return Ok(Err(Fault::Malformed));
+        }
+        match okno_signing::signature_der(&self.read_file_bytes(context, signature).await?.1) {
+            Some(der) => self.signers(context, &der, expected).await,
+            None => Ok(Err(Fault::Malformed)),
+        }
+    }
+
+    async fn verify_in_time(
         self: &Arc<Self>,
         context: &CallContext,
         signer: &Signer,

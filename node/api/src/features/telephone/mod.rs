@@ -38,9 +38,6 @@ const PHONE_DIGITS: usize = 10;
 const CALLER_MAX: usize = 64;
 /// The maximum number of cases listed, one for each key from 1 to 9.
 const LISTED_MAX: usize = 9;
-/// The maximum number of a phone number's newest cases that are read, per office and in total. An agent may
-/// have thousands.
-const SCANNED_MAX: (usize, usize) = (50, 200);
 
 struct AttemptLimits {
     callers: AttemptLimiter,
@@ -115,26 +112,26 @@ pub(crate) fn disclose_case(
     })
 }
 
+/// The number of a telephone's newest cases that are read.
+const SCANNED_MAX: usize = 200;
+
 /// Returns the accepted cases in all offices whose applicants have this phone number, newest first.
 fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
     let world = backend.query.world();
     let mut cases = Vec::new();
     backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
-        for office in world.directory.offices() {
-            let filter = CaseFilter::Phone { office: office.code.clone(), phone: phone.to_owned() };
-            let limit = SCANNED_MAX.0.min(SCANNED_MAX.1 - cases.len());
-            if limit > 0 {
-                cases.extend(
-                    snapshot.list_cases(&filter, None, limit)?.cases.into_iter().map(|read| read.value),
-                );
-            }
+        let filters = world
+            .directory
+            .index_offices()
+            .into_iter()
+            .map(|office| CaseFilter::Phone { office, phone: phone.to_owned() });
+        for (_, id) in snapshot.newest_matches(&Vec::from_iter(filters), None, SCANNED_MAX)? {
+            cases.extend(snapshot.entity::<Case>(&id)?.map(|read| read.value));
         }
         Ok(())
     })?;
-    // The owner and the holder both index a case.
-    let mut numbers = std::collections::BTreeSet::new();
-    cases.retain(|case| case.head().public_number().is_some_and(|number| numbers.insert(number.to_bytes())));
+    cases.retain(|case| case.head().public_number().is_some());
     cases.sort_by_key(|case| Reverse(case.head().due.as_ref().map(|due| due.accepted_ms)));
     Ok(cases)
 }

@@ -81,7 +81,7 @@ pub async fn list_work(
         size: if message.counts_only { 0 } else { page.size },
         now_ms: backend.platform.now_ms(),
         indexed,
-        rows_max: ROWS_MAX,
+        rows_max: if filter.has_finished() || !indexed { ROWS_MAX } else { usize::MAX },
     };
     let found = backend.blocking_read(|| backend.query.snapshot()?.work_list(request))?;
     if !found.cases.is_empty() {

@@ -7,7 +7,8 @@
 mod answer;
 mod example;
 mod field;
-mod model;
+pub(crate) mod instances;
+pub(crate) mod model;
 mod request;
 
 use crate::{

@@ -15,7 +15,7 @@ const LABEL_MAX: usize = 150;
 
 /// An element or an attribute.
 #[derive(Debug, Default)]
-pub(super) struct Item {
+pub(crate) struct Item {
     /// Empty if the name is unqualified.
     pub namespace: String,
     pub name: String,
@@ -32,7 +32,7 @@ pub(super) struct Item {
 
 /// A simple type, with the facets that a draft uses.
 #[derive(Debug, Default)]
-pub(super) struct Simple {
+pub(crate) struct Simple {
     /// The built-in type from which it derives, such as `date`.
     pub base: String,
     pub min_length: usize,
@@ -45,7 +45,7 @@ pub(super) struct Simple {
 }
 
 #[derive(Debug)]
-pub(super) enum Particle {
+pub(crate) enum Particle {
     Element(Box<Item>),
     Group(Group),
     /// Unknown content: a wildcard, a type that contains itself, or a part beyond the limits.
@@ -54,7 +54,7 @@ pub(super) enum Particle {
 
 /// A sequence or a choice.
 #[derive(Debug, Default)]
-pub(super) struct Group {
+pub(crate) struct Group {
     pub choice: bool,
     pub optional: bool,
     pub repeated: bool,
@@ -107,7 +107,7 @@ impl Particle {
 }
 
 /// The top-level definitions of a schema and of all the files that it imports.
-pub(super) struct Definitions<'a> {
+pub(crate) struct Definitions<'a> {
     namespace: &'a str,
     by_name: BTreeMap<&'a str, Vec<Node<'a>>>,
     elements: Vec<Node<'a>>,

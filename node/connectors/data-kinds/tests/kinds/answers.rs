@@ -56,11 +56,12 @@ fn payments_leave_out_what_is_annulled_and_reconciliation_says_its_state() {
     assert_eq!(plain(&answer.summary), "Платежей: 2, на 300,00 ₽, возвращено 0,05 ₽");
     assert_eq!((&*answer.payments[0].date, &*answer.payments[0].payer.name), ("2026-11-03", "Образцова"));
     let quittances = "><Quittance creationDate='2026-11-04T00:00:00Z' billStatus='1' balance='-100' paymentId='p'/>
+        <Quittance creationDate='2026-11-04T01:00:00+05:00' billStatus='3'/>
         <Quittance creationDate='2026-11-05T00:00:00Z' billStatus='3' isRevoked='true' paymentId='PaymentNotLoaded'/>";
     let answer = read("gmp.reconciliation-by-uin", "ExportQuittancesResponse", quittances).unwrap();
     assert_eq!(
         (&*answer.summary, &*plain(value(&answer, "Переплата"))),
-        ("Квитанций: 2; сквитировано", "1,00 ₽")
+        ("Квитанций: 3; сквитировано", "1,00 ₽")
     );
 }
 
@@ -68,13 +69,13 @@ fn payments_leave_out_what_is_annulled_and_reconciliation_says_its_state() {
 fn extracts_read_as_on_paper() {
     let company = "><СвЮЛ ОГРН='1020000000002' ДатаОГРН='2002-10-01' ИНН='0000000000'><СвНаимЮЛ НаимЮЛПолн='ООО «Образец»'/>
         <СвАдресЮЛ><АдресРФ Индекс='000001' Дом='д. 1'><Регион ТипРегион='обл.' НаимРегион='Примерная'/><Улица ТипУлица='ул.' НаимУлица='Ленина'/></АдресРФ></СвАдресЮЛ>
-        <СведДолжнФЛ><СвФЛ Фамилия='Образцов' Имя='Иван'/><СвДолжн НаимДолжн='Директор'/><СвДискв ДатаОкончДискв='2027-01-01'/></СведДолжнФЛ>
+        <СведДолжнФЛ><СвФЛ Фамилия='Образцов' Имя='Иван'/><СвДолжн НаимДолжн='Директор'/><СвДискв ДатаОкончДискв='2020-01-01'/><СвДискв ДатаОкончДискв='2027-01-01'/></СведДолжнФЛ>
         <СвУчредит><УчрЮЛРос><НаимИННЮЛ НаимЮЛПолн='АО «Проба»'/><ДоляУстКап НоминСтоим='10000'/></УчрЮЛРос></СвУчредит>
         <СвОКВЭД><СвОКВЭДОсн КодОКВЭД='62.01' НаимОКВЭД='Программы'/></СвОКВЭД></СвЮЛ>";
     let answer = read("fns.egrul", "FNSVipULResponse", company).unwrap();
     assert_eq!(answer.summary, "ООО «Образец», ОГРН 1020000000002: действующее");
     assert_eq!(value(&answer, "Адрес"), "000001, Примерная обл., ул. Ленина, д. 1");
-    assert_eq!(value(&answer, "Директор"), "Образцов Иван (дисквалификация по 01.01.2027)");
+    assert_eq!(value(&answer, "Директор"), "Образцов Иван (дисквалификация по 01.01.2020 и по 01.01.2027)");
     assert_eq!(
         (value(&answer, "АО «Проба»"), value(&answer, "62.01 (основной)")),
         ("доля 10000 руб.", "Программы")
@@ -146,4 +147,41 @@ fn portal_progress_queries_are_answered_in_every_state() {
         assert!(xml.contains(&format!("<status>{}</status>", state.replace('_', "-"))), "{xml}");
     }
     assert!(kinds.incoming(ns, "ProgressResponse").is_none());
+}
+
+#[test]
+fn adverse_facts_are_shown_and_anything_unknown_goes_to_an_officer() {
+    let is_doubted = |answer: &Answer| answer.details.contains_key(okno_client::state::verdict::DOUBT);
+    let company = "><СвЮЛ ОГРН='1'><СвУчредит><УчрФЛ><СвОбрем ВидОбрем='ЗАЛОГ'/></УчрФЛ></СвУчредит><СвПреем ОГРН='2' НаимЮЛПолн='АО'/></СвЮЛ>";
+    let answer = read("fns.egrul", "FNSVipULResponse", company).unwrap();
+    assert_eq!(
+        (
+            value(&answer, "Внимание: эта доля обременена"),
+            value(&answer, "Правопреемник"),
+            is_doubted(&answer)
+        ),
+        ("ЗАЛОГ", "АО, ОГРН 2", false)
+    );
+    for (more, label, shown) in [
+        ("<Арест Дата='вчера'/>", "Арест/@Дата", "вчера"),
+        ("<Арест/>", "Арест", "—"),
+        ("<СвЮЛ ОГРН='3'/>", "СвЮЛ (2)/@ОГРН", "3"),
+    ] {
+        let answer = read("fns.egrul", "FNSVipULResponse", &format!("{company}{more}")).unwrap();
+        assert_eq!((value(&answer, label), is_doubted(&answer)), (shown, true));
+    }
+    for (code, inner, outcome, words) in [
+        (2, "", Outcome::NoData, "не найдена"),
+        (3, "", Outcome::Refused, "однозначно"),
+        (9, "", Outcome::Refused, "незнакомый код 9"),
+        (1, "<СведРегРожд КодСостСтат='0301'><ПрдСведРег/></СведРегРожд>", Outcome::Data, "аннулировано — 1"),
+    ] {
+        let answer = read(
+            "zags.birth",
+            "ROGDINFResponse",
+            &format!("><СведОтветАГС РезОбраб='{code}'>{inner}</СведОтветАГС>"),
+        )
+        .unwrap();
+        assert!(answer.outcome == outcome && answer.summary.contains(words), "{answer:?}");
+    }
 }

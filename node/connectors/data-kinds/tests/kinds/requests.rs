@@ -99,10 +99,10 @@ fn versions_and_code_lists_are_settings() {
     assert!(status.request(&status.sample(), &about()).unwrap().contains("<status>6</status>"));
     for (applicant, part) in [
         (json!({ "ogrn": "1020000000002" }), "<ogrn_inn_UL><ogrn>1020000000002<"),
-        (json!({ "ogrn": "304000000000001" }), "<ogrn_inn_IP>"),
+        (json!({ "ogrn": "304000000000001", "inn": "1" }), "<ogrn_inn_IP>"),
         (
             json!({ "inn": "1", "last_name": "<", "first_name": "А", "citizenship": "KAZ" }),
-            "&lt;</lastName><firstName>А</firstName></userDocInn>",
+            "&lt;</lastName><firstName>А</firstName><citizenship>398</citizenship></userDocInn>",
         ),
         (
             json!({ "series": "0", "number": "1", "last_name": "О", "first_name": "А", "citizenship": "RUS" }),

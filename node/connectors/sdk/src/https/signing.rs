@@ -11,6 +11,10 @@ use serde::Deserialize;
 use std::path::PathBuf;
 
 pub(super) const HEADER: &str = "okno-signature";
+/// A longer signature loses its time stamp. Stock web servers allow a header 8 KiB, and real stamps have up to 14 KB.
+const SIGNATURE_BYTES_MAX: usize = 5_000;
+/// The attribute of a sole trader's number (RFC 9215).
+const OGRNIP: &str = "1.2.643.100.5";
 
 /// The `[signing]` section of the connector's file.
 #[derive(Debug, Clone, Deserialize)]
@@ -41,8 +45,10 @@ impl Signing {
     pub(super) async fn sign(&self, id: &str, body: &[u8]) -> Result<HeaderValue, Fault> {
         let signature = Signer::new(&self.socket).sign_cms(&self.key, &signed(id, body)).await;
         let signature = signature.map_err(|error| Fault::Request(error.to_string()))?;
+        let short =
+            (signature.len() > SIGNATURE_BYTES_MAX).then(|| okno_signing::forms::without_stamps(&signature));
         BASE64_STANDARD
-            .encode(signature)
+            .encode(short.flatten().unwrap_or(signature))
             .try_into()
             .map_err(|_| Fault::Request("a header cannot carry it".into()))
     }
@@ -58,6 +64,9 @@ impl Signing {
         let signature = signature.ok_or_else(|| "it has no signature in base64".to_owned())?;
         match Signer::new(&self.socket).verify_cms(&signed(id, body), &signature).await {
             Ok(holder) if holder.ogrn.as_ref() == Some(ogrn) => Ok(()),
+            Ok(holder) if okno_pki::subject_attributes(&holder.certificate.0).get(OGRNIP) == Some(ogrn) => {
+                Ok(())
+            }
             Ok(holder) => Err(format!(
                 "its signer's ОГРН is {}, not {ogrn}",
                 holder.ogrn.as_deref().unwrap_or("absent")

@@ -46,6 +46,24 @@ const VARIANTS: &[(&str, &str)] = &[
     ("mvd.registration", r#"{"document": "international_passport", "series": "00", "number": "0000001"}"#),
     ("fns.egrul", r#"{"ogrn": "", "inn": "9900000024"}"#),
     ("zags.birth", r#"{"middle_name": "Пробовна"}"#),
+    ("zags.birth", r#"{"birth_date": "00.00.1950", "snils": "11223344595", "region": "99"}"#),
+    ("zags.marriage", r#"{"birth_date": "00.03.1950", "passport": "0000000001"}"#),
+    ("zags.death", r#"{"record": "17", "record_date": "2020-01-02", "record_office": "Учебный отдел"}"#),
+    ("epgu.status", r#"{"first": false}"#),
+    ("epgu.status", r#"{"applicant": {"ogrn": "315990000000037", "inn": "990000000362"}}"#),
+    ("epgu.status", r#"{"applicant": {"ogrn": "1159900000028", "inn": "9900000024"}}"#),
+    (
+        "epgu.status",
+        r#"{"applicant": {"inn": "990000000362", "last_name": "Образцов", "first_name": "Пример", "citizenship": "RUS"}}"#,
+    ),
+    (
+        "epgu.status",
+        r#"{"applicant": {"snils": "11223344595", "last_name": "Primerov", "first_name": "Ali", "citizenship": "UZB"}}"#,
+    ),
+    (
+        "epgu.status",
+        r#"{"applicant": {"series": "0000", "number": "000001", "last_name": "Образцов", "first_name": "Пример", "citizenship": "RUS"}}"#,
+    ),
     ("incomes.by-agents", r#"{"middle_name": "Пробовна", "document": "foreign_passport", "series": ""}"#),
     ("frgu.services", r#"{"from": "", "authority": "9000000000000000002", "page": 2}"#),
     ("fns.egrip", r#"{"ogrn": "", "inn": "990000000362"}"#),
@@ -226,7 +244,7 @@ pub fn groups(folder: &Path) -> Result<Vec<(&'static str, Outcomes)>> {
     let mut readings: Outcomes = readings.collect();
     readings.extend(unlisted_answers(folder)?);
     Ok(vec![
-        ("requests valid against the state's schemas", requests(folder)?),
+        ("requests and answers by the state's schemas", requests(folder)?),
         ("requests shaped like the state's examples", examples.collect()),
         ("answers read", readings),
     ])
@@ -299,6 +317,11 @@ fn requests(folder: &Path) -> Result<Outcomes> {
             if !checked.insert((kind.code().to_owned(), kind.namespace().to_owned())) {
                 continue;
             }
+            let read = super::generated::check(kind, schema);
+            outcomes.push((
+                format!("{}, {}", kind.code(), read.as_deref().unwrap_or("generated answers")),
+                read.map(drop),
+            ));
             let variants = VARIANTS.iter().filter(|(code, _)| *code == kind.code());
             for (number, fields) in
                 std::iter::once("{}").chain(variants.map(|(_, fields)| *fields)).enumerate()

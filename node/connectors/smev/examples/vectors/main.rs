@@ -3,6 +3,7 @@
 //! from the repository root.
 
 mod drafts;
+mod generated;
 mod kinds;
 mod registries;
 mod transport;

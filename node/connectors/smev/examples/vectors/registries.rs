@@ -28,7 +28,7 @@ pub fn outcomes(folder: &Path) -> Outcomes {
     [
         ("Send", fits(adapter::request(&own, &about, "<a xmlns=\"urn:a\"/>", &signature))),
         ("Get", fits(adapter::query(&own, None).1)),
-        ("Find", fits(adapter::query(&own, Some((now, now))).1)),
+        ("Find", fits(adapter::query(&own, Some(&about.id)).1)),
         ("a request of 2023", reads("incoming-request-2023.xml", ["b47023ba", ""])),
         (
             "a response of 2023",

@@ -16,6 +16,7 @@ use super::{
 };
 use crate::security_log::SecurityLogError;
 use std::{
+    collections::BTreeSet,
     fs::{self, File, OpenOptions},
     io::{self, Write},
     os::unix::fs::{FileExt, OpenOptionsExt},
@@ -26,6 +27,8 @@ const MAGIC: u64 = u64::from_le_bytes(*b"OKNOTIX1");
 const HEADER_WORDS: u64 = 5;
 /// The size of a block, which is the least that a query without a term reads.
 const BLOCK_BYTES: u64 = 256 * 1024;
+/// The same for the newest lines, which most queries ask for.
+const TAIL_BLOCK_BYTES: u64 = 16 * 1024;
 
 /// A run of complete lines and the range of their times.
 #[derive(Debug, Clone, Copy)]
@@ -80,8 +83,7 @@ impl Index {
 
     /// Returns whether the index describes this file, which may have been cut or replaced since.
     pub fn fits(&self, reader: &Reader) -> bool {
-        let last = (self.covered <= reader.bytes).then(|| reader.line_before(self.covered));
-        matches!(last, Some(Ok(Some((_, text)))) if crc(&text) == self.last_line)
+        ends_with(reader, self.covered, self.last_line)
     }
 
     fn postings(&self, first: u64, count: u64) -> Result<Vec<u64>, SecurityLogError> {
@@ -117,6 +119,65 @@ impl Index {
     }
 }
 
+/// The index of consecutive lines in memory. Its postings are in the order of the lines.
+#[derive(Default)]
+pub struct Lines {
+    covered: u64,
+    last_line: u64,
+    pub blocks: Vec<Block>,
+    postings: Vec<u64>,
+}
+
+impl Lines {
+    fn extend(&mut self, reader: &Reader, block_bytes: u64) -> Result<(), SecurityLogError> {
+        if reader.bytes > u64::from(u32::MAX) {
+            return Err(reader.damaged("the file is larger than any that a node writes"));
+        }
+        while let (offset, bytes) = (self.covered, reader.lines(self.covered, block_bytes)?)
+            && !bytes.is_empty()
+        {
+            let mut block =
+                Block { offset, end: offset + bytes.len() as u64, oldest_ms: u64::MAX, newest_ms: 0 };
+            for (start, text) in line::split(&bytes) {
+                // A damaged line is left out here and reported by the check.
+                let Some((_, time_ms)) = line::start(text) else { continue };
+                (block.oldest_ms, block.newest_ms) =
+                    (block.oldest_ms.min(time_ms), block.newest_ms.max(time_ms));
+                line::terms(text, &mut |term| self.postings.push(crc(term) << 32 | (offset + start as u64)));
+            }
+            self.covered = block.end;
+            self.blocks.push(block);
+        }
+        self.last_line = reader.line_before(self.covered)?.map_or(0, |(_, text)| crc(&text));
+        Ok(())
+    }
+
+    /// Makes this the index of a segment's lines from `offset` on. It reads only those that are new to it.
+    pub fn follow(&mut self, reader: &Reader, offset: u64) -> Result<(), SecurityLogError> {
+        if self.blocks.first().is_none_or(|first| first.offset != offset)
+            || !ends_with(reader, self.covered, self.last_line)
+        {
+            *self = Self { covered: offset, ..Self::default() };
+        }
+        self.extend(reader, TAIL_BLOCK_BYTES)
+    }
+
+    /// Answers like [`Index::find`].
+    pub fn find(&self, terms: &[Vec<u8>]) -> Vec<u64> {
+        let hashes = BTreeSet::from_iter(terms.iter().map(|term| crc(term)));
+        let found = self.postings.iter().filter(|posting| hashes.contains(&(*posting >> 32)));
+        let mut offsets = Vec::from_iter(found.map(|posting| posting & u64::from(u32::MAX)));
+        offsets.dedup();
+        offsets
+    }
+}
+
+/// Returns true if the line before `end` has this CRC.
+fn ends_with(reader: &Reader, end: u64, last_line: u64) -> bool {
+    let last = (end <= reader.bytes).then(|| reader.line_before(end));
+    matches!(last, Some(Ok(Some((_, text)))) if crc(&text) == last_line)
+}
+
 impl Trail {
     /// Returns the index of a segment, if it has one that fits the file.
     pub(super) fn index(&self, name: &SegmentName, reader: &Reader) -> Option<Index> {
@@ -126,34 +187,16 @@ impl Trail {
     /// Creates the index of a segment, or extends it to all lines of `reader`.
     pub(super) fn build_index(&self, name: &SegmentName, reader: &Reader) -> Result<(), SecurityLogError> {
         let _alone = self.0.indexing.lock();
-        let (mut offset, mut blocks, mut postings) = match self.index(name, reader) {
+        let (covered, blocks, postings) = match self.index(name, reader) {
             Some(index) if index.covered == reader.bytes => return Ok(()),
             Some(index) => (index.covered, index.blocks.clone(), index.postings(0, index.postings)?),
             None => (0, Vec::new(), Vec::new()),
         };
-        if reader.bytes > u64::from(u32::MAX) {
-            return Err(reader.damaged("the file is larger than any that a node writes"));
-        }
-        loop {
-            let bytes = reader.lines(offset, BLOCK_BYTES)?;
-            if bytes.is_empty() {
-                break;
-            }
-            let mut block =
-                Block { offset, end: offset + bytes.len() as u64, oldest_ms: u64::MAX, newest_ms: 0 };
-            for (start, text) in line::split(&bytes) {
-                // A damaged line is left out here and reported by the check.
-                let Some((_, time_ms)) = line::start(text) else { continue };
-                (block.oldest_ms, block.newest_ms) =
-                    (block.oldest_ms.min(time_ms), block.newest_ms.max(time_ms));
-                line::terms(text, &mut |term| postings.push(crc(term) << 32 | (offset + start as u64)));
-            }
-            offset = block.end;
-            blocks.push(block);
-        }
+        let mut lines = Lines { covered, last_line: 0, blocks, postings };
+        lines.extend(reader, BLOCK_BYTES)?;
+        let Lines { covered: offset, last_line, blocks, mut postings } = lines;
         postings.sort();
         postings.dedup();
-        let last_line = reader.line_before(offset)?.map_or(0, |(_, text)| crc(&text));
         let mut all = vec![MAGIC, offset, last_line, blocks.len() as u64, postings.len() as u64];
         all.extend(blocks.iter().flat_map(|block| [block.offset, block.oldest_ms, block.newest_ms]));
         all.append(&mut postings);

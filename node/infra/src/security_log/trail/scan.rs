@@ -15,7 +15,7 @@ use std::{
     rc::Rc,
 };
 
-/// The most that a query searches without an index. It indexes a longer rest first.
+/// The most that a query indexes in memory. It writes the index of a longer rest first.
 const UNINDEXED_BYTES_MAX: u64 = 16 << 20;
 /// A block with more candidates than this is read whole instead of line by line.
 const SINGLE_READS_MAX: usize = 32;
@@ -80,13 +80,20 @@ impl Trail {
     /// Returns the oldest and the newest time that a segment may hold. A clock can be set back, so the first and
     /// the last line do not bound the others. They are used only for a large file that has no index yet.
     fn time_bounds(&self, segment: &Segment) -> (u64, u64) {
+        if let Some((_, known)) =
+            self.0.bounds.lock().get(&segment.name).filter(|(bytes, _)| *bytes == segment.bytes)
+        {
+            return (*known).into();
+        }
         let index = Index::open(self.path(&segment.name, "index"));
         let ends = (segment.name.first_ms.min(segment.last_ms), segment.name.first_ms.max(segment.last_ms));
         match index {
             Some(index) if index.covered == segment.bytes => {
-                index.blocks.iter().fold(ends, |(oldest, newest), block| {
+                let bounds = index.blocks.iter().fold(ends, |(oldest, newest), block| {
                     (oldest.min(block.oldest_ms), newest.max(block.newest_ms))
-                })
+                });
+                self.0.bounds.lock().insert(segment.name.clone(), (segment.bytes, bounds.into()));
+                bounds
             }
             None if segment.bytes > UNINDEXED_BYTES_MAX => ends,
             _ => (0, u64::MAX),
@@ -134,7 +141,7 @@ impl<'a> Scan<'a> {
         Some((node, self.work[place].take()?))
     }
 
-    /// Queues the blocks of a segment that have candidates, and searches the lines that its index does not cover.
+    /// Queues the blocks of a segment that have candidates. The lines that its index does not cover are indexed in memory.
     fn open(&mut self, trail: &Trail, segment: &Segment) -> Result<(), SecurityLogError> {
         let Some(reader) = trail.reader(segment)? else { return Ok(()) };
         let (reader, node) = (Rc::new(reader), segment.name.node);
@@ -147,11 +154,29 @@ impl<'a> Scan<'a> {
             }
             index = trail.index(&segment.name, &reader);
         }
-        self.search(&reader.read(covered(&index), u64::MAX)?, node);
-        let Some(index) = index else { return Ok(()) };
+        if covered(&index) < reader.bytes {
+            let mut tail = trail.0.tails.lock().remove(&segment.name).unwrap_or_default();
+            tail.follow(&reader, covered(&index))?;
+            self.queue(&reader, node, &tail.blocks, |terms| Ok(tail.find(terms)))?;
+            let mut tails = trail.0.tails.lock();
+            tails.insert(segment.name.clone(), tail);
+            // Only a node's newest segment grows.
+            let newest = tails.keys().rfind(|name| name.node == node).cloned();
+            tails.retain(|name, _| name.node != node || Some(name) == newest.as_ref());
+        }
+        index.map_or(Ok(()), |index| self.queue(&reader, node, &index.blocks, |terms| index.find(terms)))
+    }
+
+    fn queue(
+        &mut self,
+        reader: &Rc<Reader>,
+        node: u64,
+        blocks: &[Block],
+        find: impl Fn(&[Vec<u8>]) -> Result<Vec<u64>, SecurityLogError>,
+    ) -> Result<(), SecurityLogError> {
         let mut candidates: Option<Vec<u64>> = None;
         for terms in &self.conditions {
-            let mut found = index.find(terms)?;
+            let mut found = find(terms)?;
             if let Some(before) = candidates {
                 found = before.into_iter().filter(|offset| found.binary_search(offset).is_ok()).collect();
             }
@@ -160,7 +185,7 @@ impl<'a> Scan<'a> {
             }
             candidates = Some(found);
         }
-        for block in index.blocks {
+        for &block in blocks {
             let offsets = candidates.as_ref().map(|all| {
                 let from = |offset| all.partition_point(|candidate| *candidate < offset);
                 all[from(block.offset)..from(block.end)].to_vec()

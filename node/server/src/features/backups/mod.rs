@@ -27,6 +27,7 @@ use std::{
 };
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
+use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 /// The maximum number of progress updates queued for the caller. A slow caller misses some.
@@ -122,8 +123,14 @@ impl Observer for ProgressSender {
 }
 
 /// Registers the handlers of `okno.v1.BackupService`.
-pub fn routes(routes: &mut Routes, backups: Option<Arc<Backups>>, message_bytes_max: usize) {
-    routes.online().with(backups).stream(create_backup).unary(list_backups);
+pub fn routes(
+    routes: &mut Routes,
+    backups: Option<Arc<Backups>>,
+    may_back_up: CancellationToken,
+    message_bytes_max: usize,
+) {
+    routes.online().with((backups.clone(), may_back_up)).stream(create_backup);
+    routes.online().with(backups).unary(list_backups);
     routes
         .online()
         .with(Arc::new(FileRestorer::new(message_bytes_max)))
@@ -132,11 +139,18 @@ pub fn routes(routes: &mut Routes, backups: Option<Arc<Backups>>, message_bytes_
 }
 
 async fn create_backup(
-    (backend, service): (Arc<NodeBackend>, Option<Arc<Backups>>),
+    (backend, (service, may_back_up)): (Arc<NodeBackend>, (Option<Arc<Backups>>, CancellationToken)),
     context: CallContext,
     _: v1::CreateBackupRequest,
 ) -> Result<Pin<Box<dyn Stream<Item = Result<v1::CreateBackupResponse, Status>> + Send>>, Failure> {
     let service = service.ok_or_else(no_target)?;
+    if !may_back_up.is_cancelled() {
+        let text = context.language.t(
+            "данные узла ещё не проверены или не очищены после восстановления: см. `oknoctl alarm list`",
+            "the node's data is not verified or purged since its restore: see `oknoctl alarm list`",
+        );
+        return Err(Failure::not_applied("BACKUP_BUSY", Duration::from_secs(5), text));
+    }
     let (sender, receiver) = mpsc::channel(QUEUE_MAX);
     let progress =
         ProgressSender { served_by: backend.node_id, sender: sender.clone(), latest: Mutex::default() };

@@ -12,7 +12,7 @@ use okno_infra::{
 };
 use okno_ops::backup::{
     BackupError,
-    ledger::{Erased, Ledger, RECORDS_MAX},
+    ledger::{Erased, Ledger, RECORDS_MAX, note_end},
     target::{Place, Target},
 };
 use okno_runtime::erasure::ErasedRecord;
@@ -72,7 +72,8 @@ impl Writer {
             return Ok(false);
         }
         let cluster = self.backend.cluster.status().cluster;
-        let ledger = Ledger::on(&Target::open(self.place.clone())?, &self.backend.cluster.origin().1);
+        let target = Target::open(self.place.clone())?;
+        let ledger = Ledger::on(&target, &self.backend.cluster.origin().1);
         reached = ledger.reached(cluster, if list { 0 } else { reached })?;
         loop {
             self.progress.lock().reached = reached;
@@ -86,6 +87,7 @@ impl Writer {
             reached =
                 ledger.append(cluster, reached, &records.into_iter().map(erased).collect::<Vec<_>>())?;
         }
+        note_end(&target.folder(cluster), reached)?;
         if list {
             self.listed = Some(Instant::now());
         }

@@ -1,5 +1,5 @@
 //! Repeats the ledger's erasures after a restore or recovery, by ordinary commits, and purges this node's disk. The node
-//! serves no client and takes no backup until that is done, and with it the steps of [`after_restore`].
+//! serves no client until they and the steps of [`after_restore`] are done, and takes no backup until the purge is.
 //!
 //! A promoted standby repeats only the few erasures that its data lacks, and leaves the purge to its usual time.
 //!
@@ -24,6 +24,7 @@ use okno_infra::{
     alarms::{Alarms, kinds},
     error_chain,
 };
+use okno_ops::backup::{Observer, verify};
 use okno_ops::{
     backup::{
         BackupError,
@@ -79,13 +80,25 @@ pub struct Repeat {
     /// True while the pending erasures are all repeated and purged.
     is_clean: bool,
     failed_purges: u32,
+    /// Why the verification has failed. Only a restart repeats it.
+    damage: Option<String>,
     /// True once access is withdrawn again, and (`asked`) once no channel has to ask again.
     withdrawn: bool,
     asked: bool,
     /// After a switchover without loss, the generation whose retention terms go on.
     terms_of: Option<u64>,
-    /// Cancelled when the node may serve.
+    /// Cancelled when the node may take backups.
     done: CancellationToken,
+    /// Cancelled when the node may serve, which is no later.
+    pub open: CancellationToken,
+}
+
+struct Stoppable(CancellationToken);
+
+impl Observer for Stoppable {
+    fn step(&self, _: &'static str) -> Result<(), BackupError> {
+        if self.0.is_cancelled() { Err(BackupError::Stopped) } else { Ok(()) }
+    }
 }
 
 fn text(failure: &Failure) -> String {
@@ -154,9 +167,11 @@ impl Repeat {
             has_ledger,
             is_clean: false,
             failed_purges: 0,
+            damage: None,
             withdrawn: false,
             asked: false,
             terms_of: None,
+            open: done.child_token(),
             done,
         }
     }
@@ -169,14 +184,18 @@ impl Repeat {
 
     /// Works until the erasures are repeated or the node stops.
     pub async fn run(mut self, alarms: Arc<Alarms>) {
-        let (stop, state) =
-            (self.backend.stop.clone(), parking_lot::Mutex::new("they are being repeated".to_owned()));
+        let (stop, state) = (
+            self.backend.stop.clone(),
+            parking_lot::Mutex::new(
+                "they are being repeated, or the data is being verified or purged".to_owned(),
+            ),
+        );
         let work = async {
             while let Err(reason) = self.attempt().await {
                 if std::mem::replace(&mut *state.lock(), reason.clone()) != reason {
                     tracing::warn!(reason, "the erasures from before the restore are not repeated yet");
                 }
-                let pause = match (self.is_clean, self.failed_purges >= PURGES_MAX) {
+                let pause = match (self.is_clean, self.failed_purges >= PURGES_MAX || self.damage.is_some()) {
                     (true, _) => LATE_INTERVAL,
                     (false, true) => PURGE_RETRY_AFTER,
                     (false, false) => RETRY_AFTER,
@@ -249,7 +268,7 @@ impl Repeat {
     }
 
     async fn attempt(&mut self) -> Result<(), String> {
-        let (mut unavailable, serves) = (Vec::new(), self.done.is_cancelled());
+        let (mut unavailable, serves) = (Vec::new(), self.open.is_cancelled());
         // Once the node serves, a ledger grows by its own erasures, which need no repetition.
         for source in &mut self.sources {
             if serves && source.is_read {
@@ -291,6 +310,7 @@ impl Repeat {
         self.settle().await?;
         if !self.pending.is_warm() {
             self.redact().await?;
+            self.verify().await?;
             // A backup also holds the bytes of records that were erased before it, until the purge after it.
             if let Err(reason) = self.purge().await {
                 // A fault of the disk or of the files' key must not keep the node closed. No call can read those bytes.
@@ -372,8 +392,44 @@ impl Repeat {
         }
     }
 
+    /// Checks the rows if the restore has not. The node serves meanwhile.
+    async fn verify(&mut self) -> Result<(), String> {
+        if let Some(damage) = &self.damage {
+            return Err(damage.clone());
+        }
+        if !self.pending.is_unverified() {
+            return Ok(());
+        }
+        self.open.cancel();
+        let (backend, pending) = (self.backend.clone(), self.pending.clone());
+        let checked = blocking(move || {
+            verify::check_rows(
+                &backend.cluster.state().view(),
+                backend.cluster.origin().1,
+                &Stoppable(backend.stop.clone()),
+            )?;
+            tracing::info!("the restored data is verified");
+            pending.set_unverified(false)
+        });
+        self.damage =
+            checked.await.err().map(|error| format!("the restored data failed its verification: {error}"));
+        self.damage.clone().map_or(Ok(()), Err)
+    }
+
     async fn purge(&self) -> Result<(), String> {
-        if self.has_erased()? { self.backend.purge().await.map_err(|failure| text(&failure)) } else { Ok(()) }
+        if !self.has_erased()? {
+            return Ok(());
+        }
+        let mut purge = std::pin::pin!(self.backend.purge());
+        let purged = match tokio::time::timeout(ALARM_AFTER, &mut purge).await {
+            Ok(purged) => purged,
+            // No call can read those bytes, so the offices need not wait for a large database.
+            Err(_) => {
+                self.open.cancel();
+                purge.await
+            }
+        };
+        purged.map_err(|failure| text(&failure))
     }
 }
 
@@ -413,12 +469,9 @@ impl Eraser<'_> {
                         data.copies_of(&case.value)?.iter().filter_map(|copy| copy.erasure(&order)).collect()
                     }
                     // The case was opened later, so any draft of its office may be the one that it began as.
-                    None => snapshot
-                        .drafts_of(office)?
-                        .into_iter()
-                        .filter(|_| !office.is_empty())
-                        .filter_map(of_draft)
-                        .collect(),
+                    None => {
+                        snapshot.drafts()?.remove(office).into_iter().flatten().filter_map(of_draft).collect()
+                    }
                 })
             })?;
             for (holder, command) in copies {

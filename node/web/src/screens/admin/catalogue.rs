@@ -6,11 +6,12 @@ use super::{
     difference::{self, Line, Record},
     redirect_done, windows,
 };
+use crate::screens::directory;
 use crate::{
     error::{PageError, PageResult},
     forms,
     routing::{get, post},
-    screens::{lists::every, names},
+    screens::names,
     server::App,
     ui::{
         Language,
@@ -284,7 +285,7 @@ async fn waiting(admin: &Admin, closing: &[&Entry]) -> PageResult<Vec<String>> {
     if closing.is_empty() {
         return Ok(detail);
     }
-    for office in every!(admin.call, ListOfficesRequest {}, offices) {
+    for office in directory::all_offices(admin).await?.iter().cloned() {
         for ticket in windows::active_tickets(admin, &office.code).await? {
             if let Some(entry) = closing.iter().find(|entry| entry.code == ticket.service) {
                 detail.push(format!("{}, {} — {}", office.name, ticket.number, entry.name));

@@ -7,6 +7,7 @@ use super::{
     filter_box, offices, redirect_done,
     secret::Secret,
 };
+use crate::screens::directory;
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -20,15 +21,13 @@ use crate::{
     },
 };
 use axum::{Form, Router, extract::Query};
-use futures::future::try_join_all;
+
 use maud::{Markup, html};
 use okno_client::v1::{self, AccountKind};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The length of a one-time code, in characters.
 const CODE_LEN: usize = 8;
-/// The number of offices whose windows are fetched concurrently.
-const CONCURRENT_OFFICES: usize = 8;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -142,8 +141,13 @@ pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> 
 async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let accounts = every!(admin.call, ListAccountsRequest {}, accounts);
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
-    let places = locations(l, &offices, &windows(&admin, &offices).await?);
+    let offices = directory::all_offices(&admin).await?;
+    let stations = accounts
+        .iter()
+        .filter(|one| one.kind() == AccountKind::Workstation)
+        .map(|one| one.id.clone())
+        .collect();
+    let places = locations(l, &offices, &windows(&admin, stations).await?);
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
     let devices: Vec<&v1::Account> =
         accounts.iter().filter(|one| one.kind() != AccountKind::Operator).collect();
@@ -180,16 +184,12 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
     Ok(admin.page(l.t("Устройства", "Devices"), content))
 }
 
-/// Fetches the windows of all given offices.
-async fn windows(admin: &Admin, offices: &[v1::Office]) -> PageResult<Vec<v1::Window>> {
-    let mut all = Vec::new();
-    for some in offices.chunks(CONCURRENT_OFFICES) {
-        let fetch = |office: &v1::Office| {
-            admin.call(v1::ListWindowsRequest { office: office.code.clone(), ..Default::default() })
-        };
-        all.extend(try_join_all(some.iter().map(fetch)).await?.into_iter().flat_map(|found| found.windows));
+/// Fetches the windows of these workstations.
+async fn windows(admin: &Admin, workstations: Vec<String>) -> PageResult<Vec<v1::Window>> {
+    if workstations.is_empty() {
+        return Ok(Vec::new());
     }
-    Ok(all)
+    Ok(admin.call(v1::ListWindowsRequest { workstations, ..Default::default() }).await?.windows)
 }
 
 /// Maps each device's kind and name to a description of its location.
@@ -284,10 +284,10 @@ async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
         Err(error) if !error.is("ACCOUNT_UNKNOWN") => return Err(error),
         _ => {}
     }
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let offices = directory::all_offices(&admin).await?;
     match kind {
         AccountKind::Workstation => {
-            let mut windows = windows(&admin, &offices).await?.into_iter();
+            let mut windows = windows(&admin, vec![id.to_owned()]).await?.into_iter();
             if let Some(at) = windows.find(|window| window.workstation == id) {
                 let (_, windows, version) = offices::read_versioned(&admin, &at.office).await?;
                 let meta = forms::meta_seen(fields.get("request"), 1, version);

@@ -78,14 +78,6 @@ pub fn letter(text: &str) -> String {
     okno_text::folded(&text.trim().to_uppercase())
 }
 
-/// Returns true if `text` contains every word of `typed`, in any order. It ignores case and treats `ё` as
-/// `е`.
-pub fn has_words(text: &str, typed: &str) -> bool {
-    let plain = |text: &str| text.to_lowercase().replace('ё', "е");
-    let text = plain(text);
-    plain(typed).split_whitespace().all(|word| text.contains(word))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -95,8 +87,7 @@ mod tests {
         assert_eq!(latin("Щукина-Образцова"), "shchukina-obraztsova");
         assert_eq!(latin("12А"), "12a");
         assert_eq!((letter(" a"), letter("б")), ("А".to_owned(), "Б".to_owned()));
-        assert!(has_words("Берёзкина Анна, berezkina", "АННА березк"));
-        assert!(!has_words("Берёзкина Анна", "анна иванова"));
+        assert_eq!(crate::screens::directory::folded("Берёзкина АННА"), "березкина анна");
         assert_eq!(split_list("a, b\r\n\n c;"), ["a", "b", "c"]);
     }
 

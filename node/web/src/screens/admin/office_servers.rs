@@ -2,11 +2,12 @@
 //! that it can sync its offline cases and bookings.
 
 use super::{Admin, fields::Fields, filter_box, secret::Secret};
+use crate::screens::directory;
 use crate::{
     error::{PageError, PageResult},
     forms,
     routing::{get, post},
-    screens::{lists::every, office::office_server, url_with},
+    screens::{office::office_server, url_with},
     server::App,
     ui::{Language, time},
 };
@@ -33,7 +34,7 @@ fn path(office: &str) -> String {
 async fn list(admin: Admin) -> PageResult<Markup> {
     let l = admin.l;
     let known = admin.call(v1::ListOfficeMachinesRequest::default()).await?.offices;
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let offices = directory::all_offices(&admin).await?;
     let none = v1::OfficeMachines::default();
     let mut rows: Vec<_> = offices
         .iter()

@@ -5,6 +5,7 @@ use super::{
     fields::{Fields, split_list},
     filter_box, missing_at, record_digest, redirect_done, windows,
 };
+use crate::screens::directory;
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -47,14 +48,14 @@ const ZONES: [(i32, &str, &str); 11] = [
 
 async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let offices = directory::all_offices(&admin).await?;
     let content = html! {
         h1 { (l.t("Офисы и окна", "Offices and windows")) }
         (done.note(l))
         div.bar { (filter_box(l, "#offices")) a.button href="/admin/offices/add" { (l.t("Добавить офис", "Add an office")) } }
         table {
             thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Адрес", "Address")) } th { (l.t("Код", "Code")) } th { (l.t("Терминалы", "Kiosks")) } } }
-            tbody #offices { @for office in &offices {
+            tbody #offices { @for office in offices.iter() {
                 tr { th scope="row" { a href=(address(&office.code)) { (office.name) } } td { @if office.successor.is_empty() { (office.address) } @else { (l.t("Закрыт, преемник: ", "Closed, successor: ")) (office.successor) } } td { (office.code) } td { (office.kiosks.join(", ")) } }
             } }
         }

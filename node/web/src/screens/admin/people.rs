@@ -2,10 +2,11 @@
 
 use super::{
     Admin, Done, check_unchanged,
-    fields::{Fields, has_words, latin},
+    fields::{Fields, latin},
     filter_box, missing_at, record_digest, redirect_done,
     secret::Secret,
 };
+use crate::screens::directory;
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -74,42 +75,41 @@ async fn fragment(admin: Admin, Form(find): Form<Find>) -> PageResult<Markup> {
     rows(&admin, &find.find).await
 }
 
-async fn accounts(admin: &Admin) -> PageResult<BTreeMap<String, v1::Account>> {
-    let accounts = every!(admin.call, ListAccountsRequest { kind: AccountKind::Operator.into() }, accounts);
+async fn accounts(admin: &Admin, ids: Vec<String>) -> PageResult<BTreeMap<String, v1::Account>> {
+    if ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let accounts = every!(
+        admin.call,
+        ListAccountsRequest { kind: AccountKind::Operator.into(), ids: ids.clone() },
+        accounts
+    );
     Ok(accounts.into_iter().map(|account| (account.id.clone(), account)).collect())
 }
 
 async fn rows(admin: &Admin, find: &str) -> PageResult<Markup> {
     let l = admin.l;
-    let people = every!(admin.call, ListPeopleRequest {}, people);
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
-    let accounts = accounts(admin).await?;
+    let (people, (offices, names)) =
+        tokio::try_join!(directory::all_people(admin), directory::named_offices(admin))?;
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
-    let names: BTreeMap<&str, &str> =
-        offices.iter().map(|office| (office.code.as_str(), office.name.as_str())).collect();
-    let mut rows: Vec<(v1::OfficePerson, String)> = people
-        .into_iter()
-        .map(|person| {
-            let at: Vec<&str> =
-                person.offices.iter().map(|code| names.get(code.as_str()).copied().unwrap_or(code)).collect();
-            let at = at.join(", ");
-            (person, at)
-        })
-        .filter(|(person, at)| {
-            let role = labels::role(l, &person.role);
-            has_words(&format!("{} {} {role} {at}", person.name, person.person_id), find)
-        })
-        .collect();
-    rows.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
+    let at = |person: &v1::OfficePerson| {
+        Vec::from_iter(person.offices.iter().map(|code| crate::screens::names::named(&names, code)))
+            .join(", ")
+    };
+    let find = directory::folded(find);
+    let rows = people.iter().filter(|(_, text)| find.split_whitespace().all(|word| text.contains(word)));
+    let rows = Vec::from_iter(rows.map(|(person, _)| person));
+    let accounts =
+        accounts(admin, rows.iter().take(ROWS_MAX).map(|person| person.person_id.clone()).collect()).await?;
     Ok(html! {
         @if rows.is_empty() { (empty_message(l.t("Никого не нашлось", "Nobody was found"))) }
         @else {
             table {
                 thead { tr { th { (l.t("Сотрудник", "Person")) } th { (l.t("Имя для входа", "Name to sign in")) } th { (l.t("Роль", "Role")) } th { (l.t("Офисы", "Offices")) } th { (l.t("Вход", "Access")) } } }
-                tbody { @for (person, at) in rows.iter().take(ROWS_MAX) {
+                tbody { @for person in rows.iter().take(ROWS_MAX) {
                     tr {
                         th scope="row" { a href=(format!("/admin/people/one?id={}", person.person_id)) { (person.name) } }
-                        td { (person.person_id) } td { (labels::role(l, &person.role)) @if let Some(position) = &person.position { br; small { (position.post) } } } td { (at) }
+                        td { (person.person_id) } td { (labels::role(l, &person.role)) @if let Some(position) = &person.position { br; small { (position.post) } } } td { (at(person)) }
                         td { (access(l, accounts.get(&person.person_id), offset)) }
                     }
                 } }
@@ -180,7 +180,7 @@ async fn form(
 
 async fn add(admin: Admin) -> PageResult<Markup> {
     let l = admin.l;
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let offices = directory::all_offices(&admin).await?;
     let person = v1::OfficePerson { role: "officer".to_owned(), ..Default::default() };
     let inputs = form(&admin, &person, &offices, true).await?;
     let content = html! {
@@ -292,8 +292,8 @@ async fn person_versioned(admin: &Admin, id: &str) -> PageResult<(v1::OfficePers
 async fn one(admin: Admin, Query(id): Query<Id>, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let person = person(&admin, &id.id).await?;
-    let account = accounts(&admin).await?.remove(&person.person_id);
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let account = accounts(&admin, vec![person.person_id.clone()]).await?.remove(&person.person_id);
+    let offices = directory::all_offices(&admin).await?;
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
     let signatory = super::signatory::panel(&admin, &person).await;
     let inputs = form(&admin, &person, &offices, false).await?;

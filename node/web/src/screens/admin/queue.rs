@@ -4,11 +4,12 @@
 use super::{
     Admin, Done, check_unchanged, fields::Fields, queue_form as form, record_digest, redirect_done, windows,
 };
+use crate::screens::directory;
 use crate::{
     error::PageResult,
     forms,
     routing::get_post,
-    screens::{lists::every, names, url_with},
+    screens::{names, url_with},
     server::App,
     ui::{
         parts::{Field, choice, field, request},
@@ -84,7 +85,7 @@ async fn show(
     Query(done): Query<Done>,
 ) -> PageResult<Markup> {
     let l = admin.l;
-    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let offices = directory::all_offices(&admin).await?;
     let chosen = offices.iter().find(|office| office.code == query.office).or(offices.first());
     let Some(office) = chosen else {
         let content = html! { h1 { (l.t("Очередь", "Queue")) } p { a href="/admin/offices/add" { (l.t("Сначала добавьте офис", "Add an office first")) } } };

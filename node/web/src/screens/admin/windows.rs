@@ -23,7 +23,10 @@ use okno_client::{
     v1::{self, AccountKind, DeskState, TicketState},
 };
 use serde::Deserialize;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -83,7 +86,14 @@ async fn tickets(admin: &Admin, office: &str) -> PageResult<(Vec<v1::ServiceGrou
     let settings = v1::GetQueueSettingsRequest { office: office.to_owned(), ..Default::default() };
     let groups = admin.call(settings).await?.settings.unwrap_or_default().groups;
     let all = names::services(&admin.visit).await?;
-    let offered = all.iter().filter(|service| names::is_offered(service, office));
+    // One service stands for all those with the same letter and authority.
+    let (grouped, mut seen) =
+        (BTreeSet::from_iter(groups.iter().flat_map(|group| &group.services)), BTreeSet::new());
+    let offered = all.iter().filter(|service| {
+        names::is_offered(service, office)
+            && !grouped.contains(&service.code)
+            && seen.insert((&service.ticket_group, service.authority_name.as_ref().map(|name| &name.ru)))
+    });
     let services = offered.map(|service| v1::Service {
         code: service.code.clone(),
         ticket_group: service.ticket_group.clone(),
@@ -91,7 +101,8 @@ async fn tickets(admin: &Admin, office: &str) -> PageResult<(Vec<v1::ServiceGrou
         authority: Some(v1::Authority { short_name: service.authority_name.clone(), ..Default::default() }),
         ..Default::default()
     });
-    Ok((groups, services.collect()))
+    let services = services.collect();
+    Ok((groups, services))
 }
 
 /// Maps each ticket prefix to the names of the groups, authorities or purposes that use it.

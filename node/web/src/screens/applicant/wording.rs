@@ -68,15 +68,11 @@ impl StatusText {
                     },
                 )
             }
-            CaseState::ReadyForIssue
-                if matches!(result, Some(PaperHolder::Authority | PaperHolder::Kept | PaperHolder::Lost)) =>
-            {
-                (
-                    l.t("Забрать пока нельзя", "You cannot collect it yet"),
-                    l.t("Результата сейчас нет в офисе.", "The result is not at the office."),
-                    ask,
-                )
-            }
+            CaseState::ReadyForIssue if crate::screens::cases::papers::is_result_away(Some(&owed)) => (
+                l.t("Забрать пока нельзя", "You cannot collect it yet"),
+                l.t("Результата сейчас нет в офисе.", "The result is not at the office."),
+                ask,
+            ),
             CaseState::Issued | CaseState::Archived if owed.papers.iter().any(|one| one.due) => (
                 l.t("Дело закончено", "The case is closed"),
                 l.t("Вы получили обратно не все документы.", "You have not got all your papers back."),

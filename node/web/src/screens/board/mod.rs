@@ -7,6 +7,7 @@
 mod live;
 pub mod voice;
 
+use crate::screens::lists::every;
 use crate::{
     assets,
     error::PageResult,
@@ -105,8 +106,7 @@ async fn show(device: Device, Query(config): Query<BoardConfig>) -> PageResult {
 async fn setup(device: Device) -> PageResult<Markup> {
     let l = device.l;
     let saved: BoardConfig = serde_urlencoded::from_str(&device.visit.setup).unwrap_or_default();
-    let request = v1::ListOfficesRequest { page_size: 500, ..Default::default() };
-    let offices = device.call(request).await?.offices;
+    let offices = every!(device.call, ListOfficesRequest {}, offices);
     let offices = offices.iter().map(|office| (office.code.as_str(), office.name.as_str()));
     let title = l.t("Что показывать", "What to show");
     let content = html! {

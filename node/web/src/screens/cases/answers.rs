@@ -55,9 +55,10 @@ pub fn parse(l: Language, form_json: &str, answers_json: &str) -> PageResult<(Fo
 }
 
 fn is_correctable(case: &v1::Case) -> bool {
-    case.state() == CaseState::Draft
-        || case.returned.is_some()
-        || case.obligations.as_ref().is_some_and(|owed| owed.correctable)
+    !case.blocked
+        && (case.state() == CaseState::Draft
+            || case.returned.is_some()
+            || case.obligations.as_ref().is_some_and(|owed| owed.correctable))
 }
 
 /// Returns true if the applicant has signed the answers, and no authority has asked for their correction.

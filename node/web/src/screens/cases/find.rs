@@ -97,13 +97,18 @@ pub struct SearchResults {
 
 /// The number of responses, of 20 cases each, that an applicant's history in the region shows.
 const HISTORY_PAGES_MAX: usize = 25;
+const NAME_PAGES_MAX: usize = 1;
 
 /// Fetches the first cases of a list. A search by name in a large office returns short pages.
 async fn list(signed: &SignedIn, area: Area, by: By) -> PageResult<SearchResults> {
+    // A common name would disclose hundreds of strangers.
+    let pages = if matches!(by, By::Name(_)) { NAME_PAGES_MAX } else { HISTORY_PAGES_MAX };
+    // Nothing can be added to a number, so its list goes on.
+    let most = if matches!(by, By::Name(_)) { RESULTS_MAX as usize } else { usize::MAX };
     let filter = Some(v1::CaseFilter { by: Some(by) });
     if area == Area::Region {
         let (mut all, mut page_token) = (SearchResults::default(), String::new());
-        for _ in 0..HISTORY_PAGES_MAX {
+        for _ in 0..pages {
             let found = signed
                 .call(v1::SearchRegionRequest { read: None, filter: filter.clone(), page_token })
                 .await?;
@@ -117,14 +122,14 @@ async fn list(signed: &SignedIn, area: Area, by: By) -> PageResult<SearchResults
     }
     let (mut found, mut page_token) = (SearchResults::default(), String::new());
     for _ in 0..PAGES_MAX {
-        let page_size = RESULTS_MAX.saturating_sub(u32::try_from(found.cases.len()).unwrap_or(RESULTS_MAX));
+        let page_size = u32::try_from(most - found.cases.len()).unwrap_or(u32::MAX).min(RESULTS_MAX);
         let request =
             v1::ListCasesRequest { filter: filter.clone(), page_size, page_token, ..Default::default() };
         let page = signed.call(request).await?;
         found.cases.extend(page.cases);
         page_token = page.next_page_token;
         (found.more, found.erased) = (!page_token.is_empty(), !page.erased_id.is_empty());
-        if !found.more || found.cases.len() >= RESULTS_MAX as usize {
+        if !found.more || found.cases.len() >= most {
             break;
         }
     }
@@ -201,6 +206,7 @@ impl SearchResults {
                 }
             }
             @if self.more { p { (l.t("Показаны не все: введите больше.", "There are more: type on.")) } }
+            @if self.more && !self.wider.is_empty() { p { (l.t("Самые новые дела покажет поиск во всех офисах.", "The search of all offices shows the newest cases.")) } }
             @for (_, trouble) in self.errors.iter().filter(|one| !wrong_digit(one)) { (list_unavailable(l, trouble)) }
             @if !(self.wider.is_empty() || self.too_short || self.offline || self.exact || self.erased) {
                 form #wider method="post" action="/region" data-personal {

@@ -240,7 +240,9 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
         p.subject { a href=(format!("/cases/{id}")) { (super::page::title(l, &case)) } " · " (case.service_name) }
         (unloaded)
         div.columns {
-            @if !region::blocks(&signed, &case, "issue") {
+            @if papers::is_result_away(case.obligations.as_ref()) {
+                (note(l, false, l.t("Результата нет в МФЦ. Когда он поступит, отметьте это в деле, на вкладке «Передача».", "The result is not in the centre. When it arrives, record that on the case's tab “Transfer”.")))
+            } @else if !region::blocks(&signed, &case, "issue") {
                 form.panel.issue method="post" action=(format!("/handing-out/{id}")) data-steps {
                     (request())
                     @if is_in_person(&case) { (note(l, false, rules::in_person(l))) }
@@ -254,7 +256,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                             @for one in batch.iter().filter(|one| is_pending(one.state())) {
                                 label.one {
                                     input type="checkbox" name={ "with." (one.case_id) } value="1" checked[is_ready(one.state())] disabled[!is_ready(one.state())];
-                                    (one.object) " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
+                                    (one.object) @if one.refused { " " span.tag.late { (l.t("отказ", "refused")) } } " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
                                 }
                             }
                         }

@@ -2,6 +2,7 @@
 //! office's open ones. The answer is entered like that of an interagency request.
 
 use super::{CASE_ROLES, catalogue::Catalogue, people, steps::explain_conflict};
+use crate::screens::lists::every;
 use crate::{
     error::{PageError, PageResult},
     forms,
@@ -61,21 +62,26 @@ pub fn due(l: Language, one: &v1::InteragencyRequest, offset: i32) -> Markup {
     }
 }
 
-pub fn fields(l: Language, people: &BTreeMap<String, String>) -> Markup {
-    let mut officers: Vec<_> =
-        people.iter().map(|(id, name)| (format!("{OFFICER}{id}"), name.as_str())).collect();
+pub async fn fields(signed: &SignedIn, office: &str) -> PageResult<Markup> {
+    let (l, people) =
+        (signed.l, every!(signed.call, ListPeopleRequest { office: office.to_owned() }, people));
+    let mut officers: Vec<_> = people
+        .iter()
+        .filter(|one| ["officer", "head"].contains(&one.role.as_str()))
+        .map(|one| (format!("{OFFICER}{}", one.person_id), one.name.as_str()))
+        .collect();
     officers.sort_by_key(|(_, name)| *name);
     let others = [
         ("head", l.t("Руководителю офиса", "The head of the office")),
         ("applicant", l.t("Заявителю", "The applicant")),
         ("unit", l.t("В подразделение", "A unit")),
     ];
-    html! {
+    Ok(html! {
         (choice("addressee", l.t("Кому", "To"), "", others.into_iter().chain(officers.iter().map(|(id, name)| (id.as_str(), *name)))))
         (field(Field { name: "unit", label: l.t("Подразделение, если запрос в него", "The unit, if it goes to one"), ..Field::default() }))
         (field(Field { name: "question", label: l.t("Что нужно", "What is needed"), required: true, ..Field::default() }))
         (field(Field { name: "term", label: l.t("Рабочих дней на ответ", "Working days for the answer"), value: "3", digits: true, required: true, ..Field::default() }))
-    }
+    })
 }
 
 #[derive(Debug, Deserialize, Default)]

@@ -41,6 +41,14 @@ fn place(l: Language, holder: PaperHolder) -> &'static str {
     }
 }
 
+/// Returns true if no office has the result.
+pub fn is_result_away(owed: Option<&v1::Obligations>) -> bool {
+    owed.iter().flat_map(|owed| &owed.papers).any(|one| {
+        one.document == 0
+            && matches!(one.holder(), PaperHolder::Authority | PaperHolder::Kept | PaperHolder::Lost)
+    })
+}
+
 /// Renders a suspension's ground and the holder of each paper. It names no person.
 pub fn whereabouts(l: Language, owed: Option<&v1::Obligations>) -> Markup {
     let Some(owed) = owed else { return html! {} };

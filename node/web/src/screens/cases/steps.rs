@@ -219,7 +219,7 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
     let label = step_label(l, case.route(), step);
     let parties: Vec<_> = case.applicants.iter().map(|one| applicant::title(l, one)).collect();
     let (action, fields) = match step {
-        INTERNAL => (format!("{back}/internal"), internal::fields(l, &people)),
+        INTERNAL => (format!("{back}/internal"), internal::fields(&signed, &case.office).await?),
         _ => (format!("{back}/steps/{step}"), step_forms::fields(l, step, &case, &catalogue, &people)),
     };
     let closes = matches!(step, "withdraw" | "refuse-acceptance");
@@ -230,6 +230,10 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
             h2 { (title(l, &case)) " · " (parties.join(", ")) }
             p { (case.service_name) }
             p.note { (consequence(l, step)) }
+            @if step == "make-ready" && super::papers::is_result_away(case.obligations.as_ref()) {
+                p.note { (l.t("Подтверждайте, только когда документы поступили в МФЦ. Сейчас записано:", "Confirm only when the papers have arrived in the centre. The records say:")) }
+                (super::papers::whereabouts(l, case.obligations.as_ref()))
+            }
             (fields)
             @if step == "suspend" && signed.has_level(LEDGERS_LEVEL) {
                 (field(Field { name: "needed", label: l.t("Что нужно от заявителя: он это прочтёт", "What is needed: the applicant reads this"), ..Field::default() }))

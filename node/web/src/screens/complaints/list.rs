@@ -1,12 +1,10 @@
 //! The complaints that need work, and the journal and counts of a period. The director sees those of all offices.
 
 use super::{GROUNDS, OUTCOMES, Outcome, ROLES, due, label_of};
+use crate::screens::directory;
 use crate::{
     error::PageResult,
-    screens::{
-        lists::every,
-        registers::{FormPairs, attach_to_field, next_page_link},
-    },
+    screens::registers::{FormPairs, attach_to_field, next_page_link},
     ui::{
         Language, page,
         parts::{Field, empty_message, field},
@@ -19,13 +17,13 @@ use maud::{Markup, html};
 use okno_client::v1;
 
 /// Returns the offices whose complaints the user sees, and the code to ask for, which is empty for all of them.
-async fn offices(signed: &SignedIn) -> PageResult<(Vec<v1::Office>, String)> {
+async fn offices(signed: &SignedIn) -> PageResult<(std::sync::Arc<[v1::Office]>, String)> {
     signed.require_role(ROLES)?;
     if signed.is("director") {
-        return Ok((every!(signed.call, ListOfficesRequest {}, offices), String::new()));
+        return Ok((directory::all_offices(signed).await?, String::new()));
     }
     let own = signed.office()?;
-    Ok((vec![own.clone()], own.code.clone()))
+    Ok(([own.clone()].into(), own.code.clone()))
 }
 
 fn table(l: Language, id: &str, complaints: &[v1::Complaint], offices: &[v1::Office]) -> Markup {

@@ -57,7 +57,13 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     let is_decision = |step: &v1::StepRecord| {
         ["receive-result", "receive-refusal", "register-result"].contains(&step.step.as_str())
     };
-    let has_result = case.steps.iter().any(is_decision) && case.state() != CaseState::Archived;
+    let has_result = case
+        .steps
+        .iter()
+        .rfind(|step| is_decision(step))
+        .and_then(|step| step.actor.as_ref())
+        .is_some_and(|actor| actor.kind == "operator")
+        && case.state() != CaseState::Archived;
     html! {
         section #corrections.panel.unprinted {
             h2 { (l.t("Исправления", "Corrections")) }

@@ -23,6 +23,12 @@ pub const fn title(l: Language) -> &'static str {
 
 /// Says why this user cannot extend the term, if it is overdue and they are not the head.
 pub fn obstacle(signed: &SignedIn, case: &v1::Case) -> Option<&'static str> {
+    if case.waiting {
+        return Some(signed.l.t(
+            "Пока дело ждёт другую услугу, его срок не идёт.",
+            "The term does not run while the case waits for another one.",
+        ));
+    }
     let today = time::today(cases::offset(signed, &case.office)).to_string();
     let is_overdue = case.deadline.as_ref().is_some_and(|deadline| deadline.date < today);
     (is_overdue && !signed.is("head")).then_some(signed.l.t(

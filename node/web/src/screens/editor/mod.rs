@@ -19,9 +19,10 @@ mod tree;
 mod trial;
 mod work;
 
+use crate::screens::directory;
 use crate::{
     error::PageResult,
-    screens::{lists::every, names},
+    screens::names,
     server::App,
     ui::{Language, labels, page, parts::note},
     visit::SignedIn,
@@ -58,18 +59,14 @@ struct Choices {
     documents: Vec<(String, String)>,
     roles: Vec<(String, String)>,
     authorities: Vec<v1::Authority>,
-    offices: Vec<v1::Office>,
+    offices: std::sync::Arc<[v1::Office]>,
 }
 
 impl Choices {
     async fn load(signed: &SignedIn) -> PageResult<Self> {
         let mut authorities = signed.call(v1::ListAuthoritiesRequest { read: None }).await?.authorities;
         authorities.sort_by_cached_key(|one| labels::text(signed.l, one.short_name.as_ref()).to_lowercase());
-        Ok(Self {
-            authorities,
-            offices: every!(signed.call, ListOfficesRequest {}, offices),
-            ..Self::default()
-        })
+        Ok(Self { authorities, offices: directory::all_offices(signed).await?, ..Self::default() })
     }
 
     /// Adds the questions, documents and roles of the edited service.

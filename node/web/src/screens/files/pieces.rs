@@ -8,6 +8,7 @@ use crate::{
     visit::SignedIn,
 };
 use axum::{Json, body::Bytes, extract::Query};
+use base64::{Engine, prelude::BASE64_STANDARD};
 use http::StatusCode;
 use okno_client::v1;
 use serde::Deserialize;
@@ -22,6 +23,7 @@ pub struct UploadQuery {
     name: String,
     offset: u64,
     request: String,
+    preview: bool,
 }
 
 impl UploadQuery {
@@ -42,15 +44,23 @@ pub async fn piece(signed: SignedIn, Query(query): Query<UploadQuery>, data: Byt
     Ok(Json(signed.call(request).await?.received))
 }
 
-/// Finishes an upload and responds with the file's id. While the outcome is unknown it responds with 202,
+/// Finishes an upload and responds with the file's id, or with a preview in Base64. While the outcome is unknown it responds with 202,
 /// because a 503 would make the browser fail over to a node that has none of the bytes.
 pub async fn finish(signed: SignedIn, Query(query): Query<UploadQuery>) -> PageResult<Json<String>> {
     let upload = query.upload(&signed)?;
-    let request =
-        v1::FinishUploadRequest { meta: forms::meta(&query.request, 0), upload, sha256: query.sha256 };
+    let request = v1::FinishUploadRequest {
+        meta: forms::meta(&query.request, 0),
+        upload,
+        sha256: query.sha256,
+        preview: query.preview,
+    };
     let answer = signed.call(request).await.map_err(|error| match error.status {
         StatusCode::SERVICE_UNAVAILABLE => PageError { status: StatusCode::ACCEPTED, ..error },
         _ => error,
     })?;
-    Ok(Json(answer.file.unwrap_or_default().id))
+    Ok(Json(if query.preview {
+        BASE64_STANDARD.encode(answer.first_page)
+    } else {
+        answer.file.unwrap_or_default().id
+    }))
 }

@@ -130,6 +130,7 @@ impl UploadForm {
         }
         upload.size = offset;
         let finish = v1::FinishUploadRequest {
+            preview: false,
             meta: None,
             upload: Some(upload),
             sha256: hex::encode(digest.finalize()),

@@ -1,11 +1,12 @@
 //! The courier's pages: the registers to pick up and to deliver, and the case numbers on each. They name no applicant.
 
 use super::{line_label, overview::unfinished, title};
+use crate::screens::directory;
 use crate::{
     error::PageResult,
     forms,
     routing::{get, get_post},
-    screens::{cases::catalogue::Titles, region},
+    screens::cases::catalogue::Titles,
     server::App,
     ui::{
         labels, page,
@@ -26,13 +27,13 @@ pub fn routes() -> Router<Arc<App>> {
 
 /// The names and addresses of the places between which registers travel.
 struct Places {
-    offices: Vec<v1::Office>,
+    offices: std::sync::Arc<[v1::Office]>,
     titles: Titles,
 }
 
 impl Places {
     async fn load(signed: &SignedIn) -> PageResult<Self> {
-        let (offices, titles) = tokio::try_join!(region::offices(signed), Titles::load(signed))?;
+        let (offices, titles) = tokio::try_join!(directory::all_offices(signed), Titles::load(signed))?;
         Ok(Self { offices, titles })
     }
 

@@ -1,6 +1,7 @@
 //! Registers between offices: their sections of the overview, and receiving their cases.
 
 use super::{ReturnForm, ScanOutcome, overview::ready, register, scanner_field, title, undo};
+use crate::screens::lists::every;
 use crate::{
     error::PageResult,
     forms,
@@ -42,10 +43,21 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
         return Ok(html! {});
     }
     let (l, own) = (signed.l, signed.office()?);
-    let incoming =
-        v1::ListTransfersRequest { office: own.code.clone(), incoming: true, ..Default::default() };
+    let incoming = async {
+        let mut all = Vec::new();
+        for office in
+            signed.me.works_in.iter().filter(|one| one.code == own.code || one.successor == own.code)
+        {
+            all.extend(every!(
+                signed.call,
+                ListTransfersRequest { office: office.code.clone(), incoming: true },
+                transfers
+            ));
+        }
+        Ok(all)
+    };
     let (incoming, targets, waiting) = tokio::try_join!(
-        super::overview::with_inherited(signed, incoming),
+        incoming,
         open_office_names(signed),
         ready(signed, &own.code, "", TransferPurpose::Office)
     )?;
@@ -61,7 +73,7 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
     let purpose = html! { input type="hidden" name="purpose" value=(i32::from(TransferPurpose::Office)); };
     let others = office_choices(&targets).into_iter().filter(|(code, _)| *code != own.code);
     Ok(html! {
-        @if !incoming.transfers.is_empty() {
+        @if !incoming.is_empty() {
             section #incoming {
                 h2 { (l.t("В пути к нам", "On the way to us")) }
                 table {
@@ -69,7 +81,7 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
                         th { (l.t("Реестр", "Register")) } th { (l.t("Откуда", "From")) } th { (l.t("Курьер", "Courier")) }
                         th.number { (l.t("Осталось принять", "To receive")) }
                     } }
-                    tbody { @for one in &incoming.transfers {
+                    tbody { @for one in &incoming {
                         tr {
                             th scope="row" { a href=(format!("/transfers/{}", one.transfer_id)) { (title(l, one)) } }
                             td { (named(names, &one.office)) }

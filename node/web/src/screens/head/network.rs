@@ -1,6 +1,7 @@
 //! The director's first page: complaints that wait, early warnings, and the late cases of each office.
 
 use super::early_warnings;
+use crate::screens::directory;
 use crate::{
     error::PageResult,
     screens::{lists::every, url_with},
@@ -46,7 +47,7 @@ async fn row(signed: &SignedIn, office: &str, name: &str, phone: &str) -> PageRe
 pub async fn show(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Markup> {
     signed.require_role(&["director"])?;
     let l = signed.l;
-    let mut offices = every!(signed.call, ListOfficesRequest {}, offices);
+    let mut offices = directory::all_offices(&signed).await?.to_vec();
     offices.sort_by(|one, other| one.name.cmp(&other.name));
     let mut rows = vec![row(&signed, "", l.t("Вся сеть", "The whole network"), "").await?];
     for batch in offices.chunks(OFFICES_PER_PAGE).nth(query.page).unwrap_or_default().chunks(CALLS_AT_ONCE) {

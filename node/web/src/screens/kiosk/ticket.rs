@@ -95,7 +95,7 @@ async fn check_in(device: Device, Form(check): Form<CheckIn>) -> PageResult {
             // The booking may have been made after the link went down.
             let message = "Запись не найдена. Проверьте цифры. Если они верны, подойдите к сотруднику: вас примут.";
             error.text = l.t(message, "The appointment was not found. Check the digits. If they are right, ask the staff: you will be served.").to_owned();
-        } else if error.is("BOOKING_UNKNOWN") {
+        } else if error.is("BOOKING_UNKNOWN") || error.is("FIELD_INVALID") {
             error.text = l
                 .t(
                     "На сегодня такой записи нет. Проверьте цифры. Если вы переносили запись, нужен её новый код.",

@@ -52,8 +52,11 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(Strin
     let accepted = case.steps.iter().find(|step| step.step == "accept").and_then(|step| step.time);
     let order = |time: Option<prost_types::Timestamp>| time.map(|time| (time.seconds, time.nanos));
     let (mut found, mut all_files) = (Vec::new(), Vec::new());
+    // Of the files that came together, the first is the readable one.
+    let mut documents = Vec::from_iter(&case.documents);
+    documents.sort_by_key(|one| std::cmp::Reverse(order(one.added_at)));
     for document in
-        case.documents.iter().rev().filter(|one| order(one.added_at) > order(accepted) && !one.superseded)
+        documents.into_iter().filter(|one| order(one.added_at) > order(accepted) && !one.superseded)
     {
         let Some(scan) =
             scans.scans.iter().find(|scan| scan.document == document.number && !scan.files.is_empty())

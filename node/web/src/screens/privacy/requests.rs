@@ -179,7 +179,7 @@ pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult
     // The act is in Russian.
     let reason = format!("Обращение № {}", one.number);
     let rows = || found.records.iter().filter_map(|row| Some((row, row.record.as_ref()?)));
-    let advice = match one.kind.as_str() {
+    let advice = match one.kind.as_str() { _ if one.records as usize >= okno_application::limits::PRIVACY_RECORDS_MAX => l.t("В обращение больше не помещается записей, а у человека могут быть и другие. Исполните его, повторите поиск и зарегистрируйте ещё одно.", "The request holds no more records, and the person may have others. Carry it out, search again and register another."),
         "access" => l.t(
             "Прочитайте ответ, напечатайте его и выдайте человеку.",
             "Read the answer, print it and give it to the person.",

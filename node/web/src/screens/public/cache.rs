@@ -20,6 +20,9 @@ use std::{
 /// rarely change within an hour, so they get the longer one below.
 const OFFICES_TTL: Duration = Duration::from_secs(30);
 const OTHERS_TTL: Duration = Duration::from_secs(300);
+/// How long an expired response is served while the next one is fetched, and how long if that fails.
+const STALE_SERVED: Duration = Duration::from_mins(10);
+const STALE_KEPT: Duration = Duration::from_hours(1);
 /// The delay before a node that failed to respond is queried again.
 const FAILURE_TTL: Duration = Duration::from_secs(3);
 /// The maximum number of cached parts: the published months, offices and services, plus room for the months
@@ -82,18 +85,27 @@ impl Edition {
 
 #[derive(Default)]
 struct Slot {
-    /// The cached response, or `None` if the last query failed.
-    edition: Option<Arc<Edition>>,
-    /// The time at which the entry expires and the node is queried again.
-    until: Option<SystemTime>,
+    /// The last good response.
+    edition: Mutex<Option<Arc<Edition>>>,
+    /// The time at which the node is queried again. The lock is held during the query.
+    until: Arc<tokio::sync::Mutex<Option<SystemTime>>>,
+}
+
+impl Slot {
+    /// Returns the last good response, unless it has been expired for longer than `grace`.
+    fn within(&self, grace: Duration) -> Option<Arc<Edition>> {
+        let edition = self.edition.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        edition
+            .filter(|own| !own.fresh_for().is_zero() || own.until.elapsed().is_ok_and(|late| late <= grace))
+    }
 }
 
 #[derive(Default)]
-pub struct Cache(Mutex<BTreeMap<Part, Arc<tokio::sync::Mutex<Slot>>>>);
+pub struct Cache(Mutex<BTreeMap<Part, Arc<Slot>>>);
 
 impl Cache {
-    /// Returns the cached data of a part, querying the node if it has expired. Returns `None` if the node is
-    /// not responding.
+    /// Returns the cached data of a part, and refreshes it behind the caller if it has just expired. Returns `None` if the node
+    /// has not responded for long.
     pub async fn edition(&self, client: &Client, part: Part) -> Option<Arc<Edition>> {
         let slot = {
             let mut slots = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -102,9 +114,14 @@ impl Cache {
             }
             slots.entry(part).or_default().clone()
         };
-        let mut slot = slot.lock_owned().await;
-        if slot.until.is_some_and(|until| !time_left(until).is_zero()) {
-            return slot.edition.clone();
+        let recent = slot.within(STALE_SERVED);
+        let mut next = match slot.until.clone().try_lock_owned() {
+            Ok(next) => next,
+            Err(_) if recent.is_some() => return recent,
+            Err(_) => slot.until.clone().lock_owned().await,
+        };
+        if next.is_some_and(|until| !time_left(until).is_zero()) {
+            return slot.within(STALE_KEPT);
         }
         let (api_part, month, ttl) = match part {
             Part::Offices => (v1::PublicationPart::Offices, String::new(), OFFICES_TTL),
@@ -125,9 +142,12 @@ impl Cache {
                     index: OnceLock::new(),
                 })
             });
-            *slot = Slot { edition: edition.clone(), until: Some(until) };
-            edition
+            *next = Some(until);
+            if edition.is_some() {
+                *slot.edition.lock().unwrap_or_else(PoisonError::into_inner) = edition;
+            }
+            slot.within(STALE_KEPT)
         });
-        fetch.await.ok().flatten()
+        if recent.is_some() { recent } else { fetch.await.ok().flatten() }
     }
 }

@@ -6,7 +6,7 @@ use super::{
     exchange::{self, Exchange},
     opening::{self, Contents},
     parking, parties,
-    scans::{self, Scans},
+    scans::Scans,
     visits,
     warnings::Warnings,
 };
@@ -113,8 +113,7 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
     if sent.fields.has(ISSUING_OFFICE) {
         reception.record([(ISSUING_OFFICE, sent.fields.get(ISSUING_OFFICE).to_owned())]).await?;
     }
-    let (scans, removal, print) =
-        (Scans::of(&reception).await?, scans::removal(&reception), reception.fields.has("printed"));
+    let (scans, print) = (Scans::of(&reception).await?, reception.fields.has("printed"));
     let stored = match opening::store(&mut reception, &contents).await {
         Ok(stored) => stored,
         Err(error) => return opening::refused(&mut reception, error).await,
@@ -158,10 +157,7 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
         }
     }
     reception.finish(&first).await?;
-    if scans != Scans::default() {
-        // If this fails, the scans draft expires like any other draft.
-        let _ = reception.signed.call(removal).await;
-    }
+
     Ok(receipt(&first, print))
 }
 

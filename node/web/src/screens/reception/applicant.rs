@@ -312,7 +312,7 @@ fn input(
     })
 }
 
-/// Splits the posted addresses of party `n` into the parts that requests and blanks use. A line without a house stays a line.
+/// Splits the posted addresses of party `n` into the parts that requests and blanks use.  The line itself is kept.
 pub fn with_address_parts(reception: &Reception, n: usize, mut posted: Fields) -> Fields {
     for prefix in ["", REPRESENTATIVE] {
         let name = format!("{prefix}address");
@@ -331,7 +331,7 @@ pub fn with_address_parts(reception: &Reception, n: usize, mut posted: Fields) -
             let text = match field.input.strip_prefix("address_") {
                 _ if is_same => stored.get(field.input),
                 Some(part) if is_split => split.get(part).and_then(|text| text.as_str()).unwrap_or_default(),
-                None if !is_split => &line,
+                None => &line,
                 _ => "",
             };
             posted.set(format!("{prefix}{}", field.input), text);
@@ -419,6 +419,8 @@ pub async fn next(mut reception: Reception, Form(form): Form<StepForm>) -> PageR
     if reception.has_services_level() {
         people::assume_parent(&mut fields, today);
     }
+    let power = super::certificate::POWER_FOR;
+    fields.set(power, reception.fields.get(&format!("{}{power}", parties::prefix(n))));
     let checked = parties::read_one(l, &service, &parties::all(&reception.fields)[..n], &fields, today);
     if let Ok(applicant) = &checked {
         // Normalise the fields with grouped numbers and full years, so that they are easy to compare with a

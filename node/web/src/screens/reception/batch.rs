@@ -58,7 +58,13 @@ pub fn fill_first(form: &Form, changes: &mut Fields) {
 }
 
 fn object(line: &str) -> Option<String> {
-    typed::cadastral_number(line).or_else(|| typed::cadastral_number(okno_import::without_marker(line)))
+    let numbered = line
+        .split_once(char::is_whitespace)
+        .filter(|(row, rest)| row.parse::<u16>().is_ok() && rest.contains(':'));
+    [line, okno_import::without_marker(line)]
+        .into_iter()
+        .chain(numbered.map(|(_, rest)| rest))
+        .find_map(typed::cadastral_number)
 }
 
 /// Returns the parts of a cadastral number without leading zeros.
@@ -152,6 +158,10 @@ mod tests {
         let second = json!({"object": {"number": "16:50:011234:2"}, "why": "суд"});
         assert_eq!(json!(read(" 1. 16:50:011234:2;;").unwrap()), json!([first, second]));
         assert_eq!(read("16:50:011234:2;дом").unwrap_err(), "Line 2, «дом»: this is no cadastral number");
+        assert_eq!(json!(read("1\t16:50:011234:2").unwrap()), json!([first, second]));
+        for line in include_str!("../../../../../tests/inputs/t1-batch.txt").lines() {
+            assert!(read(line).unwrap_err().starts_with("Line 1"));
+        }
         assert!(read("16:50:0011234:01").unwrap_err().ends_with("listed already"));
         assert!(
             read(&Vec::from_iter((2..102).map(|n| format!("16:50:011234:{n}"))).join(";"))

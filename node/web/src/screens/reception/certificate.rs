@@ -20,6 +20,7 @@ use crate::{
 };
 use axum::{extract::Query, response::IntoResponse};
 use maud::{Markup, html};
+use okno_application::typed;
 use okno_client::v1;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
@@ -27,6 +28,27 @@ use sha2::{Digest, Sha256};
 /// The draft's fields with the text that the applicant must sign, and the second at which it expires.
 const CHALLENGE: [&str; 2] = ["challenge", "challenge_until"];
 const CHALLENGE_SECONDS: i64 = 600;
+/// A party's field that says which people a checked power of attorney names.
+pub const POWER_FOR: &str = "power_for";
+
+fn people_of_power(party: &Fields) -> String {
+    let principal = match super::people::kind(party) {
+        "legal_entity" => ["inn", "inn"],
+        "sole_trader" => ["ogrnip", "last_name"],
+        _ => ["snils", "last_name"],
+    };
+    let names =
+        ["rep_snils", "rep_last_name", "rep_first_name", "rep_poa_number"].into_iter().chain(principal);
+    hex::encode(Sha256::digest(String::from_iter(
+        names.map(|name| okno_text::fold(&typed::digits(party.get(name)))),
+    )))
+}
+
+/// Returns true if a party claims the checked power of attorney for people whom it does not name.
+pub fn is_power_misplaced(party: &Fields) -> bool {
+    party.get("rep_poa_certified_by").starts_with("МЧД")
+        && !["", &people_of_power(party)].contains(&party.get(POWER_FOR))
+}
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
@@ -49,7 +71,7 @@ pub async fn show(mut reception: Reception, Query(query): Query<Party>) -> PageR
             (CHALLENGE[1], (now.as_second() + CHALLENGE_SECONDS).to_string()),
         ])
         .await?;
-    let hidden = html! { input type="hidden" name="of" value=(reception.name); input type="hidden" name="base" value=(reception.base()); input type="hidden" name="party" value=(n); };
+    let hidden = hidden(&reception, n);
     let title = l.t("Электронная подпись заявителя", "The applicant's electronic signature");
     let content = html! {
         h1 { (title) }
@@ -97,16 +119,64 @@ fn party(person: &v1::SignedPerson) -> Fields {
     fields
 }
 
+/// Renders who has signed, and what was not checked.
+fn verdict(l: crate::ui::Language, found: &v1::ReadSignedResponse) -> Markup {
+    let signer = found.signer.clone().unwrap_or_default();
+    let name = signer.name.unwrap_or_default();
+    html! {
+        p #signer {
+            (l.t("Подписал(а): ", "Signed by: ")) b { (name.last_name) " " (name.first_name) " " (name.middle_name) }
+            @if !signer.organisation_inn.is_empty() {
+                ", " (signer.organisation) ", "
+                @if signer.post.is_empty() { (l.t("должность в сертификате не указана", "the certificate names no post")) } @else { b { (signer.post) } }
+            }
+        }
+        @for text in &found.unchecked { (note(l, false, text)) }
+    }
+}
+
+/// Renders the verdict, and asks in which capacity the holder of an organisation's certificate has come.
+fn confirm(reception: &Reception, n: usize, found: &v1::ReadSignedResponse, signature: &str) -> Markup {
+    let l = reception.l;
+    let title = l.t("Подпись верна", "The signature is valid");
+    let content = html! {
+        h1 { (title) }
+        (verdict(l, found))
+        form.panel #capacity method="post" action="/files/reception/certificate" enctype="multipart/form-data" {
+            (request()) (hidden(reception, n))
+            input type="hidden" name="signed" value=(signature);
+            @if found.signer.as_ref().is_some_and(|one| !one.organisation_inn.is_empty()) {
+                h2 { (l.t("В каком качестве обращается посетитель?", "In which capacity does the visitor apply?")) }
+                button.second name="capacity" value="own" { (l.t("От своего имени", "For themselves")) } " "
+                button.second name="capacity" value="representative" { (l.t("Представитель организации", "The organisation's representative")) } " "
+                button.second name="capacity" value="certified" { (l.t("Руководитель организации", "The organisation's head")) }
+            } @else {
+                button name="capacity" value="certified" { (l.t("Заполнить", "Fill in")) }
+            }
+        }
+    };
+    page::full(&reception.signed, title, content)
+}
+
+fn hidden(reception: &Reception, n: usize) -> Markup {
+    html! {
+        input type="hidden" name="of" value=(reception.name);
+        input type="hidden" name="base" value=(reception.base());
+        input type="hidden" name="party" value=(n);
+    }
+}
+
 pub async fn read(form: UploadForm) -> PageResult {
     let (l, signature) = (form.signed.l, signing::uploaded_signature(&form));
+    let files = ["power", "power_signature"].map(|name| form.files(name).first().cloned());
     let [power, power_signature] =
         ["power", "power_signature"].map(|name| form.files(name).first().map(|file| file.id.clone()));
-    let [of, base, position, turn] =
-        ["of", "base", "party", "request"].map(|name| form.text(name).to_owned());
+    let [of, base, position, turn, capacity, earlier] =
+        ["of", "base", "party", "request", "capacity", "signed"].map(|name| form.text(name).to_owned());
     let mut reception = Reception::open(form.signed, of).await?;
     reception.check_base(&base)?;
     let n = parties::position(&reception.fields, &position);
-    let present = parties::all(&reception.fields).get(n).cloned().unwrap_or_default();
+    let mut present = parties::all(&reception.fields).get(n).cloned().unwrap_or_default();
     let request = match (power, power_signature) {
         (Some(power_of_attorney), Some(signature)) => {
             v1::ReadSignedRequest { signature, power_of_attorney, ..Default::default() }
@@ -114,7 +184,8 @@ pub async fn read(form: UploadForm) -> PageResult {
         (None, None) => {
             let [text, until] = CHALLENGE.map(|name| reception.fields.get(name).to_owned());
             if until.parse().is_ok_and(|until: i64| jiff::Timestamp::now().as_second() <= until) {
-                v1::ReadSignedRequest { signature: signature?.id, text, ..Default::default() }
+                let signature = if earlier.is_empty() { signature?.id } else { earlier };
+                v1::ReadSignedRequest { signature, text, ..Default::default() }
             } else {
                 return Err(PageError::new(
                     l,
@@ -135,12 +206,12 @@ pub async fn read(form: UploadForm) -> PageResult {
             ));
         }
     };
-    let found = reception.signed.call(request).await?;
+    let found = reception.signed.call(request.clone()).await?;
     let (signer, digits) = (found.signer.clone().unwrap_or_default(), |text: &str| {
         text.replace(|letter: char| !letter.is_ascii_digit(), "")
     });
     let own = digits(present.get(&format!("{REPRESENTATIVE}snils")));
-    let mut fields = party(&signer);
+    let (mut fields, mut moved) = (party(&signer), Fields::default());
     if let Some(power) = &found.power_of_attorney {
         let fitting =
             Vec::from_iter(found.representatives.iter().filter(|one| own.is_empty() || one.snils == own));
@@ -158,6 +229,29 @@ pub async fn read(form: UploadForm) -> PageResult {
         fields.merge(his.under(REPRESENTATIVE));
     } else if own == signer.snils {
         fields = named(&signer).under(REPRESENTATIVE);
+    } else if capacity == "own" {
+        fields = party(&v1::SignedPerson {
+            organisation_inn: String::new(),
+            ogrnip: String::new(),
+            ..signer.clone()
+        });
+    } else if capacity == "representative" {
+        // What was typed for a citizen is the visitor's, and must not become the organisation's or its head's.
+        if super::people::kind(&present) != "legal_entity" {
+            for field in okno_application::party::fields().filter(|field| present.has(field.input)) {
+                moved.set(field.input, "");
+                let theirs = format!("{REPRESENTATIVE}{}", field.input);
+                if !present.has(&theirs) {
+                    moved.set(theirs, present.get(field.input));
+                }
+            }
+            present.merge(moved.clone());
+        }
+        fields.retain(|name, _| name != "snils" && !NAME.contains(&name));
+        fields.merge(named(&signer).under(REPRESENTATIVE));
+    }
+    if found.power_of_attorney.is_none() && capacity.is_empty() && !found.unchecked.is_empty() {
+        return Ok(confirm(&reception, n, &found, &request.signature).into_response());
     }
     if !super::service::is_eligible(&super::service::chosen(&reception).await?, super::people::kind(&fields))
         && fields.has("kind")
@@ -173,9 +267,18 @@ pub async fn read(form: UploadForm) -> PageResult {
         ));
     }
     // A name replaces the whole name, so that no other person's patronymic stays.
-    fields.retain(|name, text| !text.is_empty() || name.ends_with("middle_name"));
+    for prefix in ["", REPRESENTATIVE] {
+        let [last, _, middle] = NAME.map(|name| format!("{prefix}{name}"));
+        // The same person's patronymic stays if the signature omits it.
+        if fields.has(&last)
+            && !fields.has(&middle)
+            && okno_text::fold(fields.get(&last)) != okno_text::fold(present.get(&last))
+        {
+            fields.set(middle, "");
+        }
+    }
     // A passport that was typed for one person must not stay beside another's name.
-    if ["snils", "inn"]
+    if ["snils", "inn", "rep_snils"]
         .iter()
         .any(|name| present.has(name) && fields.has(name) && digits(present.get(name)) != fields.get(name))
     {
@@ -203,8 +306,22 @@ pub async fn read(form: UploadForm) -> PageResult {
             return Err(PageError::new(l, l.t("В форме уже есть сведения, которые могут относиться к другому человеку. Сотрите их и повторите. Паспорт посетителя с доверенностью вписывают в поля представителя", "The form has details that may be somebody else's. Clear them and try again. An attorney's passport belongs in the representative's fields")));
         }
     }
-    let mut changes = fields.under(&parties::prefix(n));
-    changes.merge(Fields::from_iter(CHALLENGE.map(|name| (name, ""))));
+    if found.power_of_attorney.is_some() {
+        fields.set(POWER_FOR, people_of_power(&fields));
+    }
+    let mut changes = Fields::default();
+    if let [Some(file), Some(signature)] = files {
+        changes = super::scans::add_power(&reception, file, signature).await?;
+    }
+    // An empty text removes a field.
+    for (name, text) in moved
+        .under(&parties::prefix(n))
+        .iter()
+        .chain(fields.under(&parties::prefix(n)).iter())
+        .chain(CHALLENGE.map(|name| (name, "")))
+    {
+        changes.set(name, text);
+    }
     reception.save(&base, &turn, changes).await?;
     let Some(power) = &found.power_of_attorney else { return Ok(reception.redirect_to_party(n)) };
     let title = l.t(
@@ -214,7 +331,7 @@ pub async fn read(form: UploadForm) -> PageResult {
     let content = html! {
         h1 { (title) }
         p #power { "№ " (power.number) ", " (time::day(&power.issued_on)) " – " (time::day(&power.valid_until)) }
-        (note(l, false, l.t("Отзыв не проверен. Проверьте его по этому номеру в реестре доверенностей ФНС.", "Its revocation is not checked. Check this number in the tax service's registry.")))
+        (verdict(l, &found))
         h2 { (l.t("Полномочия", "Powers")) }
         ul #powers lang="ru" { @for power in &found.powers { li { (power) } } }
         p { a.button href=(reception.party_path(n)) { (l.t("Дальше", "Next")) } }

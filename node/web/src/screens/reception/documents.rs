@@ -26,7 +26,7 @@ use okno_client::v1::{self, DocumentForm, DocumentHandling, DocumentNeed, Docume
 /// The kind of a document that is not in the catalogue. Its name is stored in the note.
 const OTHER: &str = "other";
 /// The maximum number of documents added beyond the catalogue's checklist.
-const ADDED_MAX: usize = 100;
+pub const ADDED_MAX: usize = 100;
 
 /// The ways to take a document: the value in forms, the Russian and English labels, and the API's values. Those
 /// with a handling need feature level 9.

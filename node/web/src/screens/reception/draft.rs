@@ -442,6 +442,18 @@ impl Reception {
     /// Replaces the draft's contents with the id of the case that it produced. The quota of drafts exempts exactly this form
     /// (`okno_domain::draft::is_finished`).
     pub async fn finish(&mut self, case: &str) -> PageResult<()> {
+        // A parked reception keeps its scans. Otherwise nothing would lead an erasure to them.
+        let has_scans = !case.is_empty() && super::scans::Scans::of(self).await? != Default::default();
+        let removal = has_scans.then(|| super::scans::removal(self));
+        self.mark_finished(case).await?;
+        if let Some(removal) = removal {
+            // If this fails, the scans draft expires like any other draft.
+            let _ = self.signed.call(removal).await;
+        }
+        Ok(())
+    }
+
+    async fn mark_finished(&mut self, case: &str) -> PageResult<()> {
         let base = self.base();
         while self.base() == base && self.done.is_none() {
             self.fields = Fields::default();

@@ -161,7 +161,7 @@ pub fn read_one(
     );
     let has_no_number =
         matches!(people::kind(party), "person" | "foreign_person") && super::visits::number(party).is_none();
-    let checks = [
+    let checks = [ (super::certificate::is_power_misplaced(party), "rep_poa_certified_by", l.t("Проверенная МЧД выдана другому человеку или от другого имени. Проверьте его МЧД или впишите другую доверенность, а прежнюю уберите из документов", "The checked power of attorney names other people. Check or enter another one, and remove the earlier one from the documents")),
         (is_unconfirmed(""), "names_checked", confirm),
         (is_unconfirmed(people::REPRESENTATIVE), "rep_names_checked", confirm),
         (

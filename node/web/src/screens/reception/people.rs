@@ -74,6 +74,9 @@ pub const NAME: [&str; 3] = ["last_name", "first_name", "middle_name"];
 
 /// Returns a party's address on one line.
 pub fn address(fields: &Fields) -> String {
+    if !fields.get("address").is_empty() {
+        return fields.get("address").to_owned();
+    }
     let written = |part: &str| {
         let text = fields.get(&format!("address_{part}"));
         let numbered = text.starts_with(|letter: char| letter.is_ascii_digit());
@@ -84,10 +87,7 @@ pub fn address(fields: &Fields) -> String {
             _ => text.to_owned(),
         }
     };
-    let parts = party::fields()
-        .filter_map(|field| field.input.strip_prefix("address_"))
-        .map(written)
-        .chain([fields.get("address").to_owned()]);
+    let parts = party::fields().filter_map(|field| field.input.strip_prefix("address_")).map(written);
     parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
@@ -403,13 +403,7 @@ impl FormReader<'_> {
                 applicant.set_field(&field.path_in(kind), &text);
             }
         }
-        if applicant.field("contact.address_parts").is_some() && !self.text("address").is_empty() {
-            let text = self.l.t(
-                "Оставьте одно: адрес по частям или одной строкой",
-                "Keep one: the address in parts or on one line",
-            );
-            self.errors.insert(format!("{}address", self.prefix), text.to_owned());
-        }
+
         applicant
     }
 
@@ -545,7 +539,7 @@ pub fn write(applicant: &v1::Applicant) -> Fields {
             ("document", _) => {
                 format!("{} {text}", written(applicant.field("identity.series"))).trim().to_owned()
             }
-            ("address", _) if applicant.field("contact.address_parts").is_some() => continue,
+
             ("phone", _) => written_phone(&text),
             (_, Format::Date) => time::day(&text),
             (_, Format::Country) => countries::name(&text).to_owned(),

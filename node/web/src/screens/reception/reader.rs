@@ -53,6 +53,8 @@ struct Reading {
     /// The fields from earlier cases, which fill empty inputs.
     known: Fields,
     truncated: bool,
+    /// The last day of a passport that has expired.
+    expired: Option<jiff::civil::Date>,
 }
 
 /// Reads the lines. A failed check is an error of the field `name`.
@@ -102,19 +104,30 @@ async fn read(signed: &SignedIn, name: &str, lines: &str) -> PageResult<Reading>
         known.set("issued_by", issuer_name(signed, &passport.issuer_code, issued_on).await);
     }
     known.retain(|name, text| !read.has(name) && !text.is_empty());
-    Ok(Reading { read, known, truncated: passport.truncated })
+    let expired =
+        typed::date_until(&passport.expires_on, today.saturating_add(50.years())).filter(|day| *day < today);
+    Ok(Reading { read, known, truncated: passport.truncated, expired })
+}
+
+fn expiry(l: Language, day: jiff::civil::Date) -> String {
+    format!(
+        "{} {}.",
+        l.t("Срок действия паспорта истёк", "The passport expired on"),
+        day.strftime("%d.%m.%Y")
+    )
 }
 
 /// Returns what the script fills in for the lines in the field `name`.
 pub async fn fragment(signed: &SignedIn, name: &str, lines: &str) -> PageResult {
     let (l, prefix) = (signed.l, name.trim_end_matches("document"));
-    let Reading { read, known, truncated } = match read(signed, name, lines).await {
+    let Reading { read, known, truncated, expired } = match read(signed, name, lines).await {
         Err(error) if error.fields.contains_key(name) => {
             return Ok(note(l, false, &error.fields[name]).into_response());
         }
         reading => reading?,
     };
     let content = html! {
+        @if let Some(day) = expired { (note(l, false, &expiry(l, day))) }
         @if truncated { (note(l, false, l.t("Имя не поместилось в строку паспорта: допишите его.", "The name did not fit into the passport's line: complete it."))) }
         @for (name, text) in read.under(prefix).iter() { input type="hidden" value=(text) data-fill=(name) data-over; }
         @for (name, text) in known.under(prefix).iter() { input type="hidden" value=(text) data-fill=(name); }
@@ -128,7 +141,9 @@ pub async fn replace_lines(reception: &Reception, fields: &mut Fields) -> PageRe
     for prefix in ["", REPRESENTATIVE] {
         let name = format!("{prefix}document");
         if mrz::is_zone(fields.get(&name)) {
-            let Reading { read, mut known, .. } = read(&reception.signed, &name, fields.get(&name)).await?;
+            let Reading { read, mut known, expired, .. } =
+                read(&reception.signed, &name, fields.get(&name)).await?;
+            fields.set(format!("{prefix}expired_on"), expired.map(|day| day.to_string()).unwrap_or_default());
             known.retain(|name, _| fields.get(&format!("{prefix}{name}")).is_empty());
             for (name, text) in read.iter().chain(known.iter()).chain([("names_checked", "")]) {
                 fields.set(format!("{prefix}{name}"), text);
@@ -142,9 +157,12 @@ pub async fn replace_lines(reception: &Reception, fields: &mut Fields) -> PageRe
 /// Renders the box with which the officer confirms the names. It is shown once a passport has been read.
 pub fn confirmation(l: Language, fields: &Fields, prefix: &str) -> Markup {
     let (read, checked) = (format!("{prefix}names_read"), format!("{prefix}names_checked"));
+    let expired = format!("{prefix}expired_on");
     html! {
         input type="hidden" name=(read) value=(fields.get(&read));
         input type="hidden" name=(checked) value="";
+        input type="hidden" name=(expired) value="";
+        @if let Ok(day) = fields.get(&expired).parse() { (note(l, false, &expiry(l, day))) }
         label.one.note data-when=(read) data-equals=r#"["1"]"# hidden[!fields.has(&read)] {
             input type="checkbox" name=(checked) value="1" checked[fields.has(&checked)] data-confirm=(prefix);
             (l.t("Паспорт прочитан. Фамилия, имя, отчество и пол сверены с его страницей", "The passport was read. The names and the sex agree with its page")) " " kbd { "Enter" }

@@ -289,3 +289,26 @@ async fn add_scanned(began: &Reception, query: &ScanQuery, edit: &Edit, sheets: 
         }
     }
 }
+
+/// Keeps a machine-readable power of attorney as a document of the reception, and returns the fields of its row.
+pub async fn add_power(
+    reception: &Reception,
+    file: v1::FileRef,
+    signature: v1::FileRef,
+) -> PageResult<super::draft::Fields> {
+    let scans = Scans::of(reception).await?;
+    let mut rows = (0..documents::ADDED_MAX).map(|n| format!("own.{n}."));
+    let known = scans
+        .of
+        .iter()
+        .find(|(_, scan)| scan.files.iter().any(|one| one.id == file.id))
+        .map(|(row, _)| row.clone());
+    let Some(row) =
+        known.or_else(|| rows.find(|row| !scans.has(row) && !reception.fields.has(&format!("{row}name"))))
+    else {
+        return Ok(Default::default());
+    };
+    apply(reception, &row, &Edit::Add(vec![file, signature]), None).await?;
+    Ok(super::draft::Fields::from_iter([("name", "Машиночитаемая доверенность"), ("form", "copy")])
+        .under(&row))
+}

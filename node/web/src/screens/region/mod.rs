@@ -8,34 +8,27 @@ mod search;
 
 pub use paper::{blocks, chosen, offer, panel, whereabouts};
 
-use crate::{
-    error::PageResult,
-    screens::{lists::every, names::Names},
-    server::App,
-    visit::SignedIn,
-};
+use crate::screens::directory;
+use crate::{error::PageResult, screens::names::Names, server::App, visit::SignedIn};
 use axum::Router;
-use okno_client::v1;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new().merge(paper::routes()).merge(search::routes())
 }
 
-/// Fetches all offices of the region.
-pub async fn offices(signed: &SignedIn) -> PageResult<Vec<v1::Office>> {
-    Ok(every!(signed.call, ListOfficesRequest {}, offices))
-}
-
 /// Fetches the names of all offices by code.
 pub async fn office_names(signed: &SignedIn) -> PageResult<Names> {
-    Ok(offices(signed).await?.into_iter().map(|office| (office.code, office.name)).collect())
+    Ok(directory::named_offices(signed).await?.1)
 }
 
 /// Fetches the names of the offices that can receive paper.
 pub async fn open_office_names(signed: &SignedIn) -> PageResult<Names> {
-    let open = offices(signed).await?.into_iter().filter(|office| office.successor.is_empty());
-    Ok(open.map(|office| (office.code, office.name)).collect())
+    let (all, mut names) = directory::named_offices(signed).await?;
+    for closed in all.iter().filter(|office| !office.successor.is_empty()) {
+        names.remove(&closed.code);
+    }
+    Ok(names)
 }
 
 /// Returns the offices as the codes and labels of a drop-down list, ordered by name.

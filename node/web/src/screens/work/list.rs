@@ -1,9 +1,10 @@
 //! The filtered list of cases, with its counts.
 
 use super::{CaseTable, Filter, assign, can_write, is_finished, team::Team};
+use crate::screens::directory;
 use crate::{
     error::PageResult,
-    screens::{cases::list::pages, lists::every, names},
+    screens::{cases::list::pages, names},
     ui::{
         Language, labels,
         parts::{empty_message, note},
@@ -19,11 +20,11 @@ const PAGE_SIZE: u32 = 25;
 const SERVICES_MAX: usize = 12;
 
 /// Returns the offices whose cases this person may list.
-pub async fn offices(signed: &SignedIn) -> PageResult<Vec<v1::Office>> {
+pub async fn offices(signed: &SignedIn) -> PageResult<std::sync::Arc<[v1::Office]>> {
     Ok(if signed.is("director") {
-        every!(signed.call, ListOfficesRequest {}, offices)
+        directory::all_offices(signed).await?
     } else {
-        signed.me.works_in.clone()
+        signed.me.works_in[..].into()
     })
 }
 

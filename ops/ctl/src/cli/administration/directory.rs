@@ -412,7 +412,9 @@ async fn window(session: &Session, command: WindowCommand) -> Result<(), Failure
             });
         }
         WindowCommand::Show { office } => {
-            let response = session.call(ListWindowsRequest { read: session.read(), office }).await?;
+            let response = session
+                .call(ListWindowsRequest { read: session.read(), office, ..Default::default() })
+                .await?;
             output::print(session.format, &response, |r| windows(&r.windows));
         }
         WindowCommand::Remove { office, number } => {

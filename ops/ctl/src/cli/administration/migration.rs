@@ -77,7 +77,7 @@ fn write(export: &Export, path: Option<&Path>, format: Format) -> Result<(), Fai
     write_new(path, &bytes)?;
     output::line(&match format {
         Format::Json => {
-            json!({"rows": export.count(), "blocked": export.blocked, "more_parties": export.more_parties})
+            json!({"rows": export.count(), "blocked": export.blocked, "more_parties": export.more_parties, "left_out": export.left_out})
                 .to_string()
         }
         Format::Table => format!("{}: a header and {} rows", path.display(), export.count()),
@@ -106,6 +106,14 @@ pub async fn export(session: &Session, args: ExportTableArgs) -> Result<(), Fail
     ];
     for (count, what) in left_out.into_iter().filter(|(count, _)| *count > 0) {
         eprintln!("oknoctl: warning: {what}: {count}");
+    }
+    for (what, count) in &export.left_out {
+        eprintln!("oknoctl: warning: cases whose {what} are left out: {count}");
+    }
+    if args.table == migration::Table::Cases {
+        eprintln!(
+            "oknoctl: note: the table has no drafts, finished cases, histories, receipt codes or passports' issuers"
+        );
     }
     write(&export, args.file.as_deref(), session.format)
 }

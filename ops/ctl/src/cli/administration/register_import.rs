@@ -15,7 +15,7 @@ use okno_client::v1::{self, ColumnKind};
 use okno_import::{IGNORED, Mapping};
 use okno_tables::{
     Certainty, Sheet, Skipped,
-    values::{clean, fold, without_time},
+    values::{DecimalMarks, clean, fold, is_ambiguous_date, without_time},
 };
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -81,6 +81,9 @@ fn headers<'a>(
 /// Returns the form in which a value is sent and compared, or what the column expects.
 fn normalise(kind: ColumnKind, text: &str) -> Result<String, String> {
     match kind {
+        ColumnKind::Date if is_ambiguous_date(text) => {
+            Err("a date whose day and month cannot be confused, such as 03.04.2026".into())
+        }
         ColumnKind::Date => short_date(without_time(text))
             .map(|day| day.to_string())
             .ok_or("a date such as 21.11.2026".into()),
@@ -115,6 +118,10 @@ fn read(register: &v1::Register, sheet: &Sheet, headers: &[(&str, Option<usize>)
         .collect();
     errors.extend(headless.map(|(row, _)| format!("row {row} is above the header")));
     let mut entries = Vec::new();
+    let records = || tables.iter().flat_map(|table| &table.records);
+    let marks = Vec::from_iter(
+        (0..register.columns.len()).map(|at| DecimalMarks::of(records().map(|record| record.raw(at)))),
+    );
     for (table, record) in
         tables.iter().flat_map(|table| table.records.iter().map(move |record| (table, record)))
     {
@@ -142,7 +149,8 @@ fn read(register: &v1::Register, sheet: &Sheet, headers: &[(&str, Option<usize>)
                 }
             };
             match normalise(column.kind(), &text) {
-                Ok(value) => drop(values.insert(column.code.clone(), value)),
+                Ok(_) if column.kind() == ColumnKind::Number && marks[at].is_ambiguous(&text) => errors.push(format!("row {row}: «{name}»: «{text}» may be thousands or a fraction: write the whole column as 12 000 or 12,5")),
+Ok(value) => drop(values.insert(column.code.clone(), value)),
                 Err(expected) => {
                     errors.push(format!("row {row}: «{name}»: expected {expected}, found «{text:.40}»"))
                 }
@@ -172,7 +180,11 @@ fn read(register: &v1::Register, sheet: &Sheet, headers: &[(&str, Option<usize>)
                 let text = row.map(|row| clean(&row.cells.join(" "))).unwrap_or_default();
                 format!(
                     "row {number} is {}: «{text:.40}»",
-                    if *kind == Skipped::Total { "a total" } else { "a heading" }
+                    if *kind == Skipped::Total {
+                        if okno_tables::is_total(&text) { "a total" } else { "a total or a footer" }
+                    } else {
+                        "a heading"
+                    }
                 )
             },
         );
@@ -222,6 +234,11 @@ pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
     let new = entries.len();
     if new > 0 && register.closed {
         return Err(Failure::Broken("oknoctl: the register is closed, and takes no entries".to_owned()));
+    }
+    for (row, values) in
+        entries.iter().take(ERRORS_MAX).filter(|_| args.dry_run && session.format != Format::Json)
+    {
+        output::line(&format!("row {row}: {}", identity(&register, values).join(" | ")));
     }
     for (done, (row, values)) in entries.into_iter().enumerate().filter(|_| !args.dry_run) {
         let (meta, register, office) = (session.meta(), register.code.clone(), args.office.clone());
@@ -284,6 +301,22 @@ mod tests {
         let mut typed_by_hand = values.clone();
         typed_by_hand.insert("area".into(), "1254.20".into());
         assert_eq!(identity(&register(), &typed_by_hand), identity(&register(), &values));
+    }
+
+    #[test]
+    fn an_ambiguous_value_is_refused_and_a_footer_is_no_entry() {
+        let csv = include_str!("../../../../../tests/inputs/t4-register.csv")
+            .replace("Название", "Кому")
+            .replace("Площадь", "area");
+        let errors = rows(&csv).unwrap_err();
+        assert!(
+            ["errors: 2", "«3/4/2026»", "«12,000» may be"].iter().all(|words| errors.contains(words)),
+            "{errors}"
+        );
+        let Rows { entries, ignored } =
+            rows(&csv.replace("3/4/2026", "[NULL]").replace("12,000", "12.500")).unwrap();
+        assert_eq!((entries.len(), &*entries[1].1["area"], entries[1].1.get("day")), (2, "12.5", None));
+        assert!(ignored[0].contains("footer"), "{ignored:?}");
     }
 
     #[test]

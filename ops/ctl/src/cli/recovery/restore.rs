@@ -66,13 +66,16 @@ pub struct RestoreArgs {
     /// Do not verify the backup's programs and settings, so that a damaged one does not prevent the restore
     #[arg(long)]
     skip_software: bool,
-    /// Restore up to a gap or damage in the archive, and lose everything after it
+    /// Restore up to a gap or damage in the archive, and lose everything after it; also accept a gap in the erasure ledger
     #[arg(long)]
     accept_loss: bool,
     /// Only rehearse: write nothing to the target. The new nodes must never do real work or get the real
     /// target, bucket or connectors; `okno-chaos live restore` uses this flag
     #[arg(long)]
     rehearsal: bool,
+    /// Check only the hashes of the files, and print no digest. The nodes check every row while they serve, and take no backup until then
+    #[arg(long, conflicts_with = "rehearsal")]
+    verify_later: bool,
     #[command(flatten)]
     bucket: BucketArgs,
 }
@@ -165,9 +168,15 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
         Ok(withdrawals)
     };
     let review = (args.later != Later::Ignore).then_some(&mut compare as &mut Review<'_>);
-    let restored = restore::run(&plan, &bar, args.rehearsal, review);
+    let mode = match (args.rehearsal, args.verify_later) {
+        (true, _) => restore::Mode::Rehearsal,
+        (_, true) => restore::Mode::VerifiedLater,
+        _ => restore::Mode::Verified,
+    };
+    let restored = restore::run_as(&plan, &bar, mode, review);
     bar.end();
     let restored = restored?;
+    let digest = (!args.verify_later).then(|| hex::encode(restored.digest));
     match format {
         Format::Json => output::line(
             &json!({
@@ -177,7 +186,7 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "time_ms": restored.time_ms,
                 "time": format_time(restored.time_ms),
                 "chain": hex::encode(restored.chain),
-                "digest": hex::encode(restored.digest),
+                "digest": digest,
                 "from_cluster": restored.from_cluster,
                 "cluster": restored.cluster,
                 "generation": restored.generation,
@@ -188,6 +197,7 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "blobs_in_bucket": restored.in_bucket,
                 "archive_ended": restored.archive_ended,
                 "entries_lost": restored.lost,
+                "erasures_lost": restored.ledger_gap,
                 "erasures_pending": !restored.erasures.is_empty(),
                 "erasures": restored.erasures,
                 "dropped": dropped,
@@ -205,7 +215,10 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 ),
                 ("up to entry", format!("{} (term {})", restored.index, restored.term)),
                 ("up to", format_time(restored.time_ms)),
-                ("digest", hex::encode(restored.digest)),
+                (
+                    "digest",
+                    digest.unwrap_or_else(|| "none: the nodes verify the rows after they start".to_owned()),
+                ),
                 ("new cluster", format!("{}, generation {}", restored.cluster, restored.generation)),
             ]));
             if restored.lost > 0 {
@@ -218,6 +231,9 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
             }
             if let Some((dropped, (_, directory))) = dropped.as_ref().zip(plan.into.first()) {
                 output::line(&dropped.text(directory));
+            }
+            if let Some(gap) = &restored.ledger_gap {
+                output::line(&format!("LOST: {gap}; erase those records again from the acts"));
             }
             for (cluster, count) in &restored.erasures {
                 output::line(&format!(

@@ -51,6 +51,8 @@ pub struct Copier<'a> {
     /// The node's file store; `None` if it is unavailable, in which case no file can be copied.
     pub store: Option<&'a dyn FileSource>,
     pub progress: Progress<'a>,
+    /// True if the backups have a format that keeps away the programs which know no lists beside an index.
+    pub appends: bool,
 }
 
 impl Copier<'_> {
@@ -98,6 +100,29 @@ impl Copier<'_> {
         Ok(stored)
     }
 
+    /// Records new references like [`record_references`], but takes a file that is in its place for intact. The next backup checks that.
+    pub(super) fn record_new(
+        &self,
+        partition: &Partition,
+        named: &[(Id, u64)],
+    ) -> Result<Vec<Id>, BackupError> {
+        if self.appends
+            && let Some(held) = partition.lock_if_large()?
+        {
+            partition.append(
+                &held,
+                named
+                    .iter()
+                    .map(|(id, at)| (*id, IndexEntry { referenced_at: *at, state: FileState::Wanted }))
+                    .collect(),
+            )?;
+            let ids = named.iter().map(|(id, _)| *id);
+            let sizes = partition.sizes(ids.clone())?;
+            return Ok(ids.filter(|id| !sizes.contains_key(&partition.file_path(id))).collect());
+        }
+        record_references(partition, named)
+    }
+
     /// Copies the given files, which must already be in the partition's index. Returns those that the node
     /// cannot supply.
     pub(super) fn copy_files(&mut self, partition: &Partition, ids: &[Id]) -> Result<Vec<Id>, BackupError> {
@@ -127,6 +152,20 @@ impl Copier<'_> {
             return Ok(());
         }
         self.progress.observer.step("blobs written")?;
+        if self.appends
+            && let Some(held) = partition.lock_if_large()?
+            && partition.sizes(written.iter().map(|(id, ..)| *id))?.is_empty()
+        {
+            let (entries, staged) = written
+                .into_iter()
+                .map(|(id, staged, form)| {
+                    ((id, IndexEntry { referenced_at: 0, state: FileState::Intact(form) }), staged)
+                })
+                .unzip();
+            held.confirm()?;
+            Staged::commit_all(staged)?;
+            return partition.append(&held, entries);
+        }
         partition.change(|index, held| {
             let mut needed = Vec::new();
             for (id, staged, form) in written {
@@ -186,7 +225,7 @@ fn take_indexed(
 
 /// Records in the partition's index that each file is referenced at the given log entry. Returns the files
 /// that have no intact copy on the target.
-pub(super) fn record_references(partition: &Partition, named: &[(Id, u64)]) -> Result<Vec<Id>, BackupError> {
+fn record_references(partition: &Partition, named: &[(Id, u64)]) -> Result<Vec<Id>, BackupError> {
     partition.change(|index, _| {
         let is_stored = |id: &Id| index.get(id).is_some_and(IndexEntry::is_intact);
         let stored: Vec<Id> = named.iter().map(|(id, _)| *id).filter(is_stored).collect();

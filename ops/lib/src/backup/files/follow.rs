@@ -5,10 +5,7 @@
 //! Invariant: every file added by an entry up to [`reached`] is on the target, or a backup has recorded it as
 //! wanted.
 
-use super::{
-    copy::{Copier, record_references},
-    referenced,
-};
+use super::{copy::Copier, referenced};
 use crate::backup::{BackupError, target::Folder};
 use okno_storage::{files::Id, state::StateView};
 use std::{collections::BTreeMap, path::PathBuf};
@@ -53,6 +50,8 @@ pub struct FileArchiver {
     waiting: BTreeMap<Id, u64>,
     /// The next partition to check for wanted and damaged files.
     partition: u8,
+    /// The size and time of each index when it last lacked nothing. It is read again only after a change.
+    complete: BTreeMap<u8, crate::backup::medium::Stat>,
 }
 
 impl FileArchiver {
@@ -81,7 +80,7 @@ impl FileArchiver {
         drop(view);
         for (first, new) in partitions {
             let partition = copier.partition(first);
-            let missing = copier.copy_files(&partition, &record_references(&partition, &new)?)?;
+            let missing = copier.copy_files(&partition, &copier.record_new(&partition, &new)?)?;
             self.waiting.extend(new.into_iter().filter(|(id, _)| missing.contains(id)));
         }
         let now = self.waiting.values().min().map_or(self.read, |first| first - 1);
@@ -112,11 +111,19 @@ impl FileArchiver {
     /// damaged, if the node has them now.
     fn backfill(&mut self, copier: &mut Copier<'_>) -> Result<(), BackupError> {
         let partition = copier.partition(self.partition);
+        let stat = partition.stat()?;
+        if stat.as_ref() == self.complete.get(&self.partition) {
+            self.partition = self.partition.wrapping_add(1);
+            return Ok(());
+        }
         let index = match partition.index() {
             // The next update rebuilds a damaged index.
             Err(BackupError::Damaged { .. }) => BTreeMap::new(),
             other => other?,
         };
+        self.complete.extend(
+            stat.filter(|_| index.values().all(|entry| entry.is_intact())).map(|stat| (self.partition, stat)),
+        );
         let wanted = index
             .iter()
             .filter(|(id, entry)| !entry.is_intact() && copier.store.is_some_and(|store| store.has(id)));

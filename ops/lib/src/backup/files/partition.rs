@@ -7,6 +7,7 @@
 //!     <sha-256>[.age]   one stored file
 //!     index             one line per file: id, log entry, state[, stored size and SHA-256];
 //!                       the last line is the SHA-256 of all the others
+//!     new/<number>      later entries in the same form, until the next change merges them into the index
 //!     lock              held while the index, and the files it describes, are changed
 //! files/<recipients>/ab.used   the partition has an index, so a missing one is a loss; it also records such a loss
 //! ```
@@ -14,6 +15,7 @@
 //! Invariant: a file is added to the index before it is moved into place, so pruning knows about every stored
 //! file.
 
+use crate::backup::medium::Stat;
 use crate::backup::{
     BackupError, crypt::PLAIN, lock::Held, medium::Medium, objects::StoredForm, target::Folder,
 };
@@ -26,6 +28,9 @@ use std::{
 };
 
 const INDEX: &str = "index";
+const LISTS: &str = "new";
+/// The size up to which an index or its last list is rewritten for a new file. The tests' tiny indexes get lists too.
+const REWRITTEN_BYTES_MAX: u64 = if cfg!(test) { 100 } else { 12_000 };
 const USED: &str = "used";
 const USED_TEXT: &[u8] = b"This partition has an index.\n";
 const LOST_TEXT: &[u8] = b"This partition lost its index, and the new one is incomplete.\n";
@@ -119,8 +124,62 @@ impl Partition {
         self.path.join(format!("{}{}", hex::encode(id), if self.encrypted { ".age" } else { "" }))
     }
 
-    /// Reads the partition's index. It is empty if there never was one. It grows with the files, so no size means damage.
+    /// Returns the size and time of the index without its lists.
+    pub fn stat(&self) -> Result<Option<Stat>, BackupError> {
+        self.medium.stat(&self.path.join(INDEX))
+    }
+
+    fn lists(&self) -> Result<Vec<u64>, BackupError> {
+        Ok(self.medium.names(&self.path.join(LISTS))?.iter().filter_map(|name| name.parse().ok()).collect())
+    }
+
+    fn list_path(&self, number: u64) -> PathBuf {
+        self.path.join(LISTS).join(format!("{number:08}"))
+    }
+
+    /// Reads the partition's index with its lists. It is empty if there never was one. It grows with the files, so no size means damage.
     pub fn index(&self) -> Result<Index, BackupError> {
+        let mut later = Index::new();
+        // The lists come first, because one that vanishes meanwhile is in the index by then.
+        for path in self.lists()?.into_iter().map(|number| self.list_path(number)) {
+            if let Some(bytes) = self.medium.read(&path, u64::MAX)? {
+                merge(
+                    &mut later,
+                    decode(&bytes).ok_or_else(|| {
+                        BackupError::damaged(path.display().to_string(), "does not match its SHA-256")
+                    })?,
+                );
+            }
+        }
+        let mut index = self.merged()?;
+        merge(&mut index, later);
+        Ok(index)
+    }
+
+    /// Takes the lock for [`Self::append`]. Returns `None` if the index is small or lost, which is a case for [`Self::change`].
+    pub fn lock_if_large(&self) -> Result<Option<Held>, BackupError> {
+        self.stat()?
+            .filter(|index| index.size > REWRITTEN_BYTES_MAX)
+            .map(|_| Held::wait_for(&self.medium, &self.path.join("lock")))
+            .transpose()
+    }
+
+    /// Adds entries at a cost that does not depend on the size of the index.
+    pub fn append(&self, held: &Held, entries: Index) -> Result<(), BackupError> {
+        self.medium.make_folder(&self.path.join(LISTS))?;
+        let last = self.lists()?.pop().unwrap_or(0);
+        let open = self
+            .medium
+            .read(&self.list_path(last), u64::MAX)?
+            .filter(|bytes| bytes.len() as u64 <= REWRITTEN_BYTES_MAX)
+            .and_then(|bytes| decode(&bytes));
+        let (path, mut list) = (self.list_path(last + u64::from(open.is_none())), open.unwrap_or_default());
+        merge(&mut list, entries);
+        held.confirm()?;
+        self.medium.write(&path, encode(&list).as_bytes())
+    }
+
+    fn merged(&self) -> Result<Index, BackupError> {
         let path = self.path.join(INDEX);
         let damaged = || BackupError::damaged(path.display().to_string(), "does not match its SHA-256");
         let bytes = match self.medium.read(&path, u64::MAX)? {
@@ -169,6 +228,13 @@ impl Partition {
             other => Some(other?),
         };
         let mut index = before.clone().unwrap_or_default();
+        let lists = Vec::from_iter(self.lists()?.into_iter().map(|number| self.list_path(number)));
+        // A list that outlived the change would undo it.
+        if !lists.is_empty() {
+            held.confirm()?;
+            self.medium.write(&self.path.join(INDEX), encode(&index).as_bytes())?;
+            self.medium.remove(&lists)?;
+        }
         let changed = change(&mut index, &held)?;
         if before.as_ref() != Some(&index) {
             held.confirm()?;
@@ -180,6 +246,17 @@ impl Partition {
             self.medium.write(&mark, USED_TEXT)?;
         }
         Ok(changed)
+    }
+}
+
+/// Applies later entries. One that only wants a file leaves its state as it is.
+fn merge(index: &mut Index, later: Index) {
+    for (id, IndexEntry { referenced_at, state }) in later {
+        let entry = index.entry(id).or_insert(IndexEntry { referenced_at, state: FileState::Wanted });
+        entry.referenced_at = entry.referenced_at.max(referenced_at);
+        if state != FileState::Wanted {
+            entry.state = state;
+        }
     }
 }
 

@@ -69,7 +69,12 @@ impl<N: Node> BackupTasks<N> {
         let throttle = Throttle::new(self.settings.rate.as_u64());
         let progress = Progress { observer: &observer, throttle, phase: Phase::Blobs, done: 0, total: 0 };
         let (recipients, store) = (&self.recipients, self.node.store());
-        let mut copier = Copier { folder: &folder, lock, recipients, store, progress };
+        let appends = self
+            .state()
+            .newest
+            .as_ref()
+            .is_some_and(|newest| newest.format > crate::backup::manifest::FORMAT_WITHOUT_LISTS);
+        let mut copier = Copier { appends, folder: &folder, lock, recipients, store, progress };
         archiver.turn(|| self.node.view(), backup, &mut copier).map(Some)
     }
 

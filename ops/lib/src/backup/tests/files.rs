@@ -57,7 +57,8 @@ impl Fixture {
             total: 0,
         };
         let (recipients, store) = (&self.recipients, Some(&self.node.files as &dyn files::copy::FileSource));
-        let mut copier = Copier { folder: &folder, lock: &mut lock, recipients, store, progress };
+        let mut copier =
+            Copier { appends: true, folder: &folder, lock: &mut lock, recipients, store, progress };
         let mut turn = || {
             archiver
                 .turn(|| self.node.state.reader().view(), (backup, u64::MAX), &mut copier)
@@ -262,4 +263,57 @@ fn a_partition_that_vanishes_with_its_index_is_damage_until_the_next_backup() {
     fixture.take();
     assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, 0);
     assert_eq!(fixture.text(&late).as_deref(), Some("late"));
+}
+
+/// Returns the bytes that this thread has read and written.
+fn traffic() -> [u64; 2] {
+    let text = fs::read_to_string("/proc/thread-self/io").unwrap();
+    ["rchar: ", "wchar: "]
+        .map(|name| text.lines().find_map(|line| line.strip_prefix(name)?.parse().ok()).unwrap())
+}
+
+fn neighbours() -> impl Iterator<Item = String> {
+    (0..).map(|number| format!("scan {number}")).filter(|text| Sha256::digest(text)[0] == 200)
+}
+
+#[test]
+fn a_small_file_among_ten_million_costs_few_bytes() {
+    let (mut fixture, mut texts) = (Fixture::new(true), neighbours());
+    let first = fixture.node.upload(&texts.next().unwrap());
+    fixture.take();
+    let lines =
+        String::from_iter((0..40_000).map(|number| format!("c8{number:062x} 1 whole 9 {number:064x}\n")));
+    fs::write(
+        fixture.place(&first).unwrap().with_file_name("index"),
+        format!("{lines}{}\n", hex::encode(Sha256::digest(&lines))),
+    )
+    .unwrap();
+    let text = texts.next().unwrap();
+    let (id, before) = (fixture.node.upload(&text), traffic());
+    assert_eq!(fixture.follow(&mut FileArchiver::default(), 1), fixture.node.index());
+    let [read, written] = [0, 1].map(|at| traffic()[at] - before[at]);
+    println!("{read} bytes were read, and {written} written");
+    assert!(read < 64_000 && written < 64_000);
+    assert_eq!(fixture.text(&id), Some(text));
+}
+
+#[test]
+fn the_lists_of_an_index_are_verified_scrubbed_and_heeded_by_pruning() {
+    let (mut fixture, texts) = (Fixture::new(true), Vec::from_iter(neighbours().take(3)));
+    let [again, gone] = [0, 1].map(|at| fixture.node.upload(&texts[at]));
+    fixture.take();
+    [again, gone].iter().for_each(|id| fixture.node.remove(id));
+    let backup = fixture.take();
+    let [_, late] = [0, 2].map(|at| fixture.node.upload(&texts[at]));
+    fixture.follow(&mut FileArchiver::default(), 1);
+    assert_eq!(fixture.verify(&backup.id).unwrap().blobs.files, 2);
+    let list = fixture.place(&late).unwrap().with_file_name("new/00000001");
+    for damaged in [1, 0] {
+        flip(&list, 3);
+        assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, damaged);
+    }
+    assert_eq!(fixture.keep_last(1, false), 1);
+    assert_eq!([again, gone, late].map(|id| fixture.text(&id).is_some()), [true, false, true]);
+    assert!(!list.exists());
+    assert_eq!(fixture.verify(&backup.id).unwrap().blobs.files, 2);
 }

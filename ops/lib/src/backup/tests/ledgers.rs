@@ -124,3 +124,28 @@ fn a_restore_from_a_bucket_repeats_the_erasures_of_its_ledger() {
     let pending = Pending::open(&fixture.root.join("out/1")).unwrap().expect("the node waits");
     assert_eq!(indexes(&pending), [30, 31]);
 }
+
+#[test]
+fn a_gap_in_the_ledger_stops_a_restore_that_needs_it() {
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(20);
+    fixture.take();
+    let ledger = Ledger::on(&fixture.target, &GENESIS);
+    let scrubbed = || {
+        crate::backup::scrub::scrub(&fixture.folder(), 0, &crate::backup::NoObserver).unwrap().named.concat()
+    };
+    ledger.append(CLUSTER, 10, &records(&[30])).unwrap();
+    assert_eq!(
+        (fixture.restore(Until::Backup, "early").unwrap().ledger_gap, scrubbed()),
+        (None, String::new())
+    );
+    ledger.append(CLUSTER, 40, &records(&[50])).unwrap();
+    for said in [fixture.restore(Until::End, "out").unwrap_err().to_string(), scrubbed()] {
+        assert!(said.contains("lacks the erasures of entries 31 to 40"), "{said}");
+    }
+    ledger.append(CLUSTER, 30, &records(&[40])).unwrap();
+    crate::backup::ledger::note_end(&fixture.folder(), 50).unwrap();
+    assert_eq!(scrubbed(), "");
+    fs::remove_file(file(&fixture, 40, 50)).unwrap();
+    assert!(scrubbed().contains("entries 41 to 50"));
+}

@@ -1,5 +1,6 @@
 //! End-to-end backup tests on a real database. They check that all corruption is detected, that interruptions
 //! leave complete backups intact, and that a restore returns the original data.
+#![allow(deprecated, reason = "operators' keys are X25519, which Debian's `age` reads")]
 
 mod archives;
 mod buckets;
@@ -491,7 +492,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
         fs::write(path.join(manifest::SUM), sum).expect("written");
         error_text(fixture.verify(&manifest.id))
     };
-    assert!(rewrite(&|m| m.format = 3).contains("format 3, this program knows formats up to 2"));
+    assert!(rewrite(&|m| m.format = 4).contains("format 4, this program knows formats up to 3"));
     assert!(rewrite(&|m| m.cluster = Uuid::from_u128(9)).contains("lies under cluster"));
     assert!(rewrite(&|m| m.index += 1).contains("index of the data"));
     assert!(rewrite(&|m| m.digest = "00".repeat(32)).contains("digest of the data"));

@@ -67,8 +67,15 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
     let cold = cold_and_warm(&mut cluster, &spread(&opened, COLD_CASES)).await;
     eprintln!("{cold}; memory {peak_mib:?}");
     let per_second = |size: &Value| size["writes_a_second"][1].as_f64().unwrap_or(0.0);
+    let (background, restore) =
+        (backup_and_rebuild(&mut cluster).await, crate::restore::backed_up(&mut cluster).await);
+    let met = per_second(&large) >= 0.9 * per_second(&small)
+        && cold["ratio"].as_f64() <= Some(2.0)
+        && peak_mib.iter().all(|peak| 10 * peak <= 11 * memory_mib)
+        && restore["ratio"].as_f64() >= Some(0.7);
     json!({
         "measurement": "archive",
+        "targets_met": met,
         "cases": cases,
         "data_bytes_of_a_node": data_bytes,
         "writes_ratio": (per_second(&large) / per_second(&small) * 100.0).round() / 100.0,
@@ -77,8 +84,8 @@ pub async fn archive(cases: u64, memory_mib: u64) -> Value {
         "memory_max_mib": memory_mib,
         "memory_peak_mib": peak_mib,
         "cold": cold,
-        "background": backup_and_rebuild(&mut cluster).await,
-        "restore": crate::restore::backed_up(&mut cluster).await,
+        "background": background,
+        "restore": restore,
     })
 }
 

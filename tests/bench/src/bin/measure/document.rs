@@ -8,6 +8,7 @@ use std::{process::Command, time::Instant};
 
 /// A browser asks for this many pictures at a time.
 const AT_ONCE: usize = 6;
+const PIECE_BYTES: usize = 256 << 10;
 /// Each file's name, and the command that makes it from the pages.
 const FORMATS: [(&str, &str); 3] = [
     ("jpeg.tif", "tiffcp -c jpeg:75 -r 64 page-*.tif jpeg.tif"),
@@ -41,13 +42,43 @@ pub async fn measure(pages: u32) -> Value {
         std::fs::write(cluster.scratch().join("page.ppm"), page(number)).expect("a scratch folder");
         run(&format!("ppm2tiff -R 300 page.ppm page-{number:04}.tif"));
     }
-    let (officer, mut formats) = (cluster.desk("operator", &people::writer(0)), Map::new());
+    let (officer, mut formats) = (cluster.desk_at(1, "operator", &people::writer(0)), Map::new());
     for (name, command) in FORMATS {
         run(&format!("{command} && sync"));
         let (bytes, begun) =
             (std::fs::read(cluster.scratch().join(name)).expect("it was made"), Instant::now());
-        let file = officer.client.upload_file(people::BUSY_OFFICE, name, &bytes).await.expect("a good scan");
-        let (uploaded, mut shown) = (begun.elapsed(), Vec::new());
+        let upload = Some(proto::Upload {
+            id: name.into(),
+            office: people::BUSY_OFFICE.into(),
+            size: bytes.len() as u64,
+            name: name.into(),
+        });
+        for (offset, data) in (0..).step_by(PIECE_BYTES).zip(bytes.chunks(PIECE_BYTES)) {
+            officer
+                .call(proto::UploadPieceRequest {
+                    upload: upload.clone(),
+                    offset,
+                    data: data.to_vec().into(),
+                })
+                .await
+                .expect("a piece");
+        }
+        let (finish, mut shown) = (
+            |preview| {
+                officer.call(proto::FinishUploadRequest {
+                    upload: upload.clone(),
+                    preview,
+                    ..Default::default()
+                })
+            },
+            Vec::new(),
+        );
+        if name.ends_with(".tif") {
+            assert!(finish(true).await.expect("a preview").first_page.starts_with(b"\xff\xd8"));
+            shown.push(begun.elapsed().as_millis());
+        }
+        let (file, uploaded) =
+            (finish(false).await.expect("a good scan").file.unwrap_or_default(), begun.elapsed());
         let mut pictures = futures::stream::iter(1..=pages)
             .map(|page| {
                 officer.call(proto::GetPictureRequest { file: file.id.clone(), page, ..Default::default() })
@@ -60,5 +91,8 @@ pub async fn measure(pages: u32) -> Value {
         let times = json!({"bytes": bytes.len(), "uploaded_ms": uploaded.as_millis(), "first_ms": shown.first(), "all_ms": shown.last()});
         formats.insert(name.to_owned(), times);
     }
-    json!({ "measurement": "document", "pages": pages, "formats": formats })
+    let met = formats
+        .values()
+        .all(|own| own["first_ms"].as_u64() <= Some(1_500) && own["all_ms"].as_u64() <= Some(5_000));
+    json!({ "measurement": "document", "pages": pages, "formats": formats, "targets_met": met })
 }

@@ -40,7 +40,9 @@
 //!   table. The parts are `break`, `first`, `day`, `pages` and `days`, of at most four minutes each (`all`);
 //!   PERCENT scales their size (100).
 //!
-//! The exit code is 1 if the result has a false `targets_met`. `docs/operator/performance.md` has the figures.
+//! `measure file-start [FILES]` times a start until the files are complete, with so many files and with ten times as many.
+//!
+//! The exit code is 1 if the result exceeds one of its `LIMITS`, or has a false `targets_met` or `within_target`. `docs/operator/performance.md` has the figures.
 
 mod archive;
 mod boards;
@@ -49,6 +51,7 @@ mod calendar;
 mod channel;
 mod document;
 mod erasure;
+mod file_start;
 mod import;
 mod mains;
 mod maintenance;
@@ -86,6 +89,26 @@ const WRITES_BETWEEN: usize = 300;
 /// Openers at a time: enough to fill the leader's batches.
 const OPENERS: usize = 128;
 
+/// The targets that are a limit on one figure: the measurement, the figure's name and its greatest value.
+const LIMITS: [(&str, &str, f64); 16] = [
+    ("failover", "median_ms", 1_500.0),
+    ("failover", "worst_ms", 3_000.0),
+    ("restart", "ready_after_clean_stop_ms", 10_000.0),
+    ("restart", "ready_after_kill_ms", 10_000.0),
+    ("transfer", "calls_failed", 0.0),
+    ("rolling", "calls_failed", 0.0),
+    ("replace", "calls_failed", 0.0),
+    ("mains", "worst_ms", 5_000.0),
+    ("boards", "p99_ratio", 1.2),
+    ("timers", "p99_ratio", 1.2),
+    ("pages", "p99_ratio", 1.2),
+    ("pages", "kib_a_page", 100.0),
+    ("link", "first_page_bytes", 100_000.0),
+    ("reports", "p99_ratio", 1.05),
+    ("strangers", "p50_ratio", 2.0),
+    ("file-start", "ratio", 1.5),
+];
+
 fn main() -> ExitCode {
     let mut arguments = std::env::args().skip(1);
     let what = arguments.next().unwrap_or_default();
@@ -117,6 +140,7 @@ fn main() -> ExitCode {
         "restore-files" => runtime.block_on(restore_files::measure(files)),
         "bucket" => runtime.block_on(bucket::measure(files)),
         "standby" => runtime.block_on(standby::measure(small(number, 1_000_000))),
+        "file-start" => runtime.block_on(file_start::measure(number.unwrap_or(300))),
         "link" => runtime.block_on(pages::link()),
         "timers" => runtime.block_on(timers::timers(number.unwrap_or(1_000_000))),
         "calendar" => runtime.block_on(calendar::calendar(number.unwrap_or(100_000))),
@@ -140,7 +164,16 @@ fn main() -> ExitCode {
         _ => return usage(&format!("{what:?} is no measurement")),
     };
     println!("{measured:#}");
-    if measured["targets_met"] == false { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+    let is_missed = |(own, figure, most): &(&str, &str, f64)| {
+        *own == what && measured[figure].as_f64().is_none_or(|value| value > *most)
+    };
+    if LIMITS.iter().any(is_missed)
+        || ["targets_met", "within_target"].iter().any(|key| measured[key] == false)
+    {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    }
 }
 
 fn small(number: Option<u64>, default: usize) -> usize {

@@ -24,6 +24,7 @@ pub async fn backed_up(cluster: &mut Cluster) -> Value {
     let (to, id) = (format!("--to=1={restored}"), uuid::Uuid::new_v4().to_string());
     let (restored, seconds) = timed(&[
         "restore",
+        "--verify-later",
         "--from",
         &target,
         "--until",

@@ -180,6 +180,7 @@ impl Typist<'_> {
             }
             "phone" if is_visitors => markers::phone(markers::parties(&case).first().copied().unwrap_or(0)),
             "number" if owner.ends_with("rep") => "5".into(),
+            "sms" if self.walk.code.is_empty() => "000000".into(),
             "sms" => self.walk.code.clone(),
             "last_name" => markers::surname(self.person(&owner)),
             "first_name" => "Пример".into(),

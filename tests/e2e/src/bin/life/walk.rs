@@ -201,7 +201,10 @@ impl Walk {
             }
             self.after_change(centre, &route, Some(blank)).await;
             self.markers.note_upload(form, &before, &self.cases);
-            if page.status >= 400 && self.cases != before {
+            // A refused reception keeps its draft, and the next attempt continues it.
+            let is_filed =
+                |case: &&v1::Case| !route.contains("/reception/") || case.state() != v1::CaseState::Draft;
+            if page.status >= 400 && self.cases.iter().filter(is_filed).ne(before.iter().filter(is_filed)) {
                 self.fail(format!("a refusal changes a case: {route}"));
             }
         }

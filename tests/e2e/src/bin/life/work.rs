@@ -198,11 +198,16 @@ async fn measure(centre: &mut Centre, units: u32, small: &Counts, earlier: Count
         {
             centre.send(role, request.clone()).await;
         }
-        centre::advance(SignedDuration::from_mins(6));
-        let visitor = centre.browser("applicant").await.session.clone();
-        centre
-            .metered("GET /public after a pause".into(), visitor.send(Request::get("/public")), |_| Some(0))
-            .await;
+        // The refresh goes on behind this request, and would be counted for those of a later round.
+        if round == 0 {
+            centre::advance(SignedDuration::from_mins(6));
+            let visitor = centre.browser("applicant").await.session.clone();
+            centre
+                .metered("GET /public after a pause".into(), visitor.send(Request::get("/public")), |_| {
+                    Some(0)
+                })
+                .await;
+        }
         let callers = Callers::new(&centre.cluster, coverage::contracts());
         for (method, request) in questions.iter().filter(|(method, _)| round < 2 || again.contains(method)) {
             let size = |answer: &Result<Vec<Value>, _>| {

@@ -33,7 +33,7 @@ struct Gate<'a> {
 const fn discloses(message: &Message) -> bool {
     use Message as M;
     match message {
-        M::ChannelRequest(_) | M::Register(RegisterMessage::Enter(_)) => true,
+        M::ChannelRequest(_) | M::ChannelRequests(_) | M::Register(RegisterMessage::Enter(_)) => true,
         // An existing entry inherits the block, so its correction is not published.
         M::Register(
             RegisterMessage::Correct(_)
@@ -51,6 +51,7 @@ const fn discloses(message: &Message) -> bool {
         | M::CaseDone
         | M::OfficerNoted
         | M::ChannelAnswer(_)
+        | M::ChannelAnswers(_)
         | M::ChannelProgress { .. }
         | M::RequestWithdrawn { .. }
         | M::ChannelLetter(_)
@@ -122,6 +123,9 @@ impl Case {
                 );
                 gate.add(self.implied_moves(&gate.after, command, context));
                 gate.add(gate.after.relist(context));
+                gate.add(
+                    gate.after.missing_search_rows(context.level).filter(|_| self.root.opened.is_none()),
+                );
             }
             gate.pass_on_restrictions();
             self.share_files(&mut gate.decision, context);
@@ -250,6 +254,13 @@ impl Gate<'_> {
             }
             [true, false] => self.merge(self.after.send_waiting(self.context)),
             _ => {}
+        }
+        // No channel will answer for the requests that a block has kept back.
+        while self.after.state().is_over()
+            && let Some(group) = self.after.unsent_group()
+            && let Ok(next) = self.after.decide_give_up(group, self.context)
+        {
+            self.merge(next);
         }
     }
 

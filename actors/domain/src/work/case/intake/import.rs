@@ -385,7 +385,8 @@ impl Case {
             && (self.restrictions.is_none()
                 && self.handover.is_none()
                 && self.links.is_none()
-                && self.ledger.is_none());
+                && *self.ledger()
+                    == crate::case::ledger::Ledger { indexed: self.ledger().indexed, ..Default::default() });
         if is_untouched { Ok(()) } else { Err(refuse(IMPORT_IN_USE)) }
     }
 

@@ -97,7 +97,14 @@ impl Case {
         let is_out = match self.placement().map(|own| (own.purpose, own.stands)) {
             Some((_, LineStatus::Returned) | (Purpose::Sets, LineStatus::Out)) => true,
             _ if self.paper_sending().is_none() => false,
-            _ if self.route() == Route::IssuedByAuthority && self.decision().is_some() => true,
+            _ if self.route() == Route::IssuedByAuthority && self.decision().is_some() => {
+                let mut since_sending = self
+                    .history()
+                    .rev()
+                    .map(|record| record.step.kind())
+                    .take_while(|kind| *kind != StepKind::SendToAuthority);
+                since_sending.all(|kind| kind != StepKind::ReturnForCorrection)
+            }
             _ => self.is_at_authority() && self.sent_on().is_none(),
         };
         if is_out { Holder::Authority } else { Holder::Centre }

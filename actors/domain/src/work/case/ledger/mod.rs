@@ -114,6 +114,10 @@ pub enum Entry {
     Asked(subject::About),
     Submitted(Order),
     Listed(Lists),
+    /// The case has its rows for the searches in the region and the lists of authorities from now on.
+    Indexed {
+        applicants: u32,
+    },
 }
 
 impl From<Entry> for Event {
@@ -130,6 +134,7 @@ pub struct Ledger {
     pub subjects: Vec<subject::About>,
     pub order: Option<Order>,
     pub lists: Lists,
+    pub indexed: bool,
 }
 
 impl Case {
@@ -147,6 +152,7 @@ impl Case {
             Entry::Asked(about) => ledger.subjects.push(about),
             Entry::Submitted(order) => ledger.order = Some(order),
             Entry::Listed(lists) => ledger.lists = lists,
+            Entry::Indexed { .. } => ledger.indexed = true,
         }
     }
 

@@ -185,8 +185,11 @@ impl Case {
         let mut usable =
             related.iter().filter(|one| !one.is_blocked() && !self.is_blocked() && self.is_open());
         if self.state() == State::Draft {
+            // A payment that the draft has corrected is its own, so it must not count in the annulled case again.
+            let mut taken = self.ledger().money.taken.iter().flat_map(|(_, references)| references);
+            let is_intact = taken.all(|one| self.payments().iter().any(|own| own.reference == *one));
             return usable
-                .find(|old| Some(old.id()) == self.moved_from())
+                .find(|old| is_intact && Some(old.id()) == self.moved_from())
                 .map(|old| old.plan_shares(self, Vec::new()))
                 .unwrap_or_default();
         }

@@ -44,7 +44,9 @@ impl Case {
             Event::TimersSet => {}
             Event::Ledger(entry) => {
                 self.apply_entry(entry);
-                if let crate::case::ledger::Entry::Listed(_) = **entry {
+                if let crate::case::ledger::Entry::Listed(_) | crate::case::ledger::Entry::Indexed { .. } =
+                    **entry
+                {
                     return;
                 }
             }

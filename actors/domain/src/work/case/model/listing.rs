@@ -32,6 +32,13 @@ impl Case {
         self.with_number(decision, context)
     }
 
+    /// Returns the event that gives a case the index rows of feature level 11, if it lacks them.
+    pub fn missing_search_rows(&self, level: u32) -> Option<Event> {
+        let applicants = u32::try_from(self.applicants.len()).unwrap_or(u32::MAX);
+        (self.root.opened.is_some() && !self.ledger().indexed && level::allows(level, level::LEDGERS))
+            .then(|| crate::case::ledger::Entry::Indexed { applicants }.into())
+    }
+
     /// Returns the case's keys in the name or telephone index, in index order.
     pub fn keys_in(&self, table: Table) -> BTreeSet<Vec<u8>> {
         let parts = (1..).zip(&self.applicants).map(|(number, _)| part_name("applicant", number));
@@ -94,14 +101,40 @@ impl Case {
                         phones.iter().map(|phone| rows::case_by_phone(office, phone, opened_ms, number)),
                     );
                 }
-                // A part has at most 9 rows. Only a represented organisation loses some, and only the holder's.
+                // Released data has at most 9 of these rows. Only a represented organisation loses some, and only the holder's.
                 found.truncate(9);
+                if self.ledger().indexed {
+                    found.extend(
+                        names
+                            .iter()
+                            .map(|name| rows::case_by_name(rows::ALL_OFFICES, name, opened_ms, number)),
+                    );
+                    found.extend(
+                        phones
+                            .iter()
+                            .map(|phone| rows::case_by_phone(rows::ALL_OFFICES, phone, opened_ms, number)),
+                    );
+                    for own in [office.as_str()].into_iter().chain(self.other_holder()) {
+                        found.extend(rows::case_by_fragments(own, own == office, &names, number));
+                    }
+                }
                 found
             }
             "request" => self.request_row(number.parse().unwrap_or(0)).into_iter().collect(),
             "officer" if !is_done(self.state()) => {
                 let officer = self.officer.iter().filter(|assignment| !assignment.officer.is_empty());
-                officer.map(|assignment| rows::case_by_officer(&assignment.officer, opened_ms)).collect()
+                let due = self
+                    .root
+                    .due
+                    .as_ref()
+                    .filter(|_| self.state().term_runs())
+                    .map(|due| due.deadlines.execution.date);
+                let set = (self.ledger().indexed && self.is_at_authority())
+                    .then(|| rows::case_at_authority(&self.root.service, rows::KeyDay::of(due), opened_ms));
+                officer
+                    .map(|assignment| rows::case_by_officer(&assignment.officer, opened_ms))
+                    .chain(set)
+                    .collect()
             }
             _ => Vec::new(),
         }

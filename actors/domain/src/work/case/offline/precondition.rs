@@ -8,6 +8,7 @@
 //! (`replay`).
 
 use crate::case::ledger;
+use crate::privacy::Party;
 use crate::{
     case::{Case, Command, ExchangeState, Step, scans::Signature, signatures::Subject},
     level,
@@ -120,6 +121,18 @@ impl Case {
         }
     }
 
+    /// Returns the present members who joined by a correction. An office and the cluster may give one id to different people.
+    fn newcomers(&self) -> Vec<(u32, String)> {
+        let all = self.members().into_iter().filter(|one| !one.is_former() && one.id > Party::ORIGINAL_IDS);
+        all.map(|one| (one.id, one.name())).collect()
+    }
+
+    /// Binds a digest to the newcomers. Without any, it stays the digest that released office servers calculate.
+    fn with_newcomers(&self, own: [u8; 8]) -> [u8; 8] {
+        let newcomers = self.newcomers();
+        if newcomers.is_empty() { own } else { digest(&(&own[..], BTreeSet::from_iter(newcomers))) }
+    }
+
     fn content(&self) -> [u8; 16] {
         let root = &self.root;
         let contents = |kind| Vec::from_iter(self.items(kind).iter().map(|one| (one.number, one.content)));
@@ -201,10 +214,11 @@ impl Case {
             }
             Command::ChooseNotices(to) if to.all().next().is_some() => {
                 let present = self.members().into_iter().filter(|member| !member.is_former());
-                digest(&BTreeSet::from_iter(present.map(|member| member.id)))
+                self.with_newcomers(digest(&BTreeSet::from_iter(present.map(|member| member.id))))
             }
             Command::PutAnswers(_) => digest(&self.answers().map(|answers| answers.body.sha256)),
-            Command::CorrectApplicants { .. } => digest(&self.applicants),
+            Command::CorrectApplicants { ids, .. } if ids.is_empty() => digest(&self.applicants),
+            Command::CorrectApplicants { .. } => self.with_newcomers(digest(&self.applicants)),
             _ => return None,
         })
     }

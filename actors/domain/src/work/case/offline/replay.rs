@@ -115,8 +115,22 @@ impl Case {
                     ..Warning::new(ConflictKind::PersonBarred, true)
                         .with("person", context.origin.principal.id.as_str())
                 });
-                let stale = self
-                    .has_other_basis(command, &synced.entry.footing)
+                // The office may not have seen the check, which its precondition omits.
+                let drops_checked = match command {
+                    Command::RecordFee(new) => {
+                        !self.has_checked(new) && self.root.fee.as_ref().is_some_and(|own| own.checked)
+                    }
+                    Command::Ledger(own) if let ledger::Command::Pay(change) = &**own => {
+                        self.payments().iter().any(|own| {
+                            own.checked
+                                && own.reference == change.replaces
+                                && (&own.reference, own.share)
+                                    != (&change.payment.reference, change.payment.share)
+                        })
+                    }
+                    _ => false,
+                };
+                let stale = (drops_checked || self.has_other_basis(command, &synced.entry.footing))
                     .then(|| self.moved_warning(true, None));
                 let blocked = self
                     .expect_unblocked_for(command)
@@ -131,6 +145,15 @@ impl Case {
                 )
             }
         };
+        // The office may have accepted a draft that has since begun to wait for another case.
+        if let Some(fact) =
+            binding_step(done).filter(|_| self.root.due.is_none() && !self.predecessors().is_empty())
+            && let Ok(recounted) = self.after(&replay.decision, context).recount(context)
+        {
+            replay.decision.events.extend(recounted.events);
+            let moved = self.after(&replay.decision, context).other_deadline(fact);
+            replay = replay.with_warning(moved);
+        }
         replay.decision = self.reconcile(replay.command.as_ref(), replay.decision, synced, context)?;
         Ok(replay)
     }
@@ -196,6 +219,10 @@ impl Case {
                 nothing().with_warning(Some(self.moved_warning(false, None)))
             }
             Command::Ledger(_) if binding_step(done).is_none() => {
+                self.redecide(command, done, synced, context)
+            }
+            // The same parties may have other ids here.
+            Command::CorrectApplicants { .. } if self.has_other_basis(command, &synced.entry.footing) => {
                 self.redecide(command, done, synced, context)
             }
             _ if synced.entry.footing.digest == self.precondition_of(None).digest => {

@@ -62,8 +62,9 @@ impl Case {
             if is_justified || self.state() == State::Draft && level::allows(context.level, level::SERVICES) {
                 return self.replace(applicants, reason, service, context);
             }
-            return Err(refuse(FIELD_INVALID).with(
-                "applicants",
+            return Err(crate::case::amend::explained(FIELD_INVALID,
+"Состав заявителей меняют с указанием причины и только пока документы не переданы в ведомство",
+"The parties can change only with a reason, and only until the papers go to the authority").with("applicants",
                 format!("{}, of the same kinds in the same order", self.applicants.len()),
             ));
         }

@@ -386,7 +386,8 @@ impl Event {
     /// Returns true if the stored event holds a text that is not meant for people outside the centre.
     pub fn has_internal_text(&self) -> bool {
         match self {
-            Self::Ledger(_) | Self::Work(_) | Self::Restricted(_) => true,
+            Self::Ledger(entry) => !matches!(**entry, crate::case::ledger::Entry::Indexed { .. }),
+            Self::Work(_) | Self::Restricted(_) => true,
             Self::Stepped(stepped) => stepped.request.iter().any(|request| request.is_for_staff()),
             Self::Exchanged(update) => update.requests.iter().any(|request| request.is_for_staff()),
             Self::DocumentAdded(_)

@@ -46,7 +46,11 @@ pub(crate) fn resolve(
         (only, "") | ("", only) => only.to_owned(),
         _ => format!("{}. {text}", names.trim_end_matches('.')),
     };
-    check::required("reason", &reason, usize::MAX)?;
+    check::required("reason", &reason, usize::MAX).map_err(|refusal| Refusal {
+        text_ru: "Отметьте основание или напишите причину отказа".to_owned(),
+        text_en: "Choose a ground, or give the reason for the refusal".to_owned(),
+        ..refusal
+    })?;
     Ok((chosen().map(|ground| ground.code.clone()).collect(), reason))
 }
 

@@ -159,7 +159,7 @@ impl Case {
                 keep(Lifecycle::ResultReceived { reference: reference.clone() })
             }
             Step::ReceiveRefusal { reason, reference } => {
-                check::required("reason", reason, check::TEXT_MAX)?;
+                grounds::resolve(&[], &[], reason)?;
                 expect_len("reference", reference, check::LINE_MAX)?;
                 let life = Lifecycle::Refused { reason: reason.clone(), reference: reference.clone() };
                 Change { due: self.due_resumed(place, now_ms)?, ..keep(life) }
@@ -231,8 +231,12 @@ impl Case {
                 let list = &place.service.details.acceptance_grounds;
                 if grounds.is_empty() && !list.is_empty() {
                     let codes: Vec<_> = list.iter().map(|ground| ground.code.as_str()).collect();
-                    return Err(refuse(FIELD_INVALID)
-                        .with("grounds", format!("at least one of {}", codes.join(", "))));
+                    return Err(crate::case::amend::explained(
+                        FIELD_INVALID,
+                        "Отметьте основание отказа",
+                        "Choose a ground for the refusal",
+                    )
+                    .with("grounds", format!("at least one of {}", codes.join(", "))));
                 }
                 let (codes, reason) = grounds::resolve(grounds, list, reason)?;
                 self.turn_away(codes, reason, place, context)

@@ -378,6 +378,17 @@ impl Case {
         kept.then(|| self.forget_at(context.now_ms, context))
     }
 
+    /// Returns the number of an open group that has no request in a channel.
+    pub(crate) fn unsent_group(&self) -> Option<u32> {
+        let mut open =
+            self.request_groups().filter(|group| group.state == GroupState::Open).map(|group| group.number);
+        open.find(|group| {
+            !self
+                .exchanges()
+                .any(|own| own.asking == *group && matches!(own.state, ExchangeState::Sent { .. }))
+        })
+    }
+
     /// Returns the event that makes the requests among these withheld messages wait.
     pub(crate) fn plan_again(&self, withheld: &[Send]) -> Option<Event> {
         let is_withheld = |own: &&Exchange| {

@@ -176,6 +176,12 @@ impl Case {
         };
         match start {
             Start::On(day) => count(day, today),
+            // Dates that agree with the service's terms move as those do.
+            Start::Given(given)
+                if catalogue.paused_deadlines(&terms, due.accepted_on, &[], region).as_ref() == Ok(given) =>
+            {
+                count(due.accepted_on, today)
+            }
             Start::Given(given) => self
                 .pauses(today, place)
                 .iter()

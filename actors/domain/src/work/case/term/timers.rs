@@ -87,6 +87,13 @@ pub(crate) fn changes(before: &BTreeMap<Marker, i64>, after: &BTreeMap<Marker, i
 /// Clears and returns the markers that no longer apply after a step.
 pub(crate) fn clear_outdated(root: &mut Root, now_ms: i64, place: &TermContext<'_>) -> Vec<Marker> {
     let holds = |marker| match last_day(root, marker) {
+        // A term does not run out during a suspension, to which a revocation may return.
+        Some(last)
+            if marker == Marker::DeadlinePassed
+                && let Lifecycle::Suspended(pause) = &root.life =>
+        {
+            pause.since > last
+        }
         Some(last) => now_ms >= moment(marker, last, place),
         None => marker != Marker::SuspensionOver,
     };

@@ -5,11 +5,11 @@ use super::{
     READERS,
     params::{self, ReportParams},
 };
+use crate::screens::directory;
 use crate::{
     error::{PageError, PageResult},
     screens::{
         head::{StatsQuery, layout, period::Period},
-        lists::every,
         names::{Names, named, service_titles},
         url_with,
     },
@@ -40,7 +40,7 @@ pub struct Page {
     /// The request's parameters, with the report's default grouping filled in.
     pub params: ReportParams,
     /// The offices whose data the user may see.
-    pub offices: Vec<v1::Office>,
+    pub offices: std::sync::Arc<[v1::Office]>,
     pub today: Date,
     services: Names,
 }
@@ -53,9 +53,9 @@ impl Page {
         signed.require_role(READERS)?;
         let offices = async {
             if signed.is("head") {
-                return Ok(signed.me.works_in.clone());
+                return Ok(signed.me.works_in[..].into());
             }
-            PageResult::Ok(every!(signed.call, ListOfficesRequest {}, offices))
+            directory::all_offices(&signed).await
         };
         let (listed, offices, services) = tokio::try_join!(
             signed.call(v1::ListReportsRequest::default()),
@@ -97,7 +97,7 @@ impl Page {
 
     /// Returns the office that the report covers, if it covers exactly one.
     pub fn office(&self) -> Option<&v1::Office> {
-        match self.offices.as_slice() {
+        match &self.offices[..] {
             [only] => Some(only),
             several => several.iter().find(|office| office.code == self.params.filter("office")),
         }

@@ -230,7 +230,10 @@ impl Comparison<'_> {
         let (kind, detail) = match self.then.entity::<Case>(id)? {
             None => ("case", format!("service {}; it was {state}", root.service)),
             Some(then) => {
-                ("case-change", format!("it was {state}, and is {} now", then.value.state().name()))
+                let now = then.value.state().name();
+                let hint =
+                    if state == now { ": check its documents, scans, payments and parties" } else { "" };
+                ("case-change", format!("it was {state}, and is {now} now{hint}"))
             }
         };
         self.add(kind, &number_or_id(&later), &root.office, first, &detail)

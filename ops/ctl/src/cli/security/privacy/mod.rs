@@ -79,7 +79,11 @@ pub async fn run(session: &Session, command: PrivacyCommand) -> Result<(), Failu
         PrivacyCommand::Find { person } => {
             let response = session.call(v1::FindPersonRecordsRequest { read, person }).await?;
             output::print(format, &response, |r| {
-                let more = if r.partial { "\nthe list is incomplete: search by a number" } else { "" };
+                let more = if r.partial {
+                    "\nthe list is incomplete: search by a number, or again after these are erased"
+                } else {
+                    ""
+                };
                 r.copies
                     .iter()
                     .fold(person_records(&r.records), |text, copy| format!("{text}\n{}", copy.text))

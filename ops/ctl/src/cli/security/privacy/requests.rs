@@ -78,6 +78,16 @@ fn state(request: &v1::PrivacyRequest) -> String {
     if request.outcome.is_empty() { "open".to_owned() } else { request.outcome.clone() }
 }
 
+/// Warns about a request that could not take all of a person's records.
+fn warn_if_full(request: &v1::PrivacyRequest) {
+    if request.records as usize >= okno_domain::privacy::request::RECORDS_MAX {
+        eprintln!(
+            "oknoctl: warning: a request holds at most {} records, so THE PERSON MAY HAVE MORE. After an erasure, search again and register another request",
+            request.records
+        );
+    }
+}
+
 fn is_named(one: &v1::PersonRecord, name: &str) -> bool {
     let name = name.trim();
     one.record
@@ -114,6 +124,9 @@ pub async fn run(session: &Session, command: RequestCommand) -> Result<(), Failu
             }
             if !doubts.is_empty() {
                 session.confirm_strictly(&doubts.join("\n"))?;
+                if found.partial {
+                    eprintln!("oknoctl: warning: the search is incomplete, so the request may lack records");
+                }
             }
             let request =
                 v1::RegisterPrivacyRequestRequest { meta, kind, reference, received_on: day, records };
@@ -146,25 +159,23 @@ pub async fn run(session: &Session, command: RequestCommand) -> Result<(), Failu
             });
         }
         RequestCommand::Show { request } => {
-            output::print(
-                format,
-                &session.call(v1::GetPrivacyRequestRequest { read, request }).await?,
-                |r| {
-                    let one = r.request.clone().unwrap_or_default();
-                    let facts = output::key_values([
-                        ("number", one.number.clone()),
-                        ("state", state(&one)),
-                        ("kind", one.kind),
-                        ("incoming number", one.reference),
-                        ("received", one.received_on),
-                        ("due", due(one.deadline.as_ref())),
-                        ("extended because", one.extension_reason),
-                        ("closed", one.closed_on),
-                        ("answer", one.answer),
-                    ]);
-                    format!("{facts}\n\n{}", person_records(&r.records))
-                },
-            );
+            let found = session.call(v1::GetPrivacyRequestRequest { read, request }).await?;
+            found.request.iter().for_each(warn_if_full);
+            output::print(format, &found, |r| {
+                let one = r.request.clone().unwrap_or_default();
+                let facts = output::key_values([
+                    ("number", one.number.clone()),
+                    ("state", state(&one)),
+                    ("kind", one.kind),
+                    ("incoming number", one.reference),
+                    ("received", one.received_on),
+                    ("due", due(one.deadline.as_ref())),
+                    ("extended because", one.extension_reason),
+                    ("closed", one.closed_on),
+                    ("answer", one.answer),
+                ]);
+                format!("{facts}\n\n{}", person_records(&r.records))
+            });
         }
         RequestCommand::Export { request, json, to } => {
             let mut response = session.call(v1::GetPersonExportRequest { read, request }).await?;
@@ -183,6 +194,12 @@ pub async fn run(session: &Session, command: RequestCommand) -> Result<(), Failu
             output::print(format, &response, |_| "the term is extended by five working days".to_owned());
         }
         RequestCommand::Close { request, answer, refused } => {
+            session
+                .call(v1::GetPrivacyRequestRequest { read, request: request.clone() })
+                .await?
+                .request
+                .iter()
+                .for_each(warn_if_full);
             session.confirm("Close the request? It cannot be opened again.")?;
             let response =
                 session.call(v1::ClosePrivacyRequestRequest { meta, request, refused, answer }).await?;
@@ -210,8 +227,9 @@ async fn erase_all(session: &Session, request: String, despite_hold: bool) -> Re
     }
     let mut all = Vec::<v1::PrivacyRecord>::new();
     for record in names.iter().cloned() {
-        let mut more =
-            session.call(v1::PreviewErasureRequest { read: session.read(), record }).await?.records;
+        let v1::PreviewErasureResponse { records: mut more, copies, .. } =
+            session.call(v1::PreviewErasureRequest { read: session.read(), record }).await?;
+        copies.iter().filter(|copy| !copy.kept).for_each(|copy| eprintln!("Goes with it: {}", copy.text));
         more.retain(|one| all.iter().all(|known| known.record != one.record));
         all.append(&mut more);
     }
@@ -227,6 +245,7 @@ async fn erase_all(session: &Session, request: String, despite_hold: bool) -> Re
             .await?;
         erased.copies.iter().filter(|copy| copy.kept).for_each(|copy| eprintln!("Stays: {}", copy.text));
     }
+    warn_if_full(&request);
     output::print(session.format, &session.call(show).await?, |r| {
         records(&r.records.iter().filter_map(|one| one.record.clone()).collect::<Vec<_>>())
     });

@@ -86,7 +86,16 @@ pub async fn disagreeing_views(
     centre: &mut Centre,
     case: &v1::Case,
     rows: &[v1::CaseSummary],
+    all: &[v1::Case],
 ) -> Vec<String> {
+    let payments = |one: &v1::Case| {
+        std::collections::BTreeSet::from_iter(
+            one.ledger.iter().flat_map(|own| &own.payments).map(|own| own.reference.clone()),
+        )
+    };
+    let is_shared = all
+        .iter()
+        .any(|other| other.case_id != case.case_id && !payments(other).is_disjoint(&payments(case)));
     let facts = |state: i32, deadline: &Option<v1::Deadline>, owed: &Option<v1::Obligations>| {
         let owed = owed.clone().unwrap_or_default();
         (state, deadline.clone().unwrap_or_default().date, owed.unpaid_kopecks, owed.refundable_kopecks)
@@ -104,7 +113,23 @@ pub async fn disagreeing_views(
             .call(v1::GetProgressRequest { read: None, receipt: receipts::receipt(case) })
             .await
     {
-        views.push(("GetProgress", facts(progress.state, &progress.deadline, &progress.obligations) == own));
+        let mut shown = facts(progress.state, &progress.deadline, &progress.obligations);
+        // A result that has yet to reach the issuing office is not ready for its applicant.
+        let is_away = case
+            .location
+            .as_ref()
+            .is_some_and(|at| at.holding_office != at.issuing_office || !at.transfer_id.is_empty());
+        if is_away
+            && case.state() == v1::CaseState::ReadyForIssue
+            && matches!(progress.state(), v1::CaseState::ResultReceived | v1::CaseState::Refused)
+        {
+            shown.0 = own.0;
+        }
+        // No refund is offered of a payment that another case claims.
+        if is_shared && shown.3 == 0 {
+            shown.3 = own.3;
+        }
+        views.push(("GetProgress", shown == own));
     }
     views.iter().for_each(|(view, _)| *centre.coverage.comparisons.entry(view).or_default() += 1);
     views

@@ -19,6 +19,8 @@ pub struct Markers {
     named: BTreeMap<String, BTreeSet<u32>>,
     /// Each file's name, with the case and the number of the step that brought it, if one did.
     files: BTreeMap<String, Option<(String, u32)>>,
+    /// Somebody without a marker has complained, and keeps their files.
+    has_stranger: bool,
 }
 
 pub fn surname(person: u32) -> String {
@@ -84,6 +86,11 @@ impl Markers {
         let is_sent =
             |person: &&u32| form.controls.iter().any(|field| field.value == people::snils(**person));
         self.searchable.extend(self.people.iter().filter(is_sent));
+        self.has_stranger |= form.action.path() == "/complaints"
+            && form.controls.iter().any(|field| {
+                field.name == "case" && field.value.is_empty()
+                    || field.name == "complainant" && people_in(&field.value).is_empty()
+            });
         let advanced = cases
             .iter()
             .zip(before)
@@ -224,8 +231,12 @@ impl Walk {
                 self.fail(format!("the privacy search misses a person in: {kind}"));
             }
         }
+        // Everybody asks first, because an erased case no longer leads to its other parties' complaints and drafts.
+        let mut requests = Vec::new();
         for person in &found {
-            let added = add("erasure", *person).await.done();
+            requests.push(add("erasure", *person).await.done());
+        }
+        for added in requests {
             let erase =
                 ["privacy", "request", "erase", added["request"]["id"].as_str()?, "--yes", "--despite-hold"];
             if let Err(error) = oknoctl(&centre.cluster, &erase).await.result() {
@@ -236,6 +247,7 @@ impl Walk {
         self.read_cases(centre).await;
         // A file has no owner of its own, so it must go once everybody has.
         let is_everybody = found.len() == self.markers.people.len()
+            && !self.markers.has_stranger
             && !is_kept
             && self.cases.iter().all(|case| case.service.is_empty());
         let files = self.markers.files.keys().filter(|_| is_everybody).map(|name| ("file", name.clone()));

@@ -15,6 +15,8 @@ pub struct Ledger {
     refunds: BTreeMap<String, u64>,
     /// The sum of the last printed slip, which a reception takes for an empty one.
     slip: u64,
+    /// The references that a clerk has overwritten in a reception, which stores that only with a later form.
+    overwritten: Vec<String>,
 }
 
 fn fee(case: &v1::Case) -> v1::CaseFee {
@@ -42,6 +44,9 @@ impl Ledger {
             form.controls.iter().find(|one| one.name == name).map(|one| one.value.clone())
         };
         self.refunds.retain(|case, _| !typed.action.path().ends_with(&format!("{case}/fee/cancel-refund")));
+        self.overwritten.extend(
+            value(blank, "fee_reference").filter(|old| value(typed, "fee_reference").as_ref() != Some(old)),
+        );
         for field in &typed.controls {
             if let Some(paid) = sum_field(typed, &field.name).filter(|paid| {
                 [paid, &field.name].iter().any(|name| value(blank, name) != value(typed, name))
@@ -74,7 +79,12 @@ impl Ledger {
             let was_shown = shown.is_some_and(|form| {
                 form.controls.iter().any(|one| one.usable && one.value.contains(reference))
             });
-            if names(before, reference) && !names(cases, reference) && !was_shown && !is_erased {
+            if names(before, reference)
+                && !names(cases, reference)
+                && !was_shown
+                && !self.overwritten.contains(reference)
+                && !is_erased
+            {
                 broken.push("a payment is lost by somebody who did not see it".to_owned());
             }
         }
