@@ -29,15 +29,18 @@ pub(crate) fn read(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error> {
     let mut row = 0_u32;
     loop {
         // The reader skips empty lines, but they have row numbers.
-        let rest = text.bytes().skip(reader.position().byte() as usize);
-        row += rest.take_while(|byte| *byte == b'\n').count() as u32;
+        let start = reader.position().byte() as usize;
+        row += text.bytes().skip(start).take_while(|byte| *byte == b'\n').count() as u32;
         if !reader.read_record(&mut record).map_err(Error::damaged)? || record.as_slice() == END {
             break;
         }
         if record.as_slice().ends_with(END) {
             return Err(Error::UnclosedQuote(row + 1));
         }
+        let line = text.get(start..reader.position().byte() as usize).unwrap_or_default();
+        let mut line = line.trim_matches(['\r', '\n']);
         for (column, cell) in (0..).zip(&record) {
+            let cell = with_own_quotes(&mut line, cell, delimiter.into());
             // Excel users write ="007" to keep the leading zeros.
             match cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')) {
                 Some(text) => grid.put(row, column, &text.replace("\"\"", "\""))?,
@@ -48,6 +51,18 @@ pub(crate) fn read(bytes: &[u8], mut grid: Grid) -> Result<Vec<Sheet>, Error> {
     }
     grid.end_sheet("");
     Ok(grid.into_sheets())
+}
+
+/// Removes a cell's source from the beginning of `line`. Returns that source if its quotation marks are part of the text,
+/// as in `"Ромашка" ООО`, and the parsed cell otherwise.
+fn with_own_quotes<'a>(line: &mut &'a str, cell: &'a str, delimiter: char) -> &'a str {
+    let end = line.match_indices(delimiter).nth(cell.matches(delimiter).count());
+    let source;
+    (source, *line) = end.map_or((*line, ""), |(at, _)| (&line[..at], &line[at + 1..]));
+    let Some(inner) = source.trim_end().strip_prefix('"') else { return cell };
+    let is_quoted =
+        inner.strip_suffix('"').is_some_and(|inner| inner.split("\"\"").all(|piece| !piece.contains('"')));
+    if is_quoted { cell } else { source }
 }
 
 impl Sheet {

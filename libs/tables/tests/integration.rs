@@ -40,6 +40,14 @@ fn ods(rows: &str) -> Vec<u8> {
 }
 
 #[test]
+fn quotation_marks_within_a_csv_cell_are_kept() {
+    let text = "a;b;c;d\n\n\"Ромашка\" ООО;\"1;\"\"2\"\"\" ;ООО \"Лютик\";\"А;Б\" и \"В\"\r\n";
+    let sheets = read(text.as_bytes()).unwrap();
+    let cells = Vec::from_iter(sheets[0].rows[1].cells.iter().map(|cell| cell.trim()));
+    assert_eq!(cells, ["\"Ромашка\" ООО", "1;\"2\"", "ООО \"Лютик\"", "\"А;Б\" и \"В\""]);
+}
+
+#[test]
 fn every_format_gives_the_same_records() {
     for file in ["list.xlsx", "list.xls", "list.ods", "list-cp1251.csv", "list-utf16.csv"] {
         let (sheets, is_csv) = (read(&sample(file)).expect(file), file.ends_with("csv"));

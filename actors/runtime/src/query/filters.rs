@@ -1,10 +1,24 @@
 //! Maps a filter of cases to the index rows that serve it.
 
-use super::{CaseFilter, after_prefix};
+use super::{CaseFilter, SCAN_ROWS_MAX, Snapshot, after_prefix};
 use okno_domain::{
-    case::Case,
+    case::{Case, State},
     rows::{self, Table},
 };
+use okno_storage::error::StorageError;
+
+impl Snapshot {
+    /// Counts an office's cases in a state by their index rows.
+    pub fn count_cases(&self, office: &str, state: State) -> Result<usize, StorageError> {
+        let (table, from, to) = range(&CaseFilter::State { state, office: Some(office.to_owned()) });
+        let (mut count, mut rows) = (0, self.view.rows(table.number(), &from, &to, None, SCAN_ROWS_MAX)?);
+        while let Some((key, entity)) = rows.last() {
+            count += rows.len();
+            rows = self.view.rows(table.number(), &from, &to, Some((key, entity)), SCAN_ROWS_MAX)?;
+        }
+        Ok(count)
+    }
+}
 
 /// Returns the index table and key range that serve a filter.
 pub(super) fn range(filter: &CaseFilter) -> (Table, Vec<u8>, Vec<u8>) {

@@ -48,15 +48,17 @@ fn is_organisation(name: &str) -> bool {
                          казначейство прокуратура суд палата совет дума правительство комиссия центр школа университет институт больница \
                          поликлиника союз ассоциация корпорация партнерство партнёрство организация федеральное федеральная государственное \
                          муниципальное области района республики россии";
-    let lower = name.to_lowercase();
     let words = Vec::from_iter(name.split(' '));
     // Some of these words are surnames too.
     if matches!(words[..], [last, _, middle] if typed::is_patronymic(middle) && last != last.to_uppercase()) {
         return false;
     }
+    // An abbreviation is not written like these syllables of names.
+    let others =
+        name.split([' ', '(', ')']).filter(|word| !["Ао", "Пао", "Нао", "Мау", "Гау"].contains(word));
     is_name_of_body(name)
         || name.contains(['«', '"'])
-        || lower.split([' ', '(', ')']).any(|word| FORMS.split(' ').any(|form| form == word))
+        || others.map(str::to_lowercase).any(|word| FORMS.split(' ').any(|form| form == word))
 }
 
 fn is_russian(citizenship: &str) -> bool {

@@ -29,6 +29,10 @@ pub struct Export {
     rows: Vec<Vec<String>>,
     /// The number of cases that are left out because their personal data is blocked.
     pub blocked: u32,
+    /// The number of cases that are left out because they are not accepted yet.
+    pub drafts: u32,
+    /// The number of cases that are left out because they are finished.
+    pub finished: u32,
     /// The number of cases whose representative or further applicants are left out.
     pub more_parties: u32,
     /// The numbers of cases that have what the table cannot hold, such as `answers`.
@@ -81,7 +85,15 @@ fn hint(table: Table, field: &Field) -> String {
 impl Export {
     pub fn template(table: Table) -> Self {
         let header = written_fields(table).map(|field| field.headers[0].to_owned()).collect();
-        Self { table, rows: vec![header], blocked: 0, more_parties: 0, left_out: Default::default() }
+        Self {
+            table,
+            rows: vec![header],
+            blocked: 0,
+            drafts: 0,
+            finished: 0,
+            more_parties: 0,
+            left_out: Default::default(),
+        }
     }
 
     pub(super) fn add(&mut self, mut cells: Written) {
@@ -180,6 +192,8 @@ async fn add_page(
     }
     let page = cluster.call(v1::ExportCasesRequest { office, page_token, ..Default::default() }).await?;
     export.blocked += page.blocked;
+    export.drafts += page.drafts;
+    export.finished += page.finished;
     for case in page.cases {
         export.more_parties += u32::from(case.more_parties);
         case.left_out.iter().for_each(|what| *export.left_out.entry(what.clone()).or_default() += 1);

@@ -65,6 +65,12 @@ fn names_are_split_as_meant_and_an_export_keeps_their_parts() {
         assert!(read.contains(&words), "{words} in {read}");
     }
 
+    for (typed, words) in [("Ао Мин Ли", name("Ао", "Мин")), ("АО Мин Ли", "LegalEntity".into())]
+    {
+        let read = names(format!("{CASE}\n{}", ROW.replace("Образцов Иван Петрович", typed)).as_bytes());
+        assert!(read.contains(&words), "{words} in {read}");
+    }
+
     let (mut export, all) = (
         Export::template(Table::Cases),
         [("Образцов", "Иван"), ("Гарсия Лопес", "Хуан"), ("Ли", "Ильич"), ("Пробная", "Анна Мария")],

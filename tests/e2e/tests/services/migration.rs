@@ -30,6 +30,13 @@ pub fn oknoctl(cluster: &Cluster, line: &str, code: i32) -> Value {
     serde_json::from_str(&printed).unwrap_or_default()
 }
 
+/// Runs a command that succeeds, and returns its standard error.
+pub fn warnings(cluster: &Cluster, line: &str) -> String {
+    let output = command(cluster, line).output().expect("oknoctl can be started");
+    assert!(output.status.success(), "{line}: {output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
 fn counts(report: &Value) -> [u64; 3] {
     ["new", "unchanged", "rejected"].map(|name| report[name].as_u64().unwrap())
 }
@@ -101,4 +108,16 @@ async fn a_region_moves_in_once_and_its_export_is_read_back() {
             "{table}"
         );
     }
+
+    let mut opened = Vec::new();
+    for visitor in 1..=3 {
+        opened.push(officer.open(visitor).await.unwrap());
+    }
+    let withdraw = proto::WithdrawStep { reason: "передумал".into() };
+    officer.step(&opened[0], proto::advance_case_request::Step::Withdraw(withdraw)).await.unwrap();
+    let warnings = warnings(&cluster, "export cases rest.csv");
+    assert!(
+        warnings.contains("not accepted yet: 2\n") && warnings.contains("are finished: 1\n"),
+        "{warnings}"
+    );
 }

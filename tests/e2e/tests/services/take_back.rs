@@ -1,6 +1,6 @@
 //! A wrong import is taken back or replaced, except where somebody has worked; a wrong calendar is not loaded.
 
-use super::migration::oknoctl;
+use super::migration::{oknoctl, warnings};
 use okno_client::v1;
 use okno_e2e::{
     calendars::day,
@@ -310,4 +310,22 @@ async fn the_privacy_search_offers_a_namesake_unless_a_valid_snils_tells_them_ap
     let table = format!("Номер дела;Офис;Услуга;Дата приёма;Состояние;Заявитель;СНИЛС\n{row}");
     assert_eq!(region.run("import cases F --replace", &table, 1)["rejected"], 1);
     assert!(region.exported("cases").contains("П-12345678964"));
+}
+
+#[tokio::test]
+async fn a_privacy_request_that_cannot_hold_all_records_says_so() {
+    let region = Region::start().await;
+    let row = |n| format!("П-{n};{QUIET_OFFICE};{SERVICE};{};принято;Образцов Иван;11223344595\n", day(-5));
+    let rows = String::from_iter((0..201).map(row));
+    region.run(
+        "import cases F",
+        &format!("Номер дела;Офис;Услуга;Дата приёма;Состояние;Заявитель;СНИЛС\n{rows}"),
+        0,
+    );
+    let added = oknoctl(&region.0, "privacy request add access --person 11223344595 --reference 1 --yes", 0);
+    let number = added["request"]["number"].as_str().unwrap();
+    for command in ["show", "close --answer 1 --refused --yes"] {
+        let text = warnings(&region.0, &format!("privacy request {command} {number}"));
+        assert!(text.contains("THE PERSON MAY HAVE MORE"), "{command}: {text}");
+    }
 }

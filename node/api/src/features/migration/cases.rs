@@ -198,7 +198,14 @@ pub(super) async fn export(
     let (blocked, cases): (Vec<&Case>, Vec<&Case>) =
         found.cases.iter().map(|read| &read.value).partition(|case| case.restrictions().is_blocked());
     let offset = world.directory.office(&office).map_or(0, |office| office.utc_offset_minutes);
+    let (mut drafts, mut finished) = (0, 0);
+    for state in State::ALL.into_iter().filter(|state| next.is_none() && !OPEN.contains(state)) {
+        let total = if state == State::Draft { &mut drafts } else { &mut finished };
+        *total += backend.blocking_read(|| backend.query.snapshot()?.count_cases(&office, state))?;
+    }
     Ok(v1::ExportCasesResponse {
+        drafts: u32::try_from(drafts).unwrap_or(u32::MAX),
+        finished: u32::try_from(finished).unwrap_or(u32::MAX),
         meta: backend.read_meta_at(found.applied_index),
         cases: cases.into_iter().map(|case| convert::exported(case, &world.catalogue, offset)).collect(),
         next_page_token: next

@@ -99,6 +99,8 @@ pub async fn export(session: &Session, args: ExportTableArgs) -> Result<(), Fail
     let export = migration::export(&remote, &known, args.table, office).await?;
     let left_out = [
         (export.blocked, "cases that are left out because their personal data is blocked"),
+        (export.drafts, "cases that are left out because they are not accepted yet"),
+        (export.finished, "cases that are left out because they are finished"),
         (
             export.more_parties,
             "cases whose representative or further applicants keep little more than their names",
@@ -112,7 +114,7 @@ pub async fn export(session: &Session, args: ExportTableArgs) -> Result<(), Fail
     }
     if args.table == migration::Table::Cases {
         eprintln!(
-            "oknoctl: note: the table has no drafts, finished cases, histories, receipt codes or passports' issuers"
+            "oknoctl: note: the table has no unfinished receptions, histories, receipt codes or passports' issuers"
         );
     }
     write(&export, args.file.as_deref(), session.format)
