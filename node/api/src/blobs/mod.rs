@@ -53,7 +53,7 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 use tokio::{
     runtime::{Handle, Runtime},
@@ -165,7 +165,7 @@ pub struct BlobStore {
     cold: cold::ColdTier,
     /// The time when an upload last pinned each replica. Pins from before the node started are unknown, so
     /// every replica counts as pinned at `started`.
-    pins: Mutex<HashMap<Id, Instant>>,
+    pins: Mutex<HashMap<Id, (Instant, SystemTime)>>,
     started: Instant,
     writes: Arc<Semaphore>,
     /// Separate from `writes` and `generating`, so that slow files delay neither upload pieces nor printed forms.
@@ -315,11 +315,11 @@ impl BlobStore {
 
     /// Pins a replica against removal, because an upload relies on it. The caller must hold the file's lock.
     fn pin(&self, id: &Id) {
-        self.pins.lock().insert(*id, Instant::now());
+        self.pins.lock().insert(*id, (Instant::now(), SystemTime::now()));
     }
 
     fn is_pinned(&self, id: &Id) -> bool {
-        self.pins.lock().get(id).unwrap_or(&self.started).elapsed() < self.pin_duration()
+        self.pins.lock().get(id).map_or(self.started, |(at, _)| *at).elapsed() < self.pin_duration()
     }
 
     pub fn metrics(&self) -> Vec<(&'static str, f64)> {

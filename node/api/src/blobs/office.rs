@@ -75,7 +75,7 @@ impl BlobStore {
     ) -> Result<(), Failure> {
         let max_age = self.settings.unfinished_kept;
         self.uploads.lock().forget_older(max_age);
-        self.pins.lock().retain(|_, at| at.elapsed() < self.pin_duration());
+        self.pins.lock().retain(|_, (at, _)| at.elapsed() < self.pin_duration());
         self.with_store(move |files| files.sweep_partials(SystemTime::now() - max_age)).await?;
         let mut after = None;
         loop {

@@ -52,7 +52,7 @@ pub async fn run(backend: &Arc<NodeBackend>) {
 /// Returns the number of erased files that stay for an upload.
 pub(crate) async fn sweep(backend: &Arc<NodeBackend>) -> Result<usize, Failure> {
     let blobs = &backend.files;
-    blobs.pins.lock().retain(|_, at| at.elapsed() < blobs.pin_duration());
+    blobs.pins.lock().retain(|_, (at, _)| at.elapsed() < blobs.pin_duration());
     blobs.uploads.lock().forget_older(blobs.settings.unfinished_kept);
     let before = ago(blobs.settings.unfinished_kept);
     let (_, bytes) = blobs.with_store(move |files| files.sweep_partials(before)).await?;
@@ -113,7 +113,7 @@ fn is_needed(backend: &NodeBackend, id: &Id) -> Result<bool, StorageError> {
             let (later, pin) = (stored + CLOCK_SLACK, blobs.pins.lock().get(id).copied());
             let before_start = later.max(ago(blobs.pin_duration()))..ago(blobs.started.elapsed());
             match pin {
-                Some(at) => ago(at.elapsed()) >= later,
+                Some((_, at)) => at >= later,
                 None => blobs
                     .store()
                     .is_ok_and(|files| files.written_at(id).is_ok_and(|at| before_start.contains(&at))),

@@ -417,16 +417,22 @@ async fn replicas_are_repaired_orphans_deleted_and_under_replicating_removals_re
     cluster.assert_running();
 }
 
-#[tokio::test]
-async fn an_unreferenced_file_is_deleted_after_two_weeks_and_a_case_file_stays() {
-    const DAY_MS: i64 = 24 * 3_600 * 1_000;
-    let folder = tempfile::tempdir().unwrap();
-    let clock = okno_drills::clock::Library::build(folder.path()).clock(1);
+/// Plans one node with a clock of its own.
+fn with_clock(folder: &std::path::Path) -> (okno_drills::clock::Clock, Plan) {
+    let clock = okno_drills::clock::Library::build(folder).clock(1);
     let launch = clock
         .environment()
         .into_iter()
         .fold(Launch::default(), |launch, (name, value)| launch.env(&name, value));
-    let cluster = cluster(Plan::of(1).launch(1, launch).setting("files", "orphans_kept", "10s")).await;
+    (clock, Plan::of(1).launch(1, launch))
+}
+
+#[tokio::test]
+async fn an_unreferenced_file_is_deleted_after_two_weeks_and_a_case_file_stays() {
+    const DAY_MS: i64 = 24 * 3_600 * 1_000;
+    let folder = tempfile::tempdir().unwrap();
+    let (clock, plan) = with_clock(folder.path());
+    let cluster = cluster(plan.setting("files", "orphans_kept", "10s")).await;
     let officer = cluster.officer();
     let unnamed = officer.client.upload_file(OFFICE, "1.txt", &text_file(1, 1_000)).await.unwrap().id;
     let held = officer.client.upload_file(OFFICE, "2.png", &png()).await.unwrap().id;
@@ -627,10 +633,8 @@ async fn a_preview_shows_the_first_page_and_accepts_nothing() {
     }
 }
 
-#[tokio::test]
-async fn a_purge_after_a_restart_removes_an_erased_scan() {
-    let mut cluster = Cluster::start(1).await;
-    queue::wait_level(&cluster).await;
+async fn erased_scan(cluster: &Cluster) -> String {
+    queue::wait_level(cluster).await;
     let (case, scan) = (
         cluster.officer().open(1).await.unwrap(),
         cluster.officer().client.upload_file(OFFICE, "scan.png", &png()).await.unwrap(),
@@ -642,10 +646,28 @@ async fn a_purge_after_a_restart_removes_an_erased_scan() {
         .call(proto::AddScanRequest { meta: None, case_id: case.clone(), document: 1, files })
         .await
         .unwrap();
-    okno_e2e::erased::erase(&cluster, &case).await;
+    okno_e2e::erased::erase(cluster, &case).await;
+    scan.id
+}
+
+#[tokio::test]
+async fn a_purge_after_a_restart_removes_an_erased_scan() {
+    let mut cluster = Cluster::start(1).await;
+    let scan = erased_scan(&cluster).await;
     // A start within a second of the upload would pass for the upload's own pin.
     tokio::time::sleep(Duration::from_secs(1)).await;
     restart(&mut cluster, 1).await;
     oknoctl(&cluster, &["privacy", "purge"]).await.done();
-    assert!(!replica_path(&cluster, 1, &scan.id).exists());
+    assert!(!replica_path(&cluster, 1, &scan).exists());
+}
+
+#[tokio::test]
+async fn a_purge_after_the_clock_has_advanced_removes_an_erased_scan() {
+    let folder = tempfile::tempdir().unwrap();
+    let (clock, plan) = with_clock(folder.path());
+    let cluster = cluster(plan).await;
+    let scan = erased_scan(&cluster).await;
+    clock.advance(30_000);
+    oknoctl(&cluster, &["privacy", "purge"]).await.done();
+    assert!(!replica_path(&cluster, 1, &scan).exists());
 }
