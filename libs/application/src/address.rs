@@ -230,7 +230,10 @@ fn certain_parts(text: &str) -> Option<Answers> {
         }
         for (part, piece, is_named) in found {
             let may_continue = part == before && (part == LOCALITY || part > HOUSE && is_named);
-            if !(is_certain(part, piece, is_named) && (parts[part].is_empty() || may_continue)) {
+            // Before a house, «кв. 95» may be a quarter.
+            if part == HOUSE && !parts[FLAT].is_empty()
+                || !(is_certain(part, piece, is_named) && (parts[part].is_empty() || may_continue))
+            {
                 return None;
             }
             let bare = piece.strip_prefix(PARTS[part].prefix.trim_end()).map(str::trim_start);
@@ -270,6 +273,7 @@ mod tests {
             ("Казань, ул. Линия 2, д. 5-7, кв. 1", "Казань|ул. Линия 2|5-7|1"),
             ("Казань, пос. Примерный, д. 5", "Казань, пос. Примерный||5|"),
             ("Россия, Казань, д. 5", "Россия, Казань||5|"),
+            ("г. Ангарск, кв. 95, д. 3", "г. Ангарск, кв. 95, д. 3|||"),
             ("Казань, квартал 12", "Казань, квартал 12|||"),
             ("Казань, ул. Мира, д. 5, кв. 3, к. 2", "Казань|ул. Мира|5|3, к. 2"),
             ("с. Красный Край, ул. Мира, д. 5", "с. Красный Край|ул. Мира|5|"),
