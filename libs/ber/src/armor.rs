@@ -28,16 +28,21 @@ fn decode_with(file: &[u8], allows_preamble: fn(&str) -> bool) -> Option<Cow<'_,
     let narrow: Vec<u8> = file.iter().copied().filter(|byte| *byte != 0).collect();
     let text = String::from_utf8_lossy(&narrow);
     let block = text.split_once("-----BEGIN").filter(|(preamble, _)| allows_preamble(preamble));
-    let block = block.and_then(|(_, rest)| rest.split("-----").nth(1));
+    let blocks = block.iter().flat_map(|(_, rest)| rest.split("-----BEGIN"));
+    let blocks = blocks.filter_map(|block| block.split("-----").nth(1)).flat_map(|digits| [digits, "="]);
     // Some programs write other delimiter lines than PEM does, or none.
     let lines = text.split(['\n', '\r']).filter(|line| !line.trim_start().starts_with('-'));
-    from_base64(block.into_iter()).or_else(|| from_base64(lines)).map(Cow::Owned)
+    from_base64(blocks).or_else(|| from_base64(lines)).map(Cow::Owned)
 }
 
 fn from_base64<'a>(pieces: impl Iterator<Item = &'a str>) -> Option<Vec<u8>> {
-    let digits: String = pieces.flat_map(str::chars).filter(|c| !c.is_whitespace() && *c != '=').collect();
-    let whole_groups = &digits.as_bytes()[..digits.len() / 4 * 4];
-    let ber = STANDARD_NO_PAD.decode(&digits).or_else(|_| STANDARD_NO_PAD.decode(whole_groups)).ok()?;
+    let digits: String = pieces.flat_map(str::chars).filter(|c| !c.is_whitespace()).collect();
+    let mut ber = Vec::new();
+    // Padding ends a value, and another one may follow.
+    for digits in digits.split('=') {
+        let whole_groups = &digits.as_bytes()[..digits.len() / 4 * 4];
+        ber.extend(STANDARD_NO_PAD.decode(digits).or_else(|_| STANDARD_NO_PAD.decode(whole_groups)).ok()?);
+    }
     (ber.first() == Some(&SEQUENCE)).then_some(ber)
 }
 

@@ -35,8 +35,9 @@ pub struct SignedData<'a> {
     pub signers: Item<'a>,
     /// True if the enclosing values have exactly the tags and fields of RFC 5652. Verification requires this.
     pub conforms: bool,
-    /// The encoded fields before the content, and those between it and the signers.
-    before: Vec<u8>,
+    version: Item<'a>,
+    digests: Item<'a>,
+    /// The encoded fields between the content and the signers.
     after: Vec<u8>,
 }
 
@@ -55,7 +56,8 @@ impl<'a> SignedData<'a> {
         }
         Some(Self {
             content: content.children()?,
-            before: [version.whole, digests.whole].concat(),
+            version,
+            digests,
             after: Vec::from_iter(optional.iter().map(|item| item.whole)).concat(),
             certificates: optional.first().copied().filter(|item| item.tag == FIRST),
             signers,
@@ -87,9 +89,43 @@ impl<'a> SignedData<'a> {
     /// Returns the signature without the document, and with these encoded `SignerInfo` values in place of its own.
     pub fn detached(&self, signers: &[u8]) -> Vec<u8> {
         let content = encode(SEQUENCE, &[self.content.first().map_or(&[], |kind| kind.whole)]);
-        let signed = encode(SEQUENCE, &[&self.before, &content, &self.after, &encode(SET, &[signers])]);
-        encode(SEQUENCE, &[&encode(OID, &[SIGNED_DATA]), &encode(FIRST, &[&signed])])
+        content_info(&[
+            self.version.whole,
+            self.digests.whole,
+            &content,
+            &self.after,
+            &encode(SET, &[signers]),
+        ])
     }
+}
+
+fn content_info(fields: &[&[u8]]) -> Vec<u8> {
+    encode(SEQUENCE, &[&encode(OID, &[SIGNED_DATA]), &encode(FIRST, &[&encode(SEQUENCE, fields)])])
+}
+
+/// Merges signatures that follow each other into one with all their signers, because a verifier reads only the first value.
+/// Other input is returned as it is. Returns `None` if one of several signatures is damaged.
+pub fn merged(ber: &[u8]) -> Option<Vec<u8>> {
+    let (mut rest, mut starts) = (ber, Vec::new());
+    // One signer too many is enough for the verifier to refuse.
+    while starts.len() <= SIGNERS_MAX {
+        starts.extend(begins_signed_data(rest).then_some(rest));
+        let Some(item) = Item::read(rest) else { break };
+        rest = &rest[item.whole.len()..];
+        rest = &rest[rest.iter().take_while(|byte| **byte != SEQUENCE).count()..];
+    }
+    if starts.len() < 2 {
+        return Some(ber.to_vec());
+    }
+    let all = starts.into_iter().map(|start| SignedData::read(start).filter(|one| one.conforms));
+    let all = all.collect::<Option<Vec<_>>>()?;
+    Some(content_info(&[
+        all[0].version.whole,
+        &encode(SET, &Vec::from_iter(all.iter().map(|one| one.digests.body))),
+        &encode(SEQUENCE, &Vec::from_iter(all[0].content.iter().map(|item| item.whole))),
+        &encode(FIRST, &Vec::from_iter(all.iter().filter_map(|one| Some(one.certificates?.body)))),
+        &encode(SET, &Vec::from_iter(all.iter().map(|one| one.signers.body))),
+    ]))
 }
 
 #[cfg(test)]
@@ -112,6 +148,19 @@ mod tests {
             let signed = SignedData::read(&ber).unwrap();
             assert!(signed.conforms && signed.certificates.is_some());
             assert_eq!(signed.is_attached(), attached);
+        }
+    }
+
+    #[test]
+    fn signatures_that_follow_each_other_are_merged_in_every_encoding() {
+        use base64::{Engine as _, engine::general_purpose::STANDARD};
+        let both = [streamed(b"", b"\x30\x00"), streamed(b"", b"\x30\x01x")];
+        let bare = both.each_ref().map(|one| STANDARD.encode(one));
+        let pem = bare.each_ref().map(|one| format!("-----BEGIN CMS-----\n{one}\n-----END CMS-----\n"));
+        for file in [both.join(&b'\n'), bare.concat().into_bytes(), pem.concat().into_bytes()] {
+            let ber = crate::armor::decode(&file).unwrap();
+            assert_eq!(SignedData::read(&merged(&ber).unwrap()).unwrap().signers.body, b"\x30\x00\x30\x01x");
+            assert_eq!(merged(&ber[..ber.len() - 1]), None);
         }
     }
 

@@ -12,9 +12,10 @@ pub use client::{Error, Signer};
 pub use contract::{Algorithm, Reason, Refusal, Verified};
 
 /// Returns the binary form of a CMS signature given as DER, as PEM, or as bare base64 in lines (also in UTF-16, as
-/// Windows writes text). Returns `None` if the file is none of these. The signature is not verified.
+/// Windows writes text). Returns `None` if the file is none of these. Several signatures in one file become one with
+/// all their signers. Nothing is verified.
 pub fn signature_der(file: &[u8]) -> Option<Vec<u8>> {
-    okno_ber::armor::decode(file).map(std::borrow::Cow::into_owned)
+    okno_ber::cms::merged(&okno_ber::armor::decode(file)?)
 }
 
 /// Computes the 256-bit GOST R 34.11-2012 digest in this process, in the byte order of `DigestValue`.

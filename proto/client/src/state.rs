@@ -34,6 +34,8 @@ pub mod verdict {
     pub const INTERIM: &str = "verdict.interim";
     /// The value says in Russian why an officer must read the answer.
     pub const DOUBT: &str = "verdict.doubt";
+    /// This key is present if the requested document is in an attachment that could not be read.
+    pub const UNREAD: &str = "verdict.unread";
     /// The name of a request's field follows. The value is what the answer has in that field.
     pub const SUBJECT: &str = "verdict.subject.";
 }

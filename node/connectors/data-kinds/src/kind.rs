@@ -172,15 +172,6 @@ impl Kind {
         Ok(self.parse_with(self.template(&self.declared.connector.answer, "answer")?, node)?.answer)
     }
 
-    /// Makes up messages with this root that together have every element, choice and code of the schema. They are for tests.
-    pub fn generated(&self, root: &str) -> Vec<String> {
-        self.module
-            .schemas
-            .element(self.namespace(), root)
-            .map(|root| crate::draft::instances::covering(&root))
-            .unwrap_or_default()
-    }
-
     /// Parses the primary content of an inbound request.
     pub fn read(&self, xml: &str) -> Result<Incoming, Error> {
         self.read_node(tree::parse(xml).map_err(Error::Unreadable)?.root_element())

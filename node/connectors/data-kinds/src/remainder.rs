@@ -11,6 +11,9 @@ use crate::{
 use okno_client::state::{Answer, Row, Section, verdict};
 use std::collections::BTreeSet;
 
+/// The number of children among which a sibling is sought, so that the work stays linear.
+const SIBLINGS_MAX: usize = 100;
+
 struct Remainder<'a> {
     ignored: &'a BTreeSet<String>,
     sections: Vec<Section>,
@@ -57,7 +60,16 @@ fn in_words(item: &Item, text: &str) -> Option<Row> {
 
 impl Remainder<'_> {
     fn is_ignored(&self, parent: &Element, name: &str) -> bool {
-        self.ignored.contains(name) || self.ignored.contains(&format!("{}/{name}", parent.name))
+        let mut siblings = self.ignored.iter().filter_map(|one| one.strip_prefix(name)?.strip_prefix('+'));
+        self.ignored.contains(name)
+            || self.ignored.contains(&format!("{}/{name}", parent.name))
+            || siblings.any(|sibling| {
+                parent
+                    .children
+                    .iter()
+                    .take(SIBLINGS_MAX)
+                    .any(|one| one.name == sibling && !one.text.is_empty())
+            })
     }
 
     fn visit(&mut self, element: &Element, item: Option<&Item>, path: &str, title: &str) {

@@ -47,6 +47,17 @@ impl std::fmt::Debug for SchemaSet {
     }
 }
 
+fn expand(schema: &Path, namespace: &str, root: &str) -> Option<Item> {
+    let (_, files) = bundle(schema).ok()?;
+    let documents = files.iter().map(|(_, text)| tree::parse(text).ok()).collect::<Option<Vec<_>>>()?;
+    Definitions::new(namespace, documents.iter().map(|file| file.root_element())).expand(root).ok()
+}
+
+/// Makes up messages with this root that together have every element, choice and code of the schema. They are for tests.
+pub fn generated(schema: &Path, namespace: &str, root: &str) -> Option<Vec<String>> {
+    Some(crate::draft::instances::covering(&expand(schema, namespace, root)?))
+}
+
 impl SchemaSet {
     pub fn of(module: &Path, setup: &Setup) -> Result<Self, Error> {
         let files = crate::entries(module)?.into_iter().filter(|path| is_schema(path));
@@ -93,12 +104,7 @@ impl SchemaSet {
             (namespace.to_owned(), name.to_owned()),
         );
         if !known.contains_key(&key) {
-            let (_, files) = bundle(&self.find(namespace).ok()??).ok()?;
-            let documents =
-                files.iter().map(|(_, text)| tree::parse(text).ok()).collect::<Option<Vec<_>>>()?;
-            let item = Definitions::new(namespace, documents.iter().map(|file| file.root_element()))
-                .expand(name)
-                .ok()?;
+            let item = expand(&self.find(namespace).ok()??, namespace, name)?;
             known.insert(key.clone(), Arc::new(item));
         }
         known.get(&key).cloned()
@@ -381,9 +387,6 @@ fn scan(from: &Path, unreadable: &mut Vec<String>) -> Result<Vec<Schema>, Error>
 pub(crate) fn bundle(path: &Path) -> Result<(String, Vec<(String, String)>), Error> {
     let head = Schema::read(path)?;
     let (namespace, folder) = (head.namespace.clone(), head.path.parent().unwrap_or(path).to_owned());
-    if namespace.is_empty() {
-        return Err(Error::at(path, "it has no target namespace, so SMEV cannot carry its messages"));
-    }
     let (mut schemas, mut next, mut complete) = (vec![head], 0, true);
     while let Some(schema) = schemas.get(next) {
         let targets: Vec<_> = schema.links.iter().map(|link| link.resolve(&schema.path)).collect();

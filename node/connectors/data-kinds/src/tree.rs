@@ -62,6 +62,10 @@ impl Text {
         &self.0
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub fn unread(&self) -> Option<&str> {
         (!self.1.load(Relaxed)).then_some(&self.0)
     }

@@ -61,6 +61,7 @@ impl Connector {
         if summaries.is_empty() || !is_whole {
             let why = "Во вложениях ответа не удалось прочитать запрошенный документ";
             add_verdict(answer, verdict::DOUBT.to_owned(), why.to_owned());
+            answer.details.insert(verdict::UNREAD.to_owned(), why.to_owned());
         }
         if !summaries.is_empty() {
             answer.summary = summaries.join("; ");

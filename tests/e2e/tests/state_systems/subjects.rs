@@ -46,6 +46,16 @@ async fn anything_but_the_requested_extract_goes_to_an_officer() {
         assert!(text.contains(words), "{ending}: {text}");
         let case = officer.case(&id).await.unwrap();
         assert_eq!((case.state(), results(&officer, &rig, &id).await.len()), (CaseState::AtAuthority, 0));
+        let original =
+            Some(v1::CopyOriginal { of: Some(v1::copy_original::Of::Answer(1)), ..Default::default() });
+        let print = v1::PrintCaseFormRequest {
+            case_id: id,
+            form: "paper-copy".into(),
+            original,
+            ..Default::default()
+        };
+        let copy = officer.call(print).await;
+        assert_eq!(copy.is_ok(), ending < 9003, "{ending}: {copy:?}");
     }
 }
 

@@ -64,16 +64,32 @@ async fn a_verdict_names_every_signer_and_what_was_not_checked() {
         expect("attributes", read(power.id, signature.id).await, &[words]);
         println!("{count} attributes took {:?}", began.elapsed());
     }
+    for (attribute, words) in [("ПрДеесп='0'", "legal capacity"), ("ИННФЛ='990000000362'", "ОГРНИП")]
+    {
+        let xml = String::from_utf8(input("p3-zone.xml"))
+            .unwrap()
+            .replace("<ФЛДовер ", &format!("<ФЛДовер {attribute} "));
+        let signature = upload("a.sig", &sign(&rig, "officer", xml.as_bytes()).await).await;
+        expect(attribute, read(upload("a.xml", xml.as_bytes()).await.id, signature.id).await, &[words]);
+    }
 
     let case = channel::accepted_case(&officer, 1).await.unwrap();
     let (large, valid) = (
         format!("<a>{}</a>", "<b/>".repeat(1_100_000)),
         ["МФЦ, верна", "Образцова", "отзыв сертификата не проверен", "print=true"],
     );
+    let mut archive = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+    for name in ["a.xml", "b.pdf"] {
+        archive.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        std::io::Write::write_all(&mut archive, b"<a>1</a>").unwrap();
+    }
     for (name, bytes, words) in [
         ("stamped.pdf", input("s2-document-stamp.pdf"), &valid[..]),
         ("two.pdf", input("s3-two-signers.pdf"), &["МФЦ, верна", "Образцова", "Примеров"]),
         ("arranged.pdf.p7m", input("s4-attached.pdf.sig"), &valid),
+        ("joined.xml", b"<a>1</a>".to_vec(), &["МФЦ, верна", "Образцова"]),
+        ("revoked.xml", b"<a>2</a>".to_vec(), &["Err(", "certificate is revoked"]),
+        ("mixed.zip", archive.finish().unwrap().into_inner(), &["Err(", "it has b.pdf"]),
         ("large.xml", large.into_bytes(), &["Err(", "1 MiB"]),
         ("added.pdf.sig", input("s4-attached.pdf.sig"), &valid),
     ] {
@@ -96,8 +112,16 @@ async fn a_verdict_names_every_signer_and_what_was_not_checked() {
                 .await
                 .unwrap();
         }
-        if name == "two.pdf" {
-            let signature = Some(file("s3-two-signers.pdf.sig").await);
+        let by = async |key| sign(&rig, key, &bytes).await;
+        let signature = match name {
+            "two.pdf" => input("s3-two-signers.pdf.sig"),
+            "joined.xml" => [by("provider").await, by("officer").await].concat(),
+            "revoked.xml" => [by("officer").await, by("revoked").await].concat(),
+            "mixed.zip" => by("officer").await,
+            _ => Vec::new(),
+        };
+        if !signature.is_empty() {
+            let signature = Some(upload("a.sig", &signature).await);
             officer
                 .call(v1::AttachSignatureRequest {
                     case_id: case_id(),

@@ -2,7 +2,7 @@
 
 use super::{prints::page_address, readable};
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, written::moment};
-use okno_client::state::Answer;
+use okno_client::state::{Answer, verdict};
 use okno_domain::{
     case::{Case, scans::PAGES_MAX},
     exchange::{BodyRef, LINE_MAX, hex},
@@ -35,7 +35,7 @@ fn text_of(bytes: &[u8]) -> Result<String, Failure> {
     Ok(readable::xml(&text).unwrap_or(text))
 }
 
-/// Returns the XML documents of a signed archive as text, and names its other files.
+/// Returns the XML documents of a signed archive as text. An archive with other documents is refused.
 fn text_of_archive(bytes: &[u8]) -> Result<String, Failure> {
     let unfit = || {
         Failure::field(
@@ -54,8 +54,18 @@ fn text_of_archive(bytes: &[u8]) -> Result<String, Failure> {
                 entry.take(5 * TEXT_BYTES_MAX as u64).read_to_end(&mut content).map_err(|_| unfit())?;
             expect_printable(unpacked / 4)?;
             text += &format!("Файл «{name}»{}\n\n", text_of(&content)?);
-        } else {
-            text += &format!("Файл «{name}» не напечатан\n");
+        } else if [".sig", ".sgn", ".p7s"].iter().any(|end| name.to_lowercase().ends_with(end)) {
+            text += &format!("Файл «{name}» не напечатан и не проверен\n");
+        } else if !entry.is_dir() {
+            return Err(Failure::field(
+                "original",
+                &format!(
+                    "файл «{name}» из архива нельзя напечатать: распакуйте архив и приложите документы и их подписи"
+                ),
+                &format!(
+                    "expected only XML in the archive, but it has {name}: unpack it, and add the documents and their signatures"
+                ),
+            ));
         }
     }
     if unpacked == 0 { Err(unfit()) } else { Ok(text) }
@@ -69,8 +79,7 @@ impl Backend {
         answer: &Answer,
     ) -> Result<Option<String>, Failure> {
         let (body, world) = (self.body_bytes(&request.body)?.unwrap_or_default(), self.query.world());
-        let subject =
-            |field: &str| answer.details.get(&format!("{}{field}", okno_client::state::verdict::SUBJECT));
+        let subject = |field: &str| answer.details.get(&format!("{}{field}", verdict::SUBJECT));
         Ok(world
             .catalogue
             .data_kind(&request.kind)
@@ -103,6 +112,13 @@ impl Backend {
                     "original",
                     &format!("ответ расходится с запросом в поле «{label}»: повторите запрос"),
                     &format!("expected an answer about what was asked, but it differs in «{label}»"),
+                ));
+            }
+            Some(answer) if answer.details.contains_key(verdict::UNREAD) => {
+                return Err(Failure::field(
+                    "original",
+                    "сведения ответа — во вложении, которое не прочитано: приложите его к делу как документ и напечатайте",
+                    "expected an answer whose attachments were read: add the attachment to the case as a document, and print that",
                 ));
             }
             Some(answer) if !answer.whole.is_empty() => {
@@ -180,6 +196,7 @@ impl Backend {
             for file in files() {
                 let (_, bytes) = self.read_file_bytes(context, file.id).await?;
                 let read = if file.media == Media::Xml { text_of } else { text_of_archive };
+                text.extend((scan.files.len() > 1).then(|| format!("\n\nФайл «{}»\n", file.name)));
                 text += &self.files.blocking(move || read(&bytes)).await??;
                 expect_printable(text.len())?;
             }

@@ -114,7 +114,7 @@ pub(super) async fn read_signed(
     let (signers, is_checked) =
         backend.signed_by(&context, &message.signature, SignedContent::Bytes(bytes.clone())).await?;
     let mut found = if is_power {
-        let today = backend.catalogue_day();
+        let (today, signers) = (backend.catalogue_day(), signers.clone());
         backend.files.blocking(move || super::attorney::read(&bytes, &signers, today)).await??
     } else if let [signer] = &signers[..] {
         v1::ReadSignedResponse { signer: Some(signer.clone()), ..Default::default() }
@@ -126,7 +126,19 @@ pub(super) async fn read_signed(
         ));
     };
     let is_company = found.signer.as_ref().is_some_and(|one| !one.organisation_inn.is_empty());
+    let lacks_number = found.signer.as_ref().is_some_and(|named| {
+        signers.iter().filter(|signer| signer.snils == named.snils).any(|signer| {
+            [(&named.inn, &signer.inn), (&named.ogrn, &signer.ogrn), (&named.ogrnip, &signer.ogrnip)]
+                .iter()
+                .any(|(named, certified)| !named.is_empty() && certified.is_empty())
+        })
+    });
     let unchecked = [
+        (
+            lacks_number,
+            "ИНН, ОГРН или ОГРНИП доверителя не проверен: в сертификате его нет. Сверьте номера с документами.",
+            "The principal's ИНН, ОГРН or ОГРНИП is not checked, because the certificate lacks it. Compare it with the documents.",
+        ),
         (!is_checked, "Отзыв сертификата не проверен.", "The certificate's revocation is not checked."),
         (
             is_company,

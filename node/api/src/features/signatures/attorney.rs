@@ -196,6 +196,14 @@ pub(super) fn read(
             "several principals or joint powers must be checked by hand",
         ));
     };
+    let is_incapable =
+        |one: &Node<'_, '_>| one.attribute("ПрДеесп") == Some("0") || one.has_attribute("ДокНедеесп");
+    if all(*principal, "ФЛДовер").iter().any(is_incapable) {
+        return Err(wrong(
+            "у доверителя нет полной дееспособности, поэтому её проверяет специалист",
+            "a principal without full legal capacity must be checked by hand",
+        ));
+    }
     // Anybody can call themselves a head in a file, so the certificate must name the organisation too.
     let has_signed = |one: &SignedPerson, signer: &SignedPerson| {
         !one.snils.is_empty()

@@ -86,6 +86,12 @@ pub fn create(options: &Options, setup: &Setup, lines: &mut Vec<String>) -> Resu
         return Err(Error::at(&folder, "it exists already: choose another code, or remove the folder"));
     }
     let (namespace, files) = schemas::bundle(&options.schema)?;
+    if namespace.is_empty() {
+        return Err(Error::at(
+            &options.schema,
+            "it has no target namespace, so SMEV cannot carry its messages",
+        ));
+    }
     let samples = options.samples.iter().map(|path| Sample::read(path, &namespace));
     let samples = samples.collect::<Result<Vec<_>, _>>()?;
     std::fs::create_dir_all(&setup.modules)

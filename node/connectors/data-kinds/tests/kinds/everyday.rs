@@ -117,6 +117,14 @@ fn an_extract_is_read_from_its_archive_within_limits() {
         assert_eq!(value(&answer, "Правообладатель"), "Образцов Пример Тестович");
         assert_eq!(value(&answer, "Вид ограничения"), "Ипотека в силу закона");
     }
+    assert_eq!(value(&kind.read_file(&archive).unwrap()[0], "Не прочитаны"), "proto.xml");
+    // The schema allows a code without its name.
+    let unnamed =
+        kind.read_file(EXTRACT.replace("<value>Ипотека в силу закона</value>", "").as_bytes()).unwrap();
+    assert!(
+        unnamed[0].details[okno_client::state::verdict::DOUBT].contains("encumbrance_type/code"),
+        "{unnamed:?}"
+    );
     let many: Vec<_> = (0..201).map(|number| (format!("{number}.txt"), Vec::new())).collect();
     for (bytes, expected) in [
         (archive[..archive.len() / 2].to_vec(), "повреждён"),

@@ -3,7 +3,7 @@
 use super::valid;
 use anyhow::{Context as _, Result, ensure};
 use okno_client::state::verdict;
-use okno_data_kinds::Kind;
+use okno_data_kinds::{Kind, schemas::generated};
 use okno_smev::xml;
 use std::{collections::BTreeSet, path::Path};
 
@@ -20,8 +20,8 @@ fn ignored(kind: &Kind) -> Result<BTreeSet<String>> {
 
 /// A value counts as shown if another one in its place changes the answer. Returns a summary.
 pub fn check(kind: &Kind, schema: &Path) -> Result<String> {
-    let messages = kind.generated(&kind.root().replace("Request", "Response"));
-    ensure!(!messages.is_empty(), "the schema has no answer");
+    let messages = generated(schema, kind.namespace(), &kind.root().replace("Request", "Response"))
+        .context("the schema has no answer")?;
     let (ignored, mut shown, mut lost, mut raw) =
         (ignored(kind)?, BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for text in &messages {
@@ -61,4 +61,34 @@ pub fn check(kind: &Kind, schema: &Path) -> Result<String> {
     }
     ensure!(lost.is_empty() && raw.is_empty(), "these are lost: {lost:?}; these have no words: {raw:?}");
     Ok(format!("{} generated answers with {} values", messages.len(), shown.len()))
+}
+
+/// Checks attached documents, which are too large to be read once for each value. Each value becomes another date
+/// instead, which the answer must show, in words or raw.
+pub fn check_attached(kind: &Kind, schema: &Path, root: &str) -> Result<()> {
+    let (ignored, mut lost) = (ignored(kind)?, BTreeSet::new());
+    for text in generated(schema, "", root).context("the schema is unreadable")? {
+        valid(schema, &text)?;
+        let document = xml::parse(text.as_bytes())?;
+        let days = jiff::civil::date(2001, 1, 1).series(jiff::Span::new().days(1));
+        let values = Vec::from_iter(document.descendants().filter(|node| node.is_text()).zip(days));
+        let mut marked = text.clone();
+        values.iter().rev().for_each(|(node, day)| marked.replace_range(node.range(), &day.to_string()));
+        let answer = serde_json::to_string(&kind.read_file(marked.as_bytes())?)?;
+        for (node, day) in values {
+            let path = Vec::from_iter(node.ancestors().map(|one| one.tag_name().name()));
+            let next = node.parent().and_then(|own| own.next_sibling_element());
+            if next.is_some_and(|next| ignored.contains(&format!("{}+{}", path[1], next.tag_name().name()))) {
+                continue;
+            }
+            let forms = [day.to_string(), day.strftime("%d.%m.%Y").to_string()];
+            if !path.iter().any(|name| ignored.contains(*name))
+                && !forms.iter().any(|one| answer.contains(one))
+            {
+                lost.insert(path.join(" < "));
+            }
+        }
+    }
+    ensure!(lost.is_empty(), "these are lost: {lost:?}");
+    Ok(())
 }

@@ -105,5 +105,17 @@ fn documents(folder: &Path) -> Result<Outcomes> {
     let schema = folder.join("more/egrn/extract_v02/extract_base_params_room_v02.xsd");
     let extract = EXTRACT.replace("CADASTRAL-NUMBER", "50:00:0000000:1");
     outcomes.push(("the emulator's extract".to_owned(), valid(&schema, &extract)));
+    let kind = kinds.iter().find(|kind| kind.code() == "egrn.extract").context("no kind reads extracts")?;
+    for schema in &all {
+        let root =
+            schema.file_name().and_then(|name| name.to_str()?.strip_suffix("_v02.xsd")).unwrap_or_default();
+        let requested = ["extract_base_params", "extract_about_property", "extract_transfer_rights"];
+        if requested.iter().any(|start| root.starts_with(start)) {
+            // One root is not named like its file.
+            let root = &root.replace("params_property_complex", "params_property_complex_record");
+            outcomes
+                .push((format!("generated {root}"), super::generated::check_attached(kind, schema, root)));
+        }
+    }
     Ok(outcomes)
 }
