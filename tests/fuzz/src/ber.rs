@@ -21,10 +21,15 @@ pub fn check(input: &[u8]) {
             (again.signers.body, again.certificates, again.document()),
             (signed.signers.body, signed.certificates, None)
         );
+        let twice = cms::merged(&detached.repeat(2)).expect("two signatures are merged");
+        if let Some(twice) = cms::SignedData::read(&twice) {
+            assert_eq!(twice.signers.body, signed.signers.body.repeat(2), "no signer is lost");
+        }
         assert!(signed.document().is_none_or(|document| document.len() < input.len()));
     }
     for ber in [armor::decode(input), armor::decode_standalone(input)].into_iter().flatten() {
         assert!(ber.len() <= input.len());
+        assert!(cms::merged(&ber).is_none_or(|merged| merged == *ber || cms::begins_signed_data(&merged)));
         assert_eq!(armor::decode(&ber).as_deref(), Some(&*ber), "binary input is not decoded again");
     }
 }

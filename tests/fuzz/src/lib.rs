@@ -6,6 +6,7 @@ pub mod ber;
 pub mod mtom;
 pub mod sniff;
 pub mod typed;
+pub mod xml;
 
 #[cfg(test)]
 mod tests {
@@ -58,6 +59,11 @@ mod tests {
     #[test]
     fn the_first_bytes_decide_the_type_of_a_binary_file() {
         holds(super::sniff::check, include_str!("../dictionaries/sniff.dict"));
+    }
+
+    #[test]
+    fn the_limits_of_xml_agree_with_the_parser() {
+        holds(super::xml::check, include_str!("../dictionaries/xml.dict"));
     }
 
     #[test]
