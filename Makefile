@@ -12,6 +12,8 @@ export ROCKSDB_LIB_DIR ?= $(NATIVE)
 # By default, rustc runs thin link-time optimisation inside each optimised crate. The profile's key `lto` would also turn that
 # off, but cargo then recompiles the dependencies that build scripts share whenever other targets are selected.
 DEV_RUSTFLAGS := -Clto=off -Clink-arg=-Wl,-rpath,$(ROCKSDB_LIB_DIR)
+# These LLVM passes remove most of the overhead of unoptimised code, in a fraction of the compile time of `opt-level = 1`.
+DEV_RUSTFLAGS += -Cpasses=inline,sroa,instsimplify,simplifycfg
 OWN_RUSTFLAGS := $(filter-out $(DEV_RUSTFLAGS),$(RUSTFLAGS))
 export RUSTFLAGS := $(strip $(OWN_RUSTFLAGS) $(DEV_RUSTFLAGS))
 ifneq ($(shell command -v apt-get),)
@@ -74,6 +76,8 @@ FEATURES := $(FAULTS) --features okno-proto/used-stubs-only
 WORKSPACE := --locked --workspace $(FEATURES)
 # $(call only,CRATES) selects some crates, and reuses the build of the whole workspace (tests/features).
 only = --locked $(addprefix -p ,okno-features $(1)) $(FEATURES)
+# With huge pages, rustc needs about a tenth less time. A node would read this variable too, so only compilers get it.
+COMPILE := env MALLOC_CONF=thp:always,metadata_thp:always cargo
 DOCTESTS := okno-settings okno-domain
 UNOPTIMISED_TESTS := env RUSTC_WRAPPER=$(CURDIR)/scripts/rustc-for-tests.sh
 # End-to-end tests mostly wait, so more of them run than the host has cores (.config/nextest.toml). They run at the
@@ -129,7 +133,7 @@ setup-test: setup ## also install what the tests need: a browser, a spreadsheet,
 	@sh scripts/setup.sh test
 
 build: setup ## build every program in the development profile
-	cargo build $(WORKSPACE) --bins $(TEST_FEATURES)
+	$(COMPILE) build $(WORKSPACE) --bins $(TEST_FEATURES)
 
 dist: setup-source ## build the programs that are shipped and measured, optimised
 	$(OPTIMISED) cargo build --locked --profile dist $(SHIPPED) --bins
@@ -138,7 +142,7 @@ dist-node: setup-source ## build only an optimised `okno`, incrementally and wit
 	$(WITH_BITCODE) CARGO_INCREMENTAL=1 CARGO_PROFILE_DIST_CODEGEN_UNITS=16 cargo build --locked --profile dist $(SHIPPED) --bin okno
 
 run: setup ## start three nodes on loopback, run a demo that kills the leader, and serve the pages
-	cargo build $(WORKSPACE) --bin okno --bin okno-signer --bin okno-state --bin okno-smev $(TEST_FEATURES)
+	$(COMPILE) build $(WORKSPACE) --bin okno --bin okno-signer --bin okno-state --bin okno-smev $(TEST_FEATURES)
 	if [ -t 1 ]; then $(BIN)/okno dev; else $(BIN)/okno dev --once; fi
 
 check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check CRATE=<such as web> ONLY=<part of a test's name>
@@ -169,11 +173,11 @@ test: ## all tests, 1,000 simulator seeds and three drills; SEED=<number> replac
 .PHONY: test-programs test-binaries test-e2e test-crates test-doc test-simulator test-limits test-drills
 # nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
 test-programs: setup-test $(NEXTEST) $(AXE)
-	cargo build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
+	$(COMPILE) build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
 
 test-binaries: setup-test
-	$(UNOPTIMISED_TESTS) cargo test $(WORKSPACE) --lib --test '*' --no-run --quiet
+	$(UNOPTIMISED_TESTS) $(COMPILE) test $(WORKSPACE) --lib --test '*' --no-run --quiet
 
 test-e2e: test-programs ## a stage of `test`: the end-to-end tests without limits on time or memory
 	$(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not group(limits)'
@@ -256,12 +260,12 @@ $(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest:
 
 vectors: setup-test ## validate outgoing messages against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
 	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
-	cargo build $(WORKSPACE) --example vectors --bin okno-signer
+	$(COMPILE) build $(WORKSPACE) --example vectors --bin okno-signer
 	scripts/check-stamps.sh $(BIN)/okno-signer "$(DIR)/registries/timestamps"
 	$(BIN)/examples/vectors "$(DIR)"
 
 fuzz: $(FUZZ) ## fuzz one parser for ten minutes: make fuzz ONLY=<name of a file in tests/fuzz/targets>
-	@test -f "tests/fuzz/targets/$(ONLY).rs" || { echo "make fuzz ONLY=<ber, mtom, sniff or typed>" >&2; exit 2; }
+	@test -f "tests/fuzz/targets/$(ONLY).rs" || { echo "make fuzz ONLY=<ber, mtom, sniff, typed or xml>" >&2; exit 2; }
 	mkdir -p $(CACHE)/corpus/$(ONLY)
 	$(FUZZ) run --fuzz-dir tests/fuzz --dev --sanitizer none --features libfuzzer fuzz-$(ONLY) $(CACHE)/corpus/$(ONLY) -- \
 		-dict=tests/fuzz/dictionaries/$(ONLY).dict -max_total_time=$(FUZZ_SECONDS) -timeout=10
@@ -319,7 +323,7 @@ measure-office: dist-measure ## measure an office on a slow or broken link: 15 m
 # Clippy has its own target folder, so that it neither waits for a build nor makes one wait. It checks all stubs.
 lint: setup deny unused python browsers contracts links packaging ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts, links and packaging
 	cargo fmt --all --check
-	cargo clippy --locked --workspace $(FAULTS) --features okno-frozen/stubs --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
+	$(COMPILE) clippy --locked --workspace $(FAULTS) --features okno-frozen/stubs --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
 
 unused: $(MACHETE) ## find unused dependencies
 	$(MACHETE)

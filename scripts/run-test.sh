@@ -23,6 +23,9 @@ if [ "$NEXTEST_BINARY_ID" = okno-e2e::e2e ]; then
     export LD_PRELOAD="$library"
 fi
 
+# `oknoctl` builds its commands on the main thread, and their unoptimised code needs that thread's stack size.
+[ "$NEXTEST_BINARY_ID" != okno-ctl ] || export RUST_MIN_STACK=$((8 << 20))
+
 # The script outlives a test that is terminated for taking too long.
 trap : TERM
 "$@" || {
