@@ -197,9 +197,9 @@ impl Volume {
         for bytes in [1 << 20, 64 << 10, 4 << 10] {
             let block = vec![0xa5; bytes];
             while file.write_all(&block).is_ok() {}
+            // Space is allocated only at writeback, and some may be free again afterwards.
+            let _ = file.sync_all();
         }
-        // Sync, because space may be allocated only at writeback.
-        let _ = file.sync_all();
         file.metadata().map_or(0, |metadata| metadata.len())
     }
 
