@@ -1,4 +1,5 @@
 //! `measure file-start [FILES]` times a node's start until it reports its files complete.
+//! FILES must exceed 256, because a node with fewer saves no watermark.
 
 use futures::StreamExt;
 use okno_client::v1;
