@@ -13,3 +13,6 @@ lint:
 breaking:
   use:
     - FILE
+  except:
+    # Earlier releases have no `go_package`.
+    - FILE_SAME_GO_PACKAGE
