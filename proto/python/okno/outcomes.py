@@ -3,12 +3,16 @@
 from typing import Any
 
 from google.rpc.error_details_pb2 import ErrorInfo  # type: ignore[import]
+from google.rpc.status_pb2 import Status  # type: ignore[import]
 from grpc import StatusCode  # type: ignore[import]
-from grpc_status import rpc_status  # type: ignore[import]
+
+UNREACHABLE = "UNREACHABLE"
+# gRPC reports only by these words that a call never had a connection. Any other failure has an unknown outcome.
+UNSENT = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
 
 
 class Error(Exception):
-    """A failed call. `reason` is the cluster's code, or empty if the cluster did not answer."""
+    """A failed call. `reason` is the cluster's code, `UNREACHABLE` without a connection, or empty without an answer."""
 
     def __init__(self, message: str, reason: str = "", details: dict[str, str] | None = None) -> None:
         super().__init__(f"{reason}: {message}" if reason else message)
@@ -42,9 +46,21 @@ OUTCOMES: dict[StatusCode, type[Error]] = {
 
 
 def outcome(error: Any) -> Error:
-    """Classifies a `grpc.RpcError`. Only a status with the cluster's own reason says what happened."""
-    status, info = rpc_status.from_call(error), ErrorInfo()
-    for detail in status.details if status else ():
+    """Classifies a `grpc.RpcError`. Only the cluster's own reason, or a failure to connect, says what happened."""
+    text, details = error.details() or "", dict(error.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
+    if error.code() == StatusCode.UNAVAILABLE and not details:
+        if text.startswith(UNSENT):
+            return NotApplied(text, UNREACHABLE)
+        if text.startswith("empty address list"):
+            # gRPC drops every address for which it cannot set up TLS.
+            return NotApplied("the CA or the certificate is unreadable, or the key does not match it", UNREACHABLE)
+    return from_status(error.code().value[0], text, details)
+
+
+def from_status(number: int, text: str, details: bytes) -> Error:
+    """Classifies a status by its code and its encoded `google.rpc.Status`."""
+    code, info = next((code for code in StatusCode if code.value[0] == number), StatusCode.UNKNOWN), ErrorInfo()
+    for detail in Status.FromString(details).details:
         if detail.Unpack(info) and info.domain == "okno":
-            return OUTCOMES.get(error.code(), OutcomeUnknown)(error.details(), info.reason, dict(info.metadata))
-    return OutcomeUnknown(f"{error.code().name}: {error.details()}")
+            return OUTCOMES.get(code, OutcomeUnknown)(text, info.reason, dict(info.metadata))
+    return OutcomeUnknown(f"{code.name}: {text}")

@@ -29,7 +29,7 @@ fn python(program: &str) -> Command {
     let script = r#"
         [ -d "$TOOLS/installed" ] && diff -rq okno "$TOOLS/installed/okno" && diff -rq python "$TOOLS/installed/python" && exit
         rm -rf "$TOOLS/installed" "$TOOLS/sources" "$TOOLS/proto"
-        mkdir "$TOOLS/sources" && cp -r okno python "$TOOLS/sources" && cd "$TOOLS"
+        mkdir "$TOOLS/sources" && cp -r okno python "$TOOLS/sources" && cp ../Cargo.toml "$TOOLS" && cd "$TOOLS"
         cp -r sources proto && rm -rf proto/python/build
         python3 -m venv venv
         venv/bin/pip install -q ./proto/python jsonschema==4.25.1

@@ -1,0 +1,227 @@
+"""Connections to the nodes, single attempts, and the decision to try again."""
+
+import re
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from weakref import WeakSet
+
+import grpc  # type: ignore[import]
+
+from okno import v1
+from okno._calls import METHODS  # type: ignore[import]
+from okno._context import cluster_of, pem
+from okno.outcomes import (
+    UNREACHABLE,
+    Error,
+    NotApplied,
+    OutcomeUnknown,
+    Refused,
+    outcome,
+)
+
+PAUSE_SECONDS = 0.2
+# A request gets the time that it needs on the slowest supported link, which has 128 kbit/s.
+SLOWEST_BYTES_PER_SECOND = 16_000
+# A ping would wait too long behind a larger request.
+BULK_BYTES = 32 * 1024
+# For this time, the last working certificate replaces a renewed one that has failed to connect.
+FALLBACK_SECONDS = 5
+CLOSED = ("the client is closed", "CLIENT_CLOSED")
+MISTRUST = re.compile("certificate", re.IGNORECASE)
+
+
+@dataclass(frozen=True)
+class Timeouts:
+    """Time limits in seconds."""
+
+    attempt: float = 5
+    """A response must begin within this time."""
+    transfer: float = 120
+    """A response that has begun must end within this time."""
+    ping: float = 2
+    """A connection gets a ping after this time without an arriving byte, and has as long again to answer it."""
+    silence: float = 20
+    """A stream is reopened after this time without a message."""
+
+
+class Closed(NotApplied, ValueError):
+    """The client has been closed. Programs may catch this as the `ValueError` of a closed gRPC channel."""
+
+
+class Transport:
+    """The channels of a client, which are opened on first use."""
+
+    def __init__(
+        self,
+        endpoints: Sequence[str],
+        sources: Sequence[bytes | Path],
+        cluster: str,
+        language: str,
+        patience: float,
+        timeouts: Timeouts,
+        options: Sequence[tuple[str, Any]],
+    ) -> None:
+        self.endpoints, self.patience, self.timeouts = list(endpoints), patience, timeouts
+        # A node that reports work on a file gets this long: ten minutes by default.
+        self.work_seconds = 20 * max(patience, 1)
+        self.node, self.metadata, self.is_closed = 0, {"accept-language": language}, False
+        self._sources, self._cluster, self._options = sources, cluster, dict(options)
+        self._working, self._fallback_until = [pem(source) for source in sources], 0.0
+        self._channels: dict[tuple[int, bool], tuple[list[bytes], Any]] = {}
+        self._calls: WeakSet[Any] = WeakSet()
+        self._lock = threading.RLock()
+
+    def close(self) -> None:
+        with self._lock:
+            self.is_closed = True
+            for call in list(self._calls):
+                call.cancel()
+            while self._channels:
+                self._channels.popitem()[1][1].close()
+
+    def start(self, node: int, path: str, request: bytes | Iterator[bytes], seconds: float | None, is_bulk: bool) -> "Call":
+        files = self._working
+        if time.monotonic() >= self._fallback_until:
+            with suppress(OSError):
+                files = [pem(source) for source in self._sources]
+        with self._lock:
+            if self.is_closed:
+                raise Closed(*CLOSED)
+            key = (node, is_bulk)
+            if key not in self._channels or self._channels[key][0] != files:
+                # A replaced channel closes itself after its last call.
+                self._channels[key] = (files, self._connect(node, files, is_bulk))
+            channel = self._channels[key][1]
+            method = channel.unary_stream(path) if isinstance(request, bytes) else channel.stream_stream(path)
+            call = method(request, timeout=seconds, metadata=list(self.metadata.items()))
+            self._calls.add(call)
+        return Call(self, key, files, call)
+
+    def send(self, node: int, request: Any, is_long: bool = False, is_bulk: bool = False) -> "Call":
+        """Starts a unary call. gRPC has one deadline for both sides, so only a long call may outlast the attempt's time."""
+        seconds = self.seconds_for(request) + (self.timeouts.transfer if is_long else 0)
+        encoded = request.SerializeToString()
+        return self.start(node, METHODS[type(request)][0], encoded, seconds, is_bulk or len(encoded) > BULK_BYTES)
+
+    def seconds_for(self, request: Any) -> float:
+        # A node checks and replicates a whole file before it answers.
+        attempts = 3 if isinstance(request, v1.FinishUploadRequest) else 1
+        return attempts * self.timeouts.attempt + request.ByteSize() / SLOWEST_BYTES_PER_SECOND
+
+    def note(self, key: tuple[int, bool], files: list[bytes], failure: Error | None) -> None:
+        """Records whether a channel has reached a node."""
+        with self._lock:
+            if failure is None or failure.reason not in ("", UNREACHABLE):
+                self._working = files
+                return
+            self._channels.pop(key, None)
+            if failure.reason == UNREACHABLE:
+                # A renewal may have replaced only one of the files so far.
+                self._fallback_until = time.monotonic() + FALLBACK_SECONDS if files != self._working else 0
+
+    def _connect(self, node: int, files: list[bytes], is_bulk: bool) -> Any:
+        ca, cert, key = files
+        # gRPC hides the node's certificate. This check is as strict, because a node refuses callers of other clusters.
+        if self._cluster and (found := cluster_of(cert)) not in ("", self._cluster):
+            raise NotApplied(f"the certificate belongs to cluster {found}, expected {self._cluster}", UNREACHABLE)
+        options = {
+            # These probes are pings that wait behind arriving data. They also let a stream's buffer grow.
+            "grpc.http2.bdp_probe": 0,
+            # Despite its name, this limits the time to connect. It ends first, so the request is known to be unsent.
+            "grpc.min_reconnect_backoff_ms": int(self.timeouts.attempt * 600),
+            "grpc.use_local_subchannel_pool": 1,
+            "grpc.max_receive_message_length": 16 * 1024 * 1024,
+        }
+        if not is_bulk:
+            options["grpc.keepalive_time_ms"] = options["grpc.http2.ping_timeout_ms"] = int(self.timeouts.ping * 1000)
+            options["grpc.http2.max_pings_without_data"] = 0
+        credentials = grpc.ssl_channel_credentials(ca, key, cert)
+        return grpc.secure_channel(self.endpoints[node], credentials, list((options | self._options).items()))
+
+
+class Call:
+    """One gRPC call, whose waits are limited and whose failures are `okno.Error`s."""
+
+    def __init__(self, transport: Transport, key: tuple[int, bool], files: list[bytes], call: Any) -> None:
+        self._transport, self._key, self._files, self._call = transport, key, files, call
+        self._is_late = False
+        self.headers: dict[str, str] = {}
+
+    def cancel(self) -> None:
+        self._call.cancel()
+
+    def begin(self, seconds: float) -> None:
+        """Waits for the response's headers. If the call has failed, there are none, and `read` raises the error."""
+        with self._within(seconds):
+            self.headers = dict(self._call.initial_metadata() or ())
+        if self.headers:
+            self._transport.note(self._key, self._files, None)
+        if replaced := self.headers.get("okno-replaces"):
+            self._transport.metadata["okno-replaces"] = replaced
+
+    def read(self, seconds: float | None = None) -> bytes | None:
+        """Returns the next message, or `None` at the end."""
+        try:
+            if seconds is None:
+                return next(self._call, None)
+            with self._within(seconds):
+                return next(self._call, None)
+        except grpc.RpcError as error:
+            failure = OutcomeUnknown("the node did not answer in time") if self._is_late else outcome(error)
+        self._transport.note(self._key, self._files, failure)
+        raise failure
+
+    def response(self, request: Any) -> Any:
+        """Returns the response to a unary request."""
+        self.begin(self._transport.seconds_for(request))
+        message = self.read()
+        if message is None or self.read() is not None:
+            raise OutcomeUnknown("the call did not return one response")
+        return METHODS[type(request)][1].FromString(message)
+
+    @contextmanager
+    def _within(self, seconds: float) -> Iterator[None]:
+        def expire() -> None:
+            self._is_late = True
+            self.cancel()
+
+        timer = threading.Timer(seconds, expire)
+        timer.daemon = True
+        timer.start()
+        try:
+            yield
+        finally:
+            timer.cancel()
+
+
+class Retries:
+    """Limits the attempts of one operation to the client's patience."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport, self.since, self._mistrusted = transport, time.monotonic(), 0
+
+    def renew(self) -> None:
+        self.since = time.monotonic()
+
+    def failed(self, node: int | None, failure: Error) -> None:
+        """Leaves the node, if one is given. Raises the failure if it is final, and pauses otherwise."""
+        if isinstance(failure, Refused | Closed):
+            raise failure from None
+        if node is not None:
+            self._transport.node = (node + 1) % len(self._transport.endpoints)
+        is_mistrust = failure.reason == UNREACHABLE and MISTRUST.search(str(failure))
+        self._mistrusted = self._mistrusted + 1 if is_mistrust else 0
+        # Waiting does not mend a certificate, once every node has been tried with both the renewed and the last files.
+        is_hopeless = self._mistrusted >= 2 * len(self._transport.endpoints)
+        if is_hopeless or time.monotonic() - self.since > self._transport.patience:
+            raise failure from None
+        time.sleep(PAUSE_SECONDS)
+
+
+def copy(message: Any) -> Any:
+    return type(message).FromString(message.SerializeToString())
