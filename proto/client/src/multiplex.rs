@@ -3,13 +3,14 @@
 //! The stream is only an optimisation. It is opened in the background once commands overlap and the node has offered
 //! it, and a command that finds no open stream, or a full one, is sent as a unary call.
 
+use crate::{Answer, Call, Client, client::transfer_time};
 use futures::Stream;
 use http::uri::PathAndQuery;
 use okno_proto::multiplex::{
     PATH,
     v1::{CallRequest, CallResponse, Error, call_response::Result as Outcome},
 };
-use prost::bytes::Bytes;
+use prost::{Message as _, bytes::Bytes};
 use std::{
     collections::HashMap,
     sync::{
@@ -86,6 +87,10 @@ impl Multiplexer {
         self.offered.store(offered, Relaxed);
     }
 
+    pub fn is_offered(&self) -> bool {
+        self.offered.load(Relaxed)
+    }
+
     pub fn is_open(&self) -> bool {
         matches!(*lock(&self.state), State::Open { .. })
     }
@@ -104,7 +109,7 @@ impl Multiplexer {
 
     /// Counts a unary command until the result is dropped, and starts to open the stream if enough of them overlap.
     pub fn count_unary(self: &Arc<Self>, grpc: impl FnOnce() -> Grpc<Channel>) -> UnaryCommand<'_> {
-        if self.unary_commands.fetch_add(1, Relaxed) + 1 >= OVERLAP_MIN && self.offered.load(Relaxed) {
+        if self.unary_commands.fetch_add(1, Relaxed) + 1 >= OVERLAP_MIN && self.is_offered() {
             let mut state = lock(&self.state);
             if matches!(*state, State::Closed { until } if until <= Instant::now()) {
                 *state = State::Opening;
@@ -147,6 +152,61 @@ impl Drop for SentCall {
     }
 }
 
+/// A stream for consecutive calls that must reach one node, even through a balancer.
+pub(crate) struct Pinned {
+    endpoint: usize,
+    /// It opens with the first call, because nginx holds back the headers until there is a response.
+    stream: Option<(mpsc::Sender<CallRequest>, Streaming<CallResponse>)>,
+}
+
+impl Pinned {
+    pub fn new(client: &Client, endpoint: usize) -> Option<Self> {
+        client.offers_multiplex(endpoint).then_some(Self { endpoint, stream: None })
+    }
+
+    async fn exchange(&mut self, client: &Client, call: CallRequest) -> Option<Outcome> {
+        if let Some((requests, _)) = &self.stream {
+            requests.send(call).await.ok()?;
+        } else {
+            let (requests, queue) = mpsc::channel(1);
+            requests.send(call).await.ok()?;
+            self.stream = Some((requests, open(client.grpc(self.endpoint), queue).await?));
+        }
+        self.stream.as_mut()?.1.message().await.ok()??.result
+    }
+
+    /// Makes one attempt. After a status that is not the node's own, the stream must be dropped.
+    pub async fn call<C: Call>(
+        &mut self,
+        client: &Client,
+        mut request: C,
+    ) -> Result<Answer<C::Response>, Status> {
+        if let Some(meta) = request.request_meta() {
+            meta.attempt = client.complete(meta);
+        }
+        let timeout = client.settings().attempt_timeout + transfer_time(request.encoded_len());
+        let exchange = self.exchange(client, client.wrap(C::PATH, request.encode_to_vec(), timeout));
+        match tokio::time::timeout(timeout, exchange).await {
+            Ok(Some(Outcome::Message(message))) => {
+                let response =
+                    C::Response::decode(message).map_err(|error| Status::internal(error.to_string()))?;
+                Ok(Answer { response, attempts: 1, endpoint: self.endpoint })
+            }
+            Ok(Some(Outcome::Error(error))) => Err(status_of(error)),
+            _ => Err(Status::unavailable("the stream ended before the node had answered")),
+        }
+    }
+}
+
+async fn open(
+    mut grpc: Grpc<Channel>,
+    queue: mpsc::Receiver<CallRequest>,
+) -> Option<Streaming<CallResponse>> {
+    grpc.ready().await.ok()?;
+    let (request, path) = (Request::new(coalesced(queue)), PathAndQuery::from_static(PATH));
+    Some(grpc.streaming(request, path, ProstCodec::default()).await.ok()?.into_inner())
+}
+
 fn status_of(error: Error) -> Status {
     let mut metadata = MetadataMap::new();
     for (name, value) in error.metadata {
@@ -187,11 +247,9 @@ impl Reader {
         }
     }
 
-    async fn open(&self, mut grpc: Grpc<Channel>) -> Option<Streaming<CallResponse>> {
+    async fn open(&self, grpc: Grpc<Channel>) -> Option<Streaming<CallResponse>> {
         let (requests, queue) = mpsc::channel(UNSENT_MAX);
-        grpc.ready().await.ok()?;
-        let (request, path) = (Request::new(coalesced(queue)), PathAndQuery::from_static(PATH));
-        let responses = grpc.streaming(request, path, ProstCodec::default()).await.ok()?.into_inner();
+        let responses = open(grpc, queue).await?;
         let owner = self.owner.upgrade()?;
         *lock(&owner.state) = State::Open { requests, waiters: Arc::clone(&self.waiters) };
         Some(responses)

@@ -10,7 +10,7 @@ use tonic::{Status, Streaming};
 
 /// Nodes send a heartbeat at least every 10 s, so twice that without a message means that the node or the
 /// link is down.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
+pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(20);
 /// Delay between attempts to open the stream.
 const REOPEN_PAUSE: Duration = Duration::from_millis(250);
 
