@@ -69,7 +69,8 @@ class Stream(Generic[T]):
                 if self._call is None:
                     self._node = transport.node
                     self._call = transport.start(self._node, path, self._request.SerializeToString(), None, False)
-                    self._call.begin(transport.timeouts.attempt)
+                    # nginx holds back the headers until the first message.
+                    self._call.begin(silence)
                     if is_opening and self._call.headers:
                         return None
                     continue

@@ -73,6 +73,7 @@ class Transport:
         self._sources, self._cluster, self._options = sources, cluster, dict(options)
         self._working, self._fallback_until = [pem(source) for source in sources], 0.0
         self._channels: dict[tuple[int, bool], tuple[list[bytes], Any]] = {}
+        self._failed: list[bytes] = []
         self._calls: WeakSet[Any] = WeakSet()
         self._lock = threading.RLock()
 
@@ -86,9 +87,10 @@ class Transport:
 
     def start(self, node: int, path: str, request: bytes | Iterator[bytes], seconds: float | None, is_bulk: bool) -> "Call":
         files = self._working
-        if time.monotonic() >= self._fallback_until:
-            with suppress(OSError):
-                files = [pem(source) for source in self._sources]
+        with suppress(OSError):
+            fresh = [pem(source) for source in self._sources]
+            if fresh != self._failed or time.monotonic() >= self._fallback_until:
+                files = fresh
         with self._lock:
             if self.is_closed:
                 raise Closed(*CLOSED)
@@ -122,7 +124,8 @@ class Transport:
             self._channels.pop(key, None)
             if failure.reason == UNREACHABLE:
                 # A renewal may have replaced only one of the files so far.
-                self._fallback_until = time.monotonic() + FALLBACK_SECONDS if files != self._working else 0
+                self._failed = files
+                self._fallback_until = time.monotonic() + FALLBACK_SECONDS
 
     def _connect(self, node: int, files: list[bytes], is_bulk: bool) -> Any:
         ca, cert, key = files
@@ -140,6 +143,9 @@ class Transport:
         if not is_bulk:
             options["grpc.keepalive_time_ms"] = options["grpc.http2.ping_timeout_ms"] = int(self.timeouts.ping * 1000)
             options["grpc.http2.max_pings_without_data"] = 0
+        # A file may be empty while it is renewed, and gRPC aborts the process if it gets only half of a pair.
+        if key or cert:
+            key, cert = key or b"-", cert or b"-"
         credentials = grpc.ssl_channel_credentials(ca, key, cert)
         return grpc.secure_channel(self.endpoints[node], credentials, list((options | self._options).items()))
 

@@ -141,13 +141,13 @@ class Client(Calls):
         # Under the short deadline, a node says in time why it cannot answer. A large response needs the long one.
         retries, is_long = Retries(self._transport), not is_write
         while True:
-            node, call = self._transport.node, None
+            node = self._transport.node
+            call = self._transport.send(node, request, is_long)
             try:
-                call = self._transport.send(node, request, is_long)
                 return call.response(request)
             except Error as failure:
                 if isinstance(failure, OutcomeUnknown):
-                    is_long = bool(call and call.headers)
+                    is_long = bool(call.headers)
                     if is_write:
                         request.meta.attempt += 1
                 retries.failed(node, failure)

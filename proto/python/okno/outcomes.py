@@ -1,5 +1,6 @@
 """The outcomes of a call that did not succeed."""
 
+import re
 from typing import Any
 
 from google.rpc.error_details_pb2 import ErrorInfo  # type: ignore[import]
@@ -8,7 +9,11 @@ from grpc import StatusCode  # type: ignore[import]
 
 UNREACHABLE = "UNREACHABLE"
 # gRPC reports only by these words that a call never had a connection. Any other failure has an unknown outcome.
-UNSENT = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
+UNSENT = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving", "empty address list")
+CAUSES = {
+    "security handshaker|empty address list": "a certificate is unreadable, or the key does not match it",
+    "TSI_DATA_CORRUPTED": "the node refuses this certificate, which may be expired, revoked or from another authority",
+}
 
 
 class Error(Exception):
@@ -48,12 +53,9 @@ OUTCOMES: dict[StatusCode, type[Error]] = {
 def outcome(error: Any) -> Error:
     """Classifies a `grpc.RpcError`. Only the cluster's own reason, or a failure to connect, says what happened."""
     text, details = error.details() or "", dict(error.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
-    if error.code() == StatusCode.UNAVAILABLE and not details:
-        if text.startswith(UNSENT):
-            return NotApplied(text, UNREACHABLE)
-        if text.startswith("empty address list"):
-            # gRPC drops every address for which it cannot set up TLS.
-            return NotApplied("the CA or the certificate is unreadable, or the key does not match it", UNREACHABLE)
+    if error.code() == StatusCode.UNAVAILABLE and not details and text.startswith(UNSENT):
+        cause = next((f"{cause}: " for words, cause in CAUSES.items() if re.search(words, text)), "")
+        return NotApplied(cause + text, UNREACHABLE)
     return from_status(error.code().value[0], text, details)
 
 
