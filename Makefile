@@ -197,7 +197,7 @@ test-simulator: build ## a stage of `test`: 1,000 simulator seeds from SEED on
 test-drills: setup-test build ## a stage of `test`: three drills, for an idle host
 	$(BIN)/okno-chaos drill --seed $(SEED) $(DRILLS_CI)
 
-test-extended: chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
+test-extended: chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-stock-tools bench-clients check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -246,6 +246,18 @@ check-asterisk: ## run the shipped dial plan on Debian's Asterisk, on loopback (
 check-dashboards: build ## run every query of the dashboards in Debian's Prometheus, which scrapes the demo on loopback
 	@sh scripts/setup.sh dashboards
 	python3 scripts/check_dashboards.py $(BIN)
+
+.PHONY: check-stock-tools bench-clients
+CLIENTS := sh tests/clients/install.sh $(TOOLS)/package && $(TOOLS)/package/venv/bin/python -B tests/clients/extended.py $(BIN)
+check-stock-tools: setup-test build $(TOOLS)/grpcurl/bin/grpcurl ## run the manual's commands for Python, grpcurl, Go and Java (needs micromamba)
+	@sh scripts/setup.sh stock
+	export PATH="$$PATH:$(TOOLS)/grpcurl/bin"; $(CLIENTS) manuals
+
+$(TOOLS)/grpcurl/bin/grpcurl:
+	micromamba create --yes --quiet --prefix $(TOOLS)/grpcurl --override-channels -c conda-forge grpcurl
+
+bench-clients: setup-test build ## run the Rust and Python clients at 128 kbit/s, and through nginx while nodes fail
+	$(CLIENTS) slow_link balancer
 
 real-services: setup-test build ## import real catalogues on three nodes and run every form: make real-services DIR=<folder>
 	@test -d "$(DIR)" || { echo "make real-services DIR=<folder with kazan-forms.tar.gz and the lists of Kazan and Yugra>" >&2; exit 2; }

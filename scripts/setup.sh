@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: setup.sh [run|gost|test|python|node|firefox|drills|bench|packages|roots|asterisk|dashboards|extended|ceph]
+# Usage: setup.sh [run|gost|test|python|node|firefox|drills|bench|packages|roots|asterisk|dashboards|extended|ceph|stock]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo. Of "a|b", the
@@ -147,6 +147,22 @@ for_packages() {
 for_extended() {
     have curl || missing="$missing curl"
     have zstd || missing="$missing zstd"
+}
+
+# The manual's commands generate and compile clients in Go and Java.
+for_stock() {
+    [ -e /usr/include/google/protobuf/timestamp.proto ] || missing="$missing libprotobuf-dev"
+    have go || missing="$missing golang-go"
+    for package in protoc-gen-go protoc-gen-go-grpc; do have $package || missing="$missing $package"; done
+    for library in grpc protobuf; do
+        [ -d /usr/share/gocode/src/google.golang.org/$library ] || missing="$missing golang-google-$library-dev"
+    done
+    have javac || missing="$missing default-jdk-headless"
+    have grpc_java_plugin || missing="$missing protobuf-compiler-grpc-java-plugin"
+    for jar in grpc-stub:libgrpc-java protobuf:libprotobuf-java guava:libguava-java \
+        geronimo-annotation-1.3-spec:libgeronimo-annotation-1.3-spec-java; do
+        [ -e "/usr/share/java/${jar%:*}.jar" ] || missing="$missing ${jar#*:}"
+    done
 }
 
 for_ceph() {

@@ -6,7 +6,7 @@ use okno_drills::clock;
 use okno_drills::harness::station::HelperProcess;
 use okno_e2e::{
     PATIENCE,
-    cluster::{Cluster, bare},
+    cluster::{Cluster, bare, sibling},
     desk::{self, Desk},
     eventually,
     people::{self, QUIET_OFFICE as OFFICE},
@@ -20,25 +20,12 @@ use v1::{CaseState, advance_case_request::Step, watch_cases_response::Change};
 const PORTAL: (&str, &str) = ("portal", "region");
 const CONTRACT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../proto");
 
-/// Returns a command that runs a program of the package. The package is installed from its folder, as in the tutorial.
-/// pip writes into that folder, so it gets a copy.
-fn python(program: &str) -> Command {
+/// Returns a command that runs a program of the package, which is installed with the tutorial's commands.
+pub fn python(program: &str) -> Command {
     let tools = tools("package");
-    let lock = std::fs::File::create(tools.join("lock")).expect("made");
-    lock.lock().expect("locked");
-    let script = r#"
-        [ -d "$TOOLS/installed" ] && diff -rq okno "$TOOLS/installed/okno" && diff -rq python "$TOOLS/installed/python" && exit
-        rm -rf "$TOOLS/installed" "$TOOLS/sources" "$TOOLS/proto"
-        mkdir "$TOOLS/sources" && cp -r okno python "$TOOLS/sources" && cp ../Cargo.toml "$TOOLS" && cd "$TOOLS"
-        cp -r sources proto && rm -rf proto/python/build
-        python3 -m venv venv
-        venv/bin/pip install -q ./proto/python jsonschema==4.25.1
-        mv sources installed
-    "#;
     let output = Command::new("sh")
-        .args(["-euc", script])
-        .current_dir(CONTRACT)
-        .env("TOOLS", &tools)
+        .arg(format!("{CONTRACT}/../tests/clients/install.sh"))
+        .arg(&tools)
         .env_remove(clock::PRELOADED)
         .output()
         .expect("a shell");
@@ -92,6 +79,25 @@ async fn grant(cluster: &Cluster, more: &[&str]) {
         .collect();
     let grant = v1::Grant { kind: PORTAL.0.into(), id: PORTAL.1.into(), actions, ..Default::default() };
     cluster.admin().call(v1::PutGrantRequest { meta: None, grant: Some(grant) }).await.expect("a grant");
+}
+
+/// Runs a script of `tests/clients` on a new cluster.
+async fn run_script(script: &str, nodes: usize, program: &Path) {
+    let mut command = python(&format!("../../tests/clients/{script}"));
+    let cluster = Cluster::start(nodes).await;
+    queue::wait_level(&cluster).await;
+    command.arg(cluster.scratch().join("cluster")).arg(program).env("GRPC_VERBOSITY", "NONE");
+    assert!(command.status().expect("Python starts").success());
+}
+
+#[tokio::test]
+async fn both_clients_pass_the_suite() {
+    run_script("suite.py", 3, Path::new(env!("CARGO_BIN_EXE_workstation"))).await;
+}
+
+#[tokio::test]
+async fn the_tutorials_commands_work_as_written() {
+    run_script("manual.py", 1, &sibling("oknoctl")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
