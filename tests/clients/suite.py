@@ -4,6 +4,7 @@ CLUSTER is the folder of three running development nodes, and WORKSTATION is the
 run side by side, so each looks only at its own cases and tickets.
 """
 
+import asyncio
 import itertools
 import json
 import shutil
@@ -378,6 +379,24 @@ def a_generated_id_stays_readable_and_is_replaced_only_after_a_definite_outcome(
         client.call(request)
         client.call(request)
     assert [seen.index(one) for one in seen] == [0, 0, 2, 3, 4] and request.meta.request_id == seen[-1]
+
+
+@python_only
+def a_request_that_is_sent_again_while_in_flight_is_a_retry(rig):
+    seen, request = set(), ticket()
+
+    def take(request, _):
+        seen.add(request.meta.attempt)
+        eventually(lambda: len(seen) > 1)
+        yield v1.TakeTicketResponse(ticket=v1.Ticket(number=request.meta.request_id))
+
+    async def twice(client):
+        first = asyncio.create_task(asyncio.to_thread(client.call, request))
+        await asyncio.to_thread(eventually, lambda: seen)
+        assert await asyncio.to_thread(client.call, request) == await first
+
+    with okno.Client.from_context(rig.context([rig.mock(TakeTicket=take)]), timeouts=okno.Timeouts(attempt=60, ping=60)) as client:
+        asyncio.run(twice(client))
 
 
 @python_only

@@ -112,29 +112,31 @@ class Client(Calls):
         _expect(request, "call")
         if "meta" not in request.DESCRIPTOR.fields_by_name:
             return self._persist(request, is_write=False)
-        # Between calls, attempt 1 with a marked id means that the id is spent. Any other id may have been sent before.
+        # Attempt 1 with a marked id means that the id is spent. Any other id may have been sent before.
         meta = request.meta
         if not meta.request_id or (meta.attempt == 1 and meta.request_id == marked(meta.request_id)):
             meta.request_id, meta.attempt = marked(request_id()), 1
         else:
             meta.attempt = max(meta.attempt, 2)
         meta.workstation = meta.workstation or self._workstation
-        is_spent = False
+        sent, is_spent = copy(request), False
+        # Another thread may send the same object before this call ends, and that is a retry.
+        meta.attempt = max(meta.attempt, 2)
         try:
-            response = self._persist(request, is_write=True)
+            response = self._persist(sent, is_write=True)
             is_spent = self._fresh_ids or isinstance(request, RECURRING)
             return response
         except NotApplied as error:
-            if meta.attempt > 1:
+            if sent.meta.attempt > 1:
                 raise OutcomeUnknown("an earlier attempt may still take effect", error.reason, error.details) from error
             is_spent = True
             raise
         except Refused as error:
             # These refusals say nothing about an earlier attempt.
-            is_spent = meta.attempt == 1 or not error.reason.startswith(("ACCESS_", "CERTIFICATE_", "REQUEST_ID_"))
+            is_spent = sent.meta.attempt == 1 or not error.reason.startswith(("ACCESS_", "CERTIFICATE_", "REQUEST_ID_"))
             raise
         finally:
-            meta.attempt = 1 if is_spent and meta.request_id == marked(meta.request_id) else max(meta.attempt, 2)
+            meta.attempt = 1 if is_spent and meta.request_id == marked(meta.request_id) else max(sent.meta.attempt, 2)
 
     def _persist(self, request: Any, is_write: bool) -> Any:
         """Sends a request to node after node."""
