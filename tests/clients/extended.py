@@ -16,9 +16,9 @@ BYTES_PER_SECOND, FILE_BYTES, RATIO_MAX, APPLICATIONS = 16_000, 440_000, 1.3, 10
 
 
 def manuals(rigs):
-    manual.tutorial(rigs["python"].cluster)
-    manual.stock_tools(rigs["python"].cluster)
-    print("the commands of the tutorial, grpcurl, Go and Java work")
+    for check in manual.tutorial, manual.grpcurl, manual.stubs:
+        check(rigs["python"].cluster)
+        print(f"{check.__name__}: the commands work", flush=True)
 
 
 def slow_link(rigs):

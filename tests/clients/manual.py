@@ -52,11 +52,14 @@ def tutorial(cluster):
         portal.terminate()
 
 
-def stock_tools(cluster):
-    grpcurl, go, go_with_flags, java = blocks("stock-tools.md")
+def grpcurl(cluster):
     # grpcurl exits with 64 plus the status, which is NOT_FOUND.
-    text = output(shell(grpcurl, cluster), 69)
+    text = output(shell(blocks("stock-tools.md")[0], cluster), 69)
     assert all(part in text for part in ("okno.v1.CaseService", "rosreestr.extract", '"reason": "SERVICE_UNKNOWN"')), text
+
+
+def stubs(cluster):
+    _, go, go_with_flags, java = blocks("stock-tools.md")
     # Debian's libraries for Go are sources outside any module.
     build = "cd /tmp/stubs/go; go build ./...; go list -f '{{.Name}}' ./..."
     text = output(shell(go + go_with_flags + build, cluster, 1200, GO111MODULE="off", GOPATH="/usr/share/gocode"))
