@@ -37,6 +37,8 @@ for archive in "$folder"/*.tar.zst; do
     rm -rf "$work/rel"
     tar -C "$work" -I zstd -xf "$archive"
     sed -i "s|/tmp/rel|$work/rel|g" "$work"/rel/node-*/okno.toml "$work/rel/oknoctl.toml"
+    # An archive may name its connector's program without the folder, which no release accepts.
+    sed -i "s|^command = \\[\"okno|command = [\"$bin/okno|" "$work"/rel/node-*/okno.toml
     verify
     openssl x509 -checkend 600 -noout -in "$work/rel/node-1/peer.pem" >/dev/null ||
         fail "the data are intact, but the nodes cannot start, because their certificates have expired"
