@@ -476,11 +476,13 @@ fn a_channel_that_is_full_draining_or_slow_loses_nothing_and_keeps_the_order() {
     let batch = scene.batch(Source::Facts);
     assert!(scene.give(Source::Facts, batch.clone()) && !scene.give(Source::Facts, batch));
     scene.steer(&channel::Command::Steer { mode: Mode::Draining, reason: "замена".into() });
-    scene.world.advance_to(scene.world.now_ms + 2 * MINUTE_MS);
+    scene.world.advance_to(scene.world.now_ms + 20 * MINUTE_MS);
+    let attempts = scene.world.log.iter().filter(|line| line.contains("fires feed/facts rest")).count();
+    assert!((10..60).contains(&attempts), "{attempts} attempts in 20 minutes");
     assert_eq!((scene.work(&done()).len(), scene.root(Source::Facts).held), (0, 30));
     scene.steer(&channel::Command::Steer { mode: Mode::Open, reason: String::new() });
     let mut facts = Vec::new();
-    for _ in 0..30 {
+    for _ in 0..30 * 24 {
         scene.world.advance_to(scene.world.now_ms + PAUSE_MS);
         facts.extend(scene.work(&done()));
     }

@@ -57,6 +57,8 @@ pub const OUT_MAX: usize = 384;
 const AT_ONCE: usize = 64;
 /// How long sending pauses after the channel refuses a message or lets it expire.
 pub const PAUSE_MS: i64 = 5_000;
+/// The pause grows to a tenth of the oldest message's age, up to this limit, because each attempt writes commits.
+const PAUSE_MAX_MS: i64 = 120_000;
 /// The delay after which answer bodies are deleted even if they do not fill a batch.
 const SWEEP_MS: i64 = 60_000;
 const PAUSE: &str = "rest";
@@ -229,11 +231,13 @@ impl Feed {
             }));
         let (has_returned, mut decision) = (ended.len() < events.len(), decided(events, Reply::None));
         self.discard_bodies(answers, context, &mut decision);
+        let age_ms = self.root.oldest_ms.map_or(0, |oldest_ms| context.now_ms - oldest_ms);
         match (self.root.resting, has_returned) {
             (true, _) => {}
-            (_, true) => decision
-                .timers
-                .push(TimerChange::Set { name: PAUSE.to_owned(), due_ms: context.now_ms + PAUSE_MS }),
+            (_, true) => decision.timers.push(TimerChange::Set {
+                name: PAUSE.to_owned(),
+                due_ms: context.now_ms + (age_ms / 10).clamp(PAUSE_MS, PAUSE_MAX_MS),
+            }),
             _ => self.send(
                 self.held.values().filter(|held| !ended.contains(&held.number)),
                 context,
