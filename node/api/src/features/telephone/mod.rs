@@ -115,8 +115,9 @@ pub(crate) fn disclose_case(
 /// The number of a telephone's newest cases that are read.
 const SCANNED_MAX: usize = 200;
 
-/// Returns the accepted cases in all offices whose applicants have this phone number, newest first.
-fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
+/// Returns the accepted cases in all offices whose applicants have this phone number, newest first, and whether older
+/// ones are left out.
+fn cases_of(backend: &Backend, phone: &str) -> Result<(Vec<Case>, bool), Failure> {
     let world = backend.query.world();
     let mut cases = Vec::new();
     backend.blocking_read(|| {
@@ -131,9 +132,10 @@ fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
         }
         Ok(())
     })?;
+    let is_cut = cases.len() == SCANNED_MAX;
     cases.retain(|case| case.head().public_number().is_some());
     cases.sort_by_key(|case| Reverse(case.head().due.as_ref().map(|due| due.accepted_ms)));
-    Ok(cases)
+    Ok((cases, is_cut))
 }
 
 /// Registers the handlers of `okno.v1.TelephoneService`.
@@ -190,7 +192,7 @@ async fn list_caller_cases(
     guard.admit(&backend, &context, &caller)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
     guard.admit(&backend, &context, &caller)?;
-    let (meta, mut cases) = (backend.read_meta(), cases_of(&backend, phone)?);
+    let (meta, (mut cases, is_cut)) = (backend.read_meta(), cases_of(&backend, phone)?);
     let code = typed::digits(&message.code);
     if !cases.iter().any(|case| case.receipt_code() == code) {
         return Err(guard.record_failure(&backend, &context, &caller));
@@ -202,5 +204,5 @@ async fn list_caller_cases(
     }
     let listed = cases.iter().take(LISTED_MAX).map(|case| disclose_case(&backend, &context, case));
     let listed = listed.collect::<Result<_, _>>()?;
-    Ok(v1::ListCallerCasesResponse { meta, cases: listed, more: cases.len() > LISTED_MAX })
+    Ok(v1::ListCallerCasesResponse { meta, cases: listed, more: is_cut || cases.len() > LISTED_MAX })
 }
