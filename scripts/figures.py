@@ -22,7 +22,7 @@ class Journal:
 
     def __init__(self):
         self.offsets, self.norms, self.owners, self.authorities = {}, {}, {}, {}
-        self.cases, self.complaints, self.facts = {}, {}, []
+        self.cases, self.complaints, self.visits, self.facts = {}, {}, {}, []
 
     def clock(self, office, at):
         return datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=at, minutes=self.offsets.get(office, 0))
@@ -44,6 +44,9 @@ class Journal:
             self.authorities.update({line[key].casefold(): line["authority"] for key in ("authority", "short", "name")})
         elif event == "ticket":
             self.ticket(name, line)
+        elif event == "uncounted":
+            if visit := self.visits.pop((name, line["day"], line["number"]), None):
+                self.facts.remove(visit)
         elif event == "consultation":
             self.note(event, name, line, day=date(line["day"]), detail=line.get("topic", ""),
                       took=None if line.get("seconds") is None else line["seconds"] * 1000,
@@ -73,8 +76,9 @@ class Journal:
             wait = None if line["called_first_ms"] is None else max(line["called_first_ms"] - line["waits_from_ms"], 0)
             self.note("visit", office, line, day=date(line["day"]), hour=self.clock(office, line["taken_ms"]).hour,
                       outcome=outcome, wait=wait, norm=self.norms.get(office, 15) * MINUTE, detail=line["purpose"],
-                      served=line["served_before_ms"] + max(line["finished_ms"] - line["begun_ms"], 0) if outcome == "served" else None,
+                      served=line["served_before_ms"] + max(line["finished_ms"] - line["begun_ms"], 0) if line["begun_ms"] is not None else None,
                       **{key: line[key] for key in ("service", "officer", "window")})
+            self.visits[office, line["day"], line["number"]] = self.facts[-1]
 
     def case(self, case, line):
         event, at = line["event"], line["at_ms"]

@@ -75,6 +75,8 @@ pub enum Move {
     DayOver,
     /// The ticket's position and state are unchanged, because only a case was linked or a note written.
     Stayed,
+    /// An external system's report put the ticket into its state, from any other.
+    Reported,
 }
 
 /// The state of a window that has lost its workstation.
@@ -266,6 +268,7 @@ impl Hall {
         }
         match (what, &before.stand) {
             (Move::Called, _) => self.called(&before, &ticket, by_number),
+            (Move::Reported, _) => self.check_reported(&ticket),
             (Move::Finished, _) => self.facts.served += 1,
             (Move::CameBack, TicketStatus::PutOff { until_ms }) => {
                 self.facts.came_back += 1;
@@ -289,7 +292,9 @@ impl Hall {
         if self.tickets.contains_key(&name) || self.archived.contains_key(&name) {
             self.breaches.add(Invariant::NumbersUnique, format!("{} was given out twice", show(&name)));
         }
-        if name.day < self.day {
+        // An external system may report a visit of a past day, whose counters are gone.
+        let is_late = name.day < self.day && ticket.outside.is_some();
+        if name.day < self.day && !is_late {
             self.breaches
                 .add(Invariant::NumbersUnique, format!("{} is of a day before {}", show(&name), self.day));
         }
@@ -301,7 +306,7 @@ impl Hall {
         let last = self.last.entry((name.day, letter)).or_default();
         let expected = *last + 1;
         *last = number.max(*last);
-        if number != expected && !(self.recovered && number > expected) {
+        if number != expected && !is_late && !(self.recovered && number > expected) {
             self.breaches.add(
                 Invariant::NumbersUnique,
                 format!("{} follows {letter}{:03}", show(&name), expected - 1),
@@ -503,7 +508,8 @@ fn show(name: &TicketName) -> String {
 fn is_allowed(before: &TicketStatus, what: Move, after: &TicketStatus) -> bool {
     use TicketStatus::{Called, Ended, InService, PutOff, Waiting};
     match (what, before, after) {
-        (Move::Called, Waiting | PutOff { .. }, Called(_))
+        (Move::Reported, _, _)
+        | (Move::Called, Waiting | PutOff { .. }, Called(_))
         | (Move::PutOff, Called(_), PutOff { .. })
         | (Move::CameBack, PutOff { .. }, Waiting)
         | (Move::Redirected, Called(_) | InService(_), Waiting)

@@ -266,15 +266,14 @@ impl ServiceCheckers {
             Some(AnyCommand::Queue(queue::Command::CallNumber { ticket: named, .. })) => {
                 *named == ticket.ticket
             }
-            Some(AnyCommand::Queue(queue::Command::Outside(event))) => {
-                let named = ticket.outside.as_ref();
-                matches!(event.happened, ExternalEventKind::Called { .. })
-                    && named.is_some_and(|own| (&own.system, &own.number) == (&event.system, &event.ticket))
-            }
             _ => false,
         };
         let mut taken = Vec::new();
         for event in events::<queue::Event>(Kind::Queue, commit)? {
+            // Automatic calls follow the record of the report.
+            let is_reported = |moved: &queue::Moved| {
+                telling.is_some() && taken.is_empty() && moved.what != queue::Move::Taken
+            };
             if let Some(reported) = export_event(&this.id, &event, commit.time_ms) {
                 checker.record_outbound(reported);
             }
@@ -282,7 +281,7 @@ impl ServiceCheckers {
                 queue::Event::Moved(moved) => hall::QueueFact::Moved {
                     by_number: by_number(&moved.ticket),
                     ticket: ticket(&moved.ticket),
-                    what: hall_move(moved.what),
+                    what: if is_reported(&moved) { hall::Move::Reported } else { hall_move(moved.what) },
                 },
                 queue::Event::Swept { tickets } => {
                     hall::QueueFact::Swept(tickets.iter().map(translate::ticket_name).collect())
@@ -406,6 +405,10 @@ impl ServiceCheckers {
                 }
                 (_, CallResult::Refused(refusal)) if refusal.reason == OUTSIDE_FOREIGN.code => {
                     self.foreign += 1;
+                }
+                (_, CallResult::Refused(refusal)) if JAMS.contains(&refusal.reason.as_str()) => {
+                    self.violations
+                        .add(Invariant::OutsideOnce, format!("{telling:?} got {}", refusal.reason));
                 }
                 _ => {}
             }
@@ -533,6 +536,18 @@ fn reported(checker: &mut Exchange, code: &str, command: &channel::Command, repl
         _ => {}
     }
 }
+
+/// The reasons with which rules for staff would refuse an event that has happened already.
+const JAMS: [&str; 8] = [
+    "WINDOW_BUSY",
+    "WINDOW_CLOSED",
+    "WINDOW_OTHER",
+    "WINDOW_ON_BREAK",
+    "WINDOW_UNATTENDED",
+    "TICKET_BOUND",
+    "CALLS_TOO_FEW",
+    "OFFICE_CLOSED",
+];
 
 /// Returns the external queue system's event that this call reports, if any.
 fn outside_report(request: &Request) -> Option<outside::InboundEvent> {

@@ -21,6 +21,7 @@ pub mod limits;
 mod lines;
 mod model;
 pub mod mrz;
+pub mod naming;
 pub mod party;
 mod pattern;
 mod prefill;

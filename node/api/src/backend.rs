@@ -45,6 +45,7 @@ pub struct Backend {
     pub node_id: u64,
     pub started_at: SystemTime,
     pub tokens: Tokens,
+    pub earlier: crate::settings::EarlierSection,
     pub platform: Platform,
     pub query: Query,
     pub security: SecurityLog,

@@ -4,13 +4,17 @@
 //! `RetryInfo`), and *unknown* (retry with the same request id). Messages are in Russian, or in English on
 //! request.
 //!
-//! Invariant: a status fits every client's header limit, however much user input a refusal quotes. A status
-//! is sent in headers, where a Russian letter takes six bytes, and the standard gRPC libraries accept 8 KiB
-//! of headers in total by default. With a larger status, the caller would see a broken stream and retry in
-//! vain.
+//! Invariant: a status fits every client's and proxy's header limit, however much user input a refusal quotes. A
+//! status is sent in headers, where a Russian letter takes six bytes. nginx accepts 4 KiB of them by default, and
+//! takes a node that sends more for dead.
 
-use okno_domain::entity::{Refusal, RefusalClass};
+use crate::rpc::violations;
+use okno_domain::{
+    entity::{Refusal, RefusalClass},
+    refusal::{APPLICANT_INVALID, FIELD_INVALID, FIELD_TOO_LONG},
+};
 use okno_proto::metadata::{ERROR_DOMAIN, OUTCOME_UNKNOWN};
+use prost_reflect::DynamicMessage;
 use std::{
     collections::{BTreeMap, HashMap},
     time::Duration,
@@ -18,14 +22,15 @@ use std::{
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, FieldViolation, StatusExt};
 
-/// The maximum encoded size of a status's message and details, in bytes. The rest of the 8 KiB is left for
-/// other headers, including those of proxies.
-const STATUS_BYTES_MAX: usize = 6_500;
-/// The part of [`STATUS_BYTES_MAX`] that the message may use: about 300 Russian letters or 950 English ones.
-const MESSAGE_BYTES_MAX: usize = 3_500;
-/// The maximum length of a detail's name or value, in bytes. At least one detail therefore fits beside any
-/// message.
+/// The maximum encoded size of a status's message and details, in bytes. The rest of the 4 KiB is left for
+/// other headers.
+const STATUS_BYTES_MAX: usize = 3_750;
+/// The limits of a message in bytes of UTF-8. The next one applies if no detail fits beside the message.
+const MESSAGE_BYTES_MAX: [usize; 3] = [950, 600, 200];
+/// The maximum length of a detail's name, value or description, in bytes.
 const DETAIL_BYTES_MAX: usize = 400;
+/// No status has room for more details than this.
+const DETAILS_MAX: usize = 64;
 
 pub use okno_text::Language;
 
@@ -82,6 +87,11 @@ impl Failure {
         })
     }
 
+    /// See [`Refusal::within`].
+    pub(crate) fn within(self, parent: &str) -> Self {
+        if let Self::Refused(refusal) = self { Self::Refused(refusal.within(parent)) } else { self }
+    }
+
     pub fn refused(class: RefusalClass, reason: &str, russian: &str, english: &str) -> Self {
         Self::Refused(Refusal {
             class,
@@ -127,6 +137,12 @@ impl Failure {
 
     /// Converts the failure into the gRPC status that is sent to the client.
     pub fn status(&self, language: Language) -> Status {
+        self.status_for(None, language)
+    }
+
+    /// Does the same, and names invalid fields by their paths in the request.
+    pub(crate) fn status_for(&self, request: Option<&DynamicMessage>, language: Language) -> Status {
+        let mut fields = Vec::new();
         let mut details = ErrorDetails::new();
         let none = BTreeMap::new();
         let (code, reason, metadata, message) = match self {
@@ -137,7 +153,25 @@ impl Failure {
                     RefusalClass::FailedPrecondition => Code::FailedPrecondition,
                     RefusalClass::PermissionDenied => Code::PermissionDenied,
                 };
-                let text = language.t(&refusal.text_ru, &refusal.text_en).to_owned();
+                let mut text = language.t(&refusal.text_ru, &refusal.text_en).to_owned();
+                for (name, value) in first_details(&refusal.details).filter(|_| code == Code::InvalidArgument)
+                {
+                    let path = request.and_then(|request| violations::path(refusal, request, name));
+                    let description = violations::description(refusal, (name, value), language);
+                    if let Some(path) = path.as_ref().filter(|_| fields.is_empty()) {
+                        if let Some(rest) = text.strip_prefix(&format!("{name}: ")) {
+                            text = format!("{path}: {rest}");
+                        } else if [FIELD_INVALID, FIELD_TOO_LONG, APPLICANT_INVALID]
+                            .iter()
+                            .any(|own| own.text_ru == refusal.text_ru)
+                        {
+                            text = format!("{text} ({path}: {description})");
+                        }
+                    }
+                    let [path, description] = [path.as_ref().unwrap_or(name), &description]
+                        .map(|own| truncate(own, DETAIL_BYTES_MAX));
+                    fields.push(FieldViolation::new(path, description));
+                }
                 (code, refusal.reason.as_str(), &refusal.details, text)
             }
             Self::NotApplied { reason, exhausted, retry_after, detail } => {
@@ -154,7 +188,13 @@ impl Failure {
                     "the outcome is unknown: retry with the same request id",
                 );
                 let cause = BTreeMap::from([("cause".to_owned(), reason.clone())]);
-                return build_status(Code::Aborted, (OUTCOME_UNKNOWN, &cause), text, details, language);
+                return build_status(
+                    Code::Aborted,
+                    (OUTCOME_UNKNOWN, &cause),
+                    (text, &[]),
+                    &details,
+                    language,
+                );
             }
             Self::Unauthenticated { reason, detail } => {
                 let text = language.t("Сертификат не принят", "the certificate is not accepted");
@@ -172,7 +212,7 @@ impl Failure {
                 (Code::Internal, "INTERNAL", &none, format!("{text}: {detail}"))
             }
         };
-        build_status(code, (reason, metadata), &message, details, language)
+        build_status(code, (reason, metadata), (&message, &fields), &details, language)
     }
 }
 
@@ -181,38 +221,53 @@ impl Failure {
 fn build_status(
     code: Code,
     (reason, metadata): (&str, &BTreeMap<String, String>),
-    message: &str,
-    mut details: ErrorDetails,
+    (message, fields): (&str, &[FieldViolation]),
+    details: &ErrorDetails,
     language: Language,
 ) -> Status {
-    let mut message = truncate(message, MESSAGE_BYTES_MAX, encoded_size);
-    let mut left = STATUS_BYTES_MAX.saturating_sub(message.chars().map(encoded_size).sum());
-    let mut included = Vec::new();
-    let mut in_order: Vec<_> = metadata.iter().collect();
+    let cut = |text: &String| truncate(text, DETAIL_BYTES_MAX);
+    let (all, first) = (metadata.len(), Vec::from_iter(first_details(metadata)));
+    let build = |message_max: usize, included: usize, is_repeated: bool| {
+        let (mut message, mut details) = (truncate(message, message_max), details.clone());
+        if included < all {
+            message.push_str(&match language {
+                Language::Russian => format!(" (показано подробностей: {included} из {all})"),
+                Language::English => format!(" (details shown: {included} of {all})"),
+            });
+        }
+        if let Some(fields @ [_, ..]) = fields.get(..included) {
+            details.set_bad_request(Vec::from_iter(
+                fields.iter().filter(|own| own.field != violations::KNOWN).cloned(),
+            ));
+        }
+        let metadata = first[..included].iter().map(|(name, value)| (cut(name), cut(value)));
+        details.set_error_info(reason, ERROR_DOMAIN, metadata.collect::<HashMap<_, _>>());
+        // A `LocalizedMessage` repeats the message and names its language. It is the first thing to go.
+        if is_repeated {
+            details.set_localized_message(language.tag(), message.clone());
+        }
+        Status::with_error_details(code, message, details)
+    };
+    // The message is percent-encoded, and the details are in base64.
+    let fits = |status: &Status| {
+        let message = status.message().bytes().map(|byte| if byte.is_ascii_alphanumeric() { 1 } else { 3 });
+        message.sum::<usize>() + status.details().len().div_ceil(3) * 4 <= STATUS_BYTES_MAX
+    };
+    let [longest, _, shortest] = MESSAGE_BYTES_MAX;
+    let smaller = MESSAGE_BYTES_MAX
+        .into_iter()
+        .flat_map(|max| (all.min(1)..=first.len()).rev().map(move |included| (max, included, false)));
+    let mut statuses = [(longest, first.len(), true)]
+        .into_iter()
+        .chain(smaller)
+        .map(|(max, included, is_repeated)| build(max, included, is_repeated));
+    statuses.find(fits).unwrap_or_else(|| build(shortest, 0, false))
+}
+
+fn first_details(details: &BTreeMap<String, String>) -> impl Iterator<Item = (&String, &String)> {
+    let mut in_order = Vec::from_iter(details);
     in_order.sort_by_cached_key(|(name, _)| natural_sort_key(name));
-    for (name, value) in in_order {
-        let [name, value] = [name, value].map(|text| truncate(text, DETAIL_BYTES_MAX, char::len_utf8));
-        // Each detail is sent twice, with a few bytes of framing, and is base64-encoded.
-        let bytes = (name.len() + value.len() + 12) * 2 * 4 / 3;
-        let Some(rest) = left.checked_sub(bytes) else { break };
-        left = rest;
-        included.push((name, value));
-    }
-    if included.len() < metadata.len() {
-        let (included, all) = (included.len(), metadata.len());
-        message.push_str(&match language {
-            Language::Russian => format!(" (показано подробностей: {included} из {all})"),
-            Language::English => format!(" (details shown: {included} of {all})"),
-        });
-    }
-    if code == Code::InvalidArgument && !included.is_empty() {
-        let violations = included.iter().map(|(field, expected)| FieldViolation::new(field, expected));
-        details.set_bad_request(violations.collect::<Vec<_>>());
-    }
-    details.set_error_info(reason, ERROR_DOMAIN, included.into_iter().collect::<HashMap<_, _>>());
-    // Clients expect a `LocalizedMessage`, which repeats the message and names its language.
-    details.set_localized_message(language.tag(), message.clone());
-    Status::with_error_details(code, message, details)
+    in_order.into_iter().take(DETAILS_MAX)
 }
 
 /// Returns a key for natural sort order, in which "line 5" comes before "line 35".
@@ -226,24 +281,9 @@ fn natural_sort_key(text: &str) -> String {
     key
 }
 
-/// Returns the bytes that one character of the message takes on the wire. It is sent once percent-encoded,
-/// and twice in base64 within the details.
-fn encoded_size(ch: char) -> usize {
-    let encoded = if ch.is_ascii_alphanumeric() { 1 } else { 3 * ch.len_utf8() };
-    encoded + ch.len_utf8() * 2 * 4 / 3 + 1
-}
-
-/// Truncates `text` and appends an ellipsis if the total `size` of its characters exceeds `max`.
-fn truncate(text: &str, max: usize, size: impl Fn(char) -> usize) -> String {
-    let mut left = max;
-    let end = text.char_indices().find(|(_, ch)| match left.checked_sub(size(*ch)) {
-        Some(rest) => {
-            left = rest;
-            false
-        }
-        None => true,
-    });
-    end.map_or_else(|| text.to_owned(), |(at, _)| format!("{}…", &text[..at]))
+/// Truncates `text` and appends an ellipsis if it exceeds `max` bytes.
+fn truncate(text: &str, max: usize) -> String {
+    if text.len() <= max { text.to_owned() } else { format!("{}…", &text[..text.floor_char_boundary(max)]) }
 }
 
 #[cfg(test)]
@@ -307,7 +347,7 @@ mod tests {
         }
     }
 
-    /// Returns the error that a client with gRPC's default header limit receives for `failure`.
+    /// Returns the error that a client with nginx's default header limit receives for `failure`.
     async fn client_error(failure: Failure) -> okno_client::CallError {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
@@ -315,7 +355,7 @@ mod tests {
         let server = tonic::transport::Server::builder().add_service(Failing(failure));
         let serving = tokio::spawn(server.serve_with_incoming(incoming));
         let endpoint = tonic::transport::Endpoint::try_from(format!("http://{address}")).expect("an address");
-        let channel = endpoint.http2_max_header_list_size(8 * 1024).connect_lazy();
+        let channel = endpoint.http2_max_header_list_size(4 * 1024).connect_lazy();
         let settings = okno_client::Settings::new(Vec::new(), okno_client::TlsFiles::default());
         let once = okno_client::CallOptions { once: true, ..Default::default() };
         let client = okno_client::Client::over(channel, settings);
@@ -369,8 +409,8 @@ mod tests {
         let status = Failure::field("note", "не длиннее 200 знаков", "at most 200 characters");
         let status = status.status(Language::Russian);
         assert_eq!(status.message(), "note: не длиннее 200 знаков");
-        assert_eq!(truncate("Щука", 4, char::len_utf8), "Щу…");
-        assert_eq!(truncate("Щука", 8, char::len_utf8), "Щука");
+        assert_eq!(truncate("Щука", 4), "Щу…");
+        assert_eq!(truncate("Щука", 8), "Щука");
     }
 
     #[test]
@@ -381,7 +421,7 @@ mod tests {
         let violation = &details.bad_request().expect("bad request").field_violations[0];
         assert_eq!(
             (violation.field.as_str(), violation.description.as_str()),
-            ("applicants[0].snils", "expected 11 digits")
+            ("applicants[0].snils", "ожидается 11 цифр")
         );
         assert_eq!(status.message(), "applicants[0].snils: ожидается 11 цифр");
     }

@@ -12,6 +12,7 @@ section! {
         /// The host:port at which clients reach this node. If empty, `listen` is used.
         advertise: String = String::new();
         tls: TlsSection = TlsSection::default();
+        earlier: EarlierSection = EarlierSection::default();
         /// The maximum number of open connections. Further connections are closed at once. A certificate with
         /// 32 connections gets another one only while it has fewer than remain free.
         connections_max: usize = 4_096, at_least(1);
@@ -38,5 +39,16 @@ section! {
             // The leader needs the rest of the 30 s (R-R1).
             between(Duration::from_secs(1), Duration::from_secs(25))
                 .because("an unattended window is marked within 30 s");
+    }
+}
+
+section! {
+    /// The behaviour of version 0.2.0, for programs that were written against it.
+    pub struct EarlierSection {
+        /// Treats every `CorrectApplicants` as `complete`, so that it clears the fields that it leaves unset. A program
+        /// of version 0.1 then erases the fields that it does not know.
+        complete_corrections: bool = false;
+        /// Lets `LoadCatalogue` load a risky calendar without `confirm`. `oknoctl` and the pages still ask.
+        unconfirmed_calendars: bool = false;
     }
 }

@@ -51,6 +51,7 @@ pub fn server_settings(web: &WebSection) -> okno_web::Settings {
         domain: web.domain.clone(),
         public_address: web.public_address.clone(),
         proxies: web.proxy_addresses(),
+        accept_unacknowledged: web.accept_unacknowledged,
         esia: web.esia.is_enabled(),
         address_register: (!web.address_register.as_os_str().is_empty())
             .then(|| okno_web::AddressRegister::at(Some(web.address_register.clone())).into()),

@@ -50,7 +50,9 @@ fn to_json(event: &AnyEvent) -> Option<Value> {
         AnyEvent::Queue(queue::Event::Moved(moved)) => {
             let ticket = &moved.ticket;
             let (begun_ms, finished_ms) = match ticket.state {
-                TicketState::Finished { begun_ms, finished_ms, .. } => (begun_ms, Some(finished_ms)),
+                TicketState::Finished { begun_ms, finished_ms, .. } => {
+                    (begun_ms.filter(|_| !ticket.is_unmeasured()), Some(finished_ms))
+                }
                 _ => (None, None),
             };
             json!({
@@ -60,6 +62,9 @@ fn to_json(event: &AnyEvent) -> Option<Value> {
                 "begun_ms": begun_ms, "finished_ms": finished_ms, "served_before_ms": ticket.served_before_ms,
                 "counted_before": ticket.counted_before,
             })
+        }
+        AnyEvent::Queue(queue::Event::Uncounted { ticket, .. }) => {
+            json!({"event": "uncounted", "day": ticket.day, "number": ticket.number})
         }
         AnyEvent::Queue(queue::Event::Consulted { consultation: one, .. }) => json!({
             "event": "consultation", "day": one.day, "service": one.service, "officer": one.officer, "window": one.window,

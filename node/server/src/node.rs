@@ -588,6 +588,7 @@ impl Node {
                 self.settings.web.applicant_addresses(),
             ),
             boards: Boards::default(),
+            earlier: clients.earlier.clone(),
             openers: Default::default(),
             files: self.files.clone(),
             page_renderer: Default::default(),

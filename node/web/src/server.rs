@@ -64,6 +64,8 @@ pub struct Settings {
     pub tls: Option<TlsFiles>,
     /// Whether to offer signing in through ESIA, the state's single sign-on service.
     pub esia: bool,
+    /// Whether a reception with serious warnings is accepted without their acknowledgement.
+    pub accept_unacknowledged: bool,
     /// The register from which addresses are suggested, if one is installed.
     pub address_register: Option<Arc<crate::AddressRegister>>,
     /// The folder with the region's own recordings for hall boards, if it has any.

@@ -9,7 +9,7 @@ use crate::{
     term::describe,
 };
 use jiff::civil::Date;
-use okno_application::{Field, Form};
+use okno_application::{Field, Form, naming};
 use okno_proto::v1::{self, DayKind, ReceiverKind, ServiceDefinition, Term};
 
 /// The term of a service for which neither the source nor an option gives one.
@@ -30,7 +30,7 @@ fn has_mark(definition: &ServiceDefinition, mark: &str) -> bool {
 }
 
 pub(crate) fn is_imported(definition: &ServiceDefinition) -> bool {
-    has_mark(definition, IMPORTED)
+    has_mark(definition, IMPORTED) || has_mark(definition, naming::IMPORTED_UNNAMED)
 }
 
 pub(crate) fn is_taken_back(definition: &ServiceDefinition) -> bool {
@@ -53,6 +53,8 @@ pub struct Options {
     pub authority: Option<String>,
     pub group: Option<String>,
     pub mode: crate::Mode,
+    /// True if staff and programs may use a new service before it has a name.
+    pub activate_unnamed: bool,
 }
 
 pub(crate) struct Overlay<'a> {
@@ -86,7 +88,21 @@ impl Overlay<'_> {
                 .into_iter()
                 .flatten()
                 .collect();
-        if draft.name_is_made_up && draft.form.is_some() && is_file_name(service) {
+        let has_file_name = draft.name_is_made_up && draft.form.is_some() && is_file_name(service);
+        // A repeated import also activates what an earlier one has left inactive.
+        if self.options.activate_unnamed
+            && (has_file_name || lacks_russian_name(service))
+            && existing.is_none_or(is_imported)
+        {
+            let source = &mut service.documents_source.get_or_insert_default().against;
+            if source != naming::IMPORTED_UNNAMED {
+                (*source, service.active) = (naming::IMPORTED_UNNAMED.to_owned(), true);
+            }
+            assumed.push(Message::new(
+                "НЕТ РУССКОГО НАЗВАНИЯ: временное попадёт в заявление и расписку. В киоске и на сайте услуги нет, пока вы не назовёте её в разделе «Услуги»",
+                "NO RUSSIAN NAME: the placeholder is printed on the application and the receipt. The service is off the kiosk and the site until you name it at /services",
+            ));
+        } else if has_file_name {
             service.active &= existing.is_some();
             assumed.push(Message::new(
                 "ВМЕСТО НАЗВАНИЯ ИМЯ ФАЙЛА: оно попадёт в заявление и расписку, которые подписывает заявитель, \
@@ -236,15 +252,12 @@ impl Overlay<'_> {
 
 /// Returns true if the service's name has no Russian word that says what it is.
 fn lacks_russian_name(service: &v1::Service) -> bool {
-    let name = service.name.as_ref().map(|name| name.ru.to_lowercase()).unwrap_or_default();
-    let mut words = name.split(|letter| !matches!(letter, 'а'..='я' | 'ё'));
-    !words.any(|word| word.chars().count() > 1 && !["версия", "вариант", "форма", "редакция"].contains(&word))
+    service.name.as_ref().is_none_or(|name| naming::lacks_russian(&name.ru))
 }
 
 /// Returns true if the service's name does not begin with a Russian letter.
 fn is_file_name(service: &v1::Service) -> bool {
-    let first = service.name.as_ref().and_then(|name| name.ru.chars().find(|letter| letter.is_alphabetic()));
-    first.is_none_or(|letter| letter.is_ascii())
+    service.name.as_ref().is_none_or(|name| naming::is_file_name(&name.ru))
 }
 
 /// Copies the fields that the source has. Lists are merged, so entries that staff have added stay.

@@ -2,9 +2,22 @@
 
 use okno_proto::v1::Ticket;
 
+/// Returns the number on the visitor's paper, which an external queue system may have printed.
+pub fn printed(ticket: &Ticket) -> &str {
+    if ticket.outside_number.is_empty() { &ticket.number } else { &ticket.outside_number }
+}
+
 /// Returns the tickets whose number matches the typed text. A number without a prefix matches tickets with
 /// any prefix.
 pub fn find<'a>(tickets: &'a [Ticket], typed: &str) -> Vec<&'a Ticket> {
+    let plain = |text: &str| String::from_iter(text.chars().filter(|ch| ch.is_alphanumeric()).map(russian));
+    let is_printed = |one: &&Ticket| !one.outside_number.is_empty() && plain(printed(one)) == plain(typed);
+    // An external system may use a number again.
+    if let Some(newest) =
+        tickets.iter().filter(is_printed).max_by_key(|one| one.taken_at.map(|at| at.seconds))
+    {
+        return vec![newest];
+    }
     let Some((letter, number)) = parts(typed) else { return Vec::new() };
     let is = |ticket: &&Ticket| {
         parts(&ticket.number).is_some_and(|own| own.1 == number && (letter.is_none() || letter == own.0))

@@ -125,7 +125,7 @@ class Stream(Generic[T]):
             event = response.changed.event
         elif isinstance(request, v1.WatchQueueRequest):
             request.resume_token = response.resume_token
-            event = response if response.HasField("event") else None
+            event = response
         if event is not None and event.index:
             if (event.index, event.number) <= self._position:
                 return False

@@ -3,7 +3,7 @@
 import re
 from typing import Any
 
-from google.rpc.error_details_pb2 import ErrorInfo  # type: ignore[import]
+from google.rpc.error_details_pb2 import BadRequest, ErrorInfo  # type: ignore[import]
 from google.rpc.status_pb2 import Status  # type: ignore[import]
 from grpc import StatusCode  # type: ignore[import]
 
@@ -23,6 +23,8 @@ class Error(Exception):
         super().__init__(f"{reason}: {message}" if reason else message)
         self.reason = reason
         self.details = details or {}
+        # Maps the path of each invalid field in the request to its fault, in the caller's language.
+        self.violations: dict[str, str] = {}
 
 
 class Refused(Error):
@@ -62,7 +64,11 @@ def outcome(error: Any) -> Error:
 def from_status(number: int, text: str, details: bytes) -> Error:
     """Classifies a status by its code and its encoded `google.rpc.Status`."""
     code, info = next((code for code in StatusCode if code.value[0] == number), StatusCode.UNKNOWN), ErrorInfo()
+    invalid = BadRequest()
     for detail in Status.FromString(details).details:
-        if detail.Unpack(info) and info.domain == "okno":
-            return OUTCOMES.get(code, OutcomeUnknown)(text, info.reason, dict(info.metadata))
-    return OutcomeUnknown(f"{code.name}: {text}")
+        detail.Unpack(invalid if info.domain == "okno" or detail.Is(BadRequest.DESCRIPTOR) else info)
+    if info.domain != "okno":
+        return OutcomeUnknown(f"{code.name}: {text}")
+    error = OUTCOMES.get(code, OutcomeUnknown)(text, info.reason, dict(info.metadata))
+    error.violations = {one.field: one.description for one in invalid.field_violations}
+    return error

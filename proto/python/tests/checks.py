@@ -34,6 +34,11 @@ def schemas():
                 refused += bool(problems)
             forms += 1
     assert refused > 0
+    try:
+        client.call(v1.SubmitApplicationRequest(application=v1.OpenCaseRequest(office="tikhaya")))
+        raise AssertionError("an application without a service was taken")
+    except okno.Refused as error:
+        assert (list(error.violations), list(error.details)) == (["application.service"], ["service"]), error
     print("forms", forms, "refused", refused)
 
 

@@ -37,6 +37,7 @@ mod queue_costs;
 mod queue_days;
 mod queue_durable;
 mod queue_guests;
+mod queue_reports;
 mod queue_restored;
 mod queue_script;
 mod queue_simulated;

@@ -101,6 +101,7 @@ struct Ledger {
 
 /// The ledger's record of how a visit ended.
 struct End {
+    name: TicketRef,
     /// The local hour at which the ticket was issued.
     hour: i64,
     wait_ms: Option<i64>,
@@ -112,6 +113,11 @@ struct End {
 impl Ledger {
     fn read(&mut self, world: &World) {
         for (_, event) in &world.queue_events[self.read..] {
+            if let Event::Uncounted { ticket, .. } = event {
+                assert!(self.ended.remove(ticket) && self.tickets[ticket].outside.is_some());
+                self.served.remove(ticket);
+                self.ends.retain(|end| end.name != *ticket);
+            }
             let Event::Moved(moved) = event else { continue };
             let ticket = &*moved.ticket;
             let name = &ticket.ticket;
@@ -154,16 +160,24 @@ impl Ledger {
             if ticket.state.is_final() && self.ended.insert(name.clone()) {
                 let wait = ticket.called_first_ms.map(|called| (called - ticket.wait_from_ms).max(0));
                 let (ending, service) = match &ticket.state {
-                    TicketState::Finished { begun_ms: Some(begun), finished_ms, .. } => {
-                        ("served", Some(ticket.served_before_ms + finished_ms - begun))
-                    }
+                    TicketState::Finished { begun_ms: Some(begun), finished_ms, .. } => (
+                        "served",
+                        (!ticket.awaits_report()).then(|| ticket.served_before_ms + finished_ms - begun),
+                    ),
                     TicketState::Finished { .. } => ("did-not-come", None),
                     TicketState::Closed { why: okno_domain::queue::Closing::Left, .. } => ("left", None),
                     _ => ("unserved", None),
                 };
                 let hour = (ticket.taken_ms - local_hour_ms(name.day, 0, OFFSET_MINUTES)) / 3_600_000;
                 let window = moved.window.clone();
-                self.ends.push(End { hour, wait_ms: wait, service_ms: service, how: ending, window });
+                self.ends.push(End {
+                    name: name.clone(),
+                    hour,
+                    wait_ms: wait,
+                    service_ms: service,
+                    how: ending,
+                    window,
+                });
             }
             self.tickets.insert(name.clone(), ticket.clone());
         }
@@ -401,12 +415,13 @@ fn play(world: &mut World, op: &Op) {
         }
         _ => {
             let caller = std::mem::replace(&mut world.origin, origin("connector", "eq", ""));
+            let at_ms = world.now_ms;
             let outside = |happened| {
                 Command::Outside(ExternalEvent {
                     system: "eq".into(),
                     id: format!("{}-{}", op.window, op.which),
                     ticket: op.which.to_string(),
-                    at_ms: 0,
+                    at_ms,
                     happened,
                 })
             };
@@ -495,9 +510,9 @@ fn check_subsets(world: &World) {
     assert_eq!(other, None, "of one day's statistics");
 }
 
-/// Advances the clock past the next two nights.
+/// Advances the clock past the nights for which an external system's tickets are kept.
 fn night_after(world: &mut World) {
-    let day = plus_days(local_date(world.now_ms, OFFSET_MINUTES), 2);
+    let day = plus_days(local_date(world.now_ms, OFFSET_MINUTES), 5);
     world.advance_to(local_hour_ms(day, 4, OFFSET_MINUTES));
 }
 

@@ -87,6 +87,7 @@ fn ticket(level: u32, state: TicketState) -> Arc<Ticket> {
         cases: vec!["1dda53ae-6c04-8f6c-90f3-706c968e1c59".into()],
         note: if level >= 4 { "с коляской".into() } else { String::new() },
         counted_before: level >= 8,
+        timeline: None,
     })
 }
 
@@ -222,8 +223,16 @@ fn samples(level: u32) -> Samples {
         all.add(&format!("queue reply booking {n}"), &queue::Reply::Booking(booking));
     }
     for (n, state) in [BoardState::Called, BoardState::Serving, BoardState::Gone].into_iter().enumerate() {
-        let entry =
-            BoardEntry { sequence: 300, ticket: name(), window: "1".into(), state, calls: 2, at_ms: AT_MS };
+        let entry = BoardEntry {
+            sequence: 300,
+            ticket: name(),
+            window: "1".into(),
+            state,
+            calls: 2,
+            at_ms: AT_MS,
+            outside_number: String::new(),
+            late: false,
+        };
         all.add(&format!("queue part board {n}"), &queue::Part::Board(Arc::new(entry)));
     }
     let mut tally = Tally::default();

@@ -39,7 +39,7 @@ impl Runner {
             _ => {}
         }
         let office = args.next()?;
-        if let Some(command) = command(name, args, self.world.term)? {
+        if let Some(command) = command(name, args, (self.world.term, self.world.now_ms))? {
             return Ok(match self.world.queue(office, &command) {
                 Ok(reply) => show_reply(&reply),
                 Err(refusal) => refused(&refusal),
@@ -296,7 +296,11 @@ fn purpose(args: &mut Args<'_>) -> Purpose {
 }
 
 /// Parses a queue command, or returns `None` if `name` is not one. `leader` is the current leader's term.
-fn command(name: &str, args: &mut Args<'_>, leader: u64) -> Result<Option<Command>, Box<dyn Error>> {
+fn command(
+    name: &str,
+    args: &mut Args<'_>,
+    (leader, now_ms): (u64, i64),
+) -> Result<Option<Command>, Box<dyn Error>> {
     let outcome = |text: &str| {
         if text == "no-show" { VisitOutcome::NoShow } else { VisitOutcome::Served }
     };
@@ -323,7 +327,7 @@ fn command(name: &str, args: &mut Args<'_>, leader: u64) -> Result<Option<Comman
         }
         "leave" => return Ok(Some(Command::Leave { ticket: ticket(args)?.ok_or("which ticket?")? })),
         "close-day" => return Ok(Some(Command::CloseDay)),
-        "outside" => return Ok(Some(Command::Outside(outside(args)?))),
+        "outside" => return Ok(Some(Command::Outside(outside(args, now_ms)?))),
         "call" | "open-window" | "close-window" | "break" | "unattended" | "attended" => {
             let window = args.next()?.to_owned();
             return Ok(Some(match name {
@@ -357,7 +361,7 @@ fn destination(args: &mut Args<'_>) -> Destination {
     if window.is_empty() { Destination::Service(service.into()) } else { Destination::Window(window.into()) }
 }
 
-fn outside(args: &mut Args<'_>) -> Result<ExternalEvent, Box<dyn Error>> {
+fn outside(args: &mut Args<'_>, now_ms: i64) -> Result<ExternalEvent, Box<dyn Error>> {
     let window = args.take("at").to_owned();
     let happened = match args.take("what") {
         "registered" => ExternalEventKind::Registered {
@@ -381,7 +385,7 @@ fn outside(args: &mut Args<'_>) -> Result<ExternalEvent, Box<dyn Error>> {
         system: if system.is_empty() { "eq" } else { system }.into(),
         id: args.take("id").into(),
         ticket: args.take("ticket").into(),
-        at_ms: 0,
+        at_ms: now_ms - args.take("ago").parse().unwrap_or(0) * 60_000,
         happened,
     })
 }

@@ -49,6 +49,7 @@ fn submission(world: &World, json: &str, references: &[&str], paid_kopecks: Opti
         }),
         case_bytes_max: u64::MAX,
         is_final: false,
+        key: String::new(),
     }
 }
 

@@ -1,13 +1,40 @@
 //! Maps a filter of cases to the index rows that serve it.
 
-use super::{CaseFilter, SCAN_ROWS_MAX, Snapshot, after_prefix};
+use super::{CaseFilter, ListCursor, SCAN_ROWS_MAX, Snapshot, after_prefix};
 use okno_domain::{
     case::{Case, State},
     rows::{self, Table},
 };
 use okno_storage::error::StorageError;
+use std::collections::BTreeSet;
 
 impl Snapshot {
+    /// Merges ranges that are ordered by opening time, and returns their first cases after a position. A position
+    /// holds that time as the index has it, and the case's id.
+    pub fn oldest_matches(
+        &self,
+        filters: &[CaseFilter],
+        after: &ListCursor,
+        limit: usize,
+    ) -> Result<BTreeSet<ListCursor>, StorageError> {
+        let mut oldest = BTreeSet::<ListCursor>::new();
+        for (table, prefix, to) in filters.iter().map(range) {
+            let from = [prefix.as_slice(), &after.key].concat();
+            self.view.visit_rows(table.number(), (&from, &to), false, |key, entity| {
+                let key = Vec::from_iter(key.iter().copied().skip(prefix.len()).take(size_of::<i64>()));
+                if oldest.len() == limit && oldest.last().is_some_and(|last| last.key < key) {
+                    return false;
+                }
+                let position = ListCursor { key, entity: super::work_lists::case_id(entity) };
+                if position > *after && oldest.insert(position) && oldest.len() > limit {
+                    oldest.pop_last();
+                }
+                true
+            })?;
+        }
+        Ok(oldest)
+    }
+
     /// Counts an office's cases in a state by their index rows.
     pub fn count_cases(&self, office: &str, state: State) -> Result<usize, StorageError> {
         let (table, from, to) = range(&CaseFilter::State { state, office: Some(office.to_owned()) });

@@ -93,7 +93,7 @@ pub enum CaseFilter {
 
 /// A pagination cursor: the next page starts after this index row. In lists by name or telephone, `key` is
 /// masked by [`Snapshot::mask_cursor`].
-#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct ListCursor {
     pub key: Vec<u8>,
     pub entity: String,

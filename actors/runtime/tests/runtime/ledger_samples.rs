@@ -11,7 +11,9 @@ use okno_domain::{
         },
     },
     entity::{Kind, Principal},
+    grant::{Action, Grant, Grantee},
     level::LEDGERS,
+    queue::{self, Source},
 };
 use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
@@ -59,7 +61,7 @@ pub fn records() -> Vec<Record> {
     }));
     let (about, order) = (
         About { request: 1, party: Some((vec!["snils".into()], [5; 8])), answers: Some([6; 32]) },
-        ([7; 16], vec![1, 2]),
+        ([7; 16], vec![1, 2], "order-17".to_owned()),
     );
     let lists = Lists {
         keys: [List::ToReturn, List::ToSend, List::Recalled, List::Batch]
@@ -80,7 +82,31 @@ pub fn records() -> Vec<Record> {
         Ledger { money, moves, notes, subjects: vec![about], order: Some(order), lists, indexed: true }
             .into(),
     );
+    let name = queue::TicketRef { day: jiff::civil::date(2026, 3, 2), number: "А001".into() };
+    let visits = [Source::Own, Source::Reported(9), Source::Assumed, Source::Amended].map(|source| {
+        let timeline =
+            Some(Box::new(queue::Timeline { steps: vec![(7, queue::Move::Taken)], source, counted: None }));
+        queue::Part::Visit(
+            queue::Ticket { timeline, ..queue::Ticket::new(name.clone(), queue::Purpose::Apply, 1, 7) }
+                .into(),
+        )
+    });
+    let (window, state, outside_number) = ("1".into(), queue::BoardState::Called, "B1".into());
+    let call = queue::BoardEntry {
+        sequence: 1,
+        ticket: name,
+        window,
+        state,
+        calls: 1,
+        at_ms: 9,
+        outside_number,
+        late: true,
+    };
+    let grant = Grant { actions: [Action::ReadScans].into(), ..Grant::empty(Grantee::Connector, "land") };
     [
+        encoded(RecordKind::Part(Kind::Queue), visits),
+        encoded(RecordKind::Part(Kind::Queue), [queue::Part::Board(call.into())]),
+        encoded(RecordKind::Event(Kind::Directory), [okno_domain::directory::Event::GrantPut(grant.into())]),
         encoded(RecordKind::Part(Kind::Case), [part]),
         encoded(RecordKind::Event(Kind::Draft), [okno_domain::draft::Event::Open(true)]),
         encoded(

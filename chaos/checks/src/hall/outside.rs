@@ -96,11 +96,33 @@ impl Hall {
         }
     }
 
-    /// Checks that an external system's ticket name is used only once per day.
+    /// Checks that a report leaves no window with two visitors.
+    pub(super) fn check_reported(&mut self, ticket: &Ticket) {
+        let window = |one: &Ticket| match &one.stand {
+            TicketStatus::Called(at) | TicketStatus::InService(at) => Some((one.name.day, at.clone())),
+            _ => None,
+        };
+        let shares = |other: &&Ticket| {
+            other.name != ticket.name && window(other).is_some() && window(other) == window(ticket)
+        };
+        if let Some(other) = self.tickets.values().find(shares) {
+            self.breaches.add(
+                Invariant::TicketOnce,
+                format!("{} and {} share a window", show(&ticket.name), show(&other.name)),
+            );
+        }
+    }
+
+    /// Checks that one registration does not give two open tickets. A system may use a name again later.
     pub(super) fn named_outside(&mut self, ticket: &Ticket) {
         let Some(outside) = ticket.outside.clone() else { return };
         let key = (ticket.name.day, outside);
-        if let Some(other) = self.outside.tickets.insert(key, ticket.name.clone()) {
+        if let Some(other) = self.outside.tickets.insert(key, ticket.name.clone())
+            && self
+                .tickets
+                .get(&other)
+                .is_some_and(|own| own.since_ms == ticket.since_ms && own.stand != TicketStatus::Ended)
+        {
             let text = format!("{:?} is {} and {}", ticket.outside, show(&other), show(&ticket.name));
             self.breaches.add(Invariant::OutsideOnce, text);
         }

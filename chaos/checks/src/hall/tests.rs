@@ -304,7 +304,7 @@ mod from_outside {
         assert_eq!(again(DAY), [Invariant::OutsideOnce]);
         assert_eq!(again(20_260_301), [Invariant::OutsideOnce], "the day after, which begins a month");
         assert_eq!(again(20_260_302), [], "forgotten by then");
-        // An external name identifies only one ticket per day.
+        // One registration gives only one ticket.
         let mut hall = registered();
         let outside = Some(("elq".to_owned(), "v1".to_owned()));
         let ticket =

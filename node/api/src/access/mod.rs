@@ -5,6 +5,7 @@
 //! office and command is `Entity::authorise`, which the leader runs when it decides.
 
 pub(crate) mod audit;
+mod files;
 pub(crate) mod grants;
 pub(crate) mod offices;
 pub mod recorder;

@@ -167,33 +167,11 @@ impl Backend {
         snapshot.bytes_uploaded(reader, local_hour_ms(local_date(snapshot.time_ms, offset), 0, offset))
     }
 
-    /// Returns true if the file is a result that the caller's grant lets it fetch for the applicant.
-    fn is_own_result(&self, caller: &okno_infra::identity::Caller, id: FileId) -> Result<bool, Failure> {
-        let world = self.query.world();
-        let grant = crate::access::grants::outside_rights(caller, &world.directory);
-        if self.platform.office().is_some()
-            || !grant.is_some_and(|grant| grant.allows(okno_domain::grant::Action::ReadResults))
-        {
-            return Ok(false);
-        }
-        for case in self.blocking_read(|| self.query.snapshot()?.cases_of_file(id))? {
-            let Some(case) = self.blocking_read(|| self.query.case(&case))?.map(|read| read.value) else {
-                continue;
-            };
-            if self.reach(caller, &case) == Some(okno_domain::case::Reach::Whole)
-                && case.releases_result(id, &world.catalogue)
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     fn may_read(&self, context: &CallContext, known: &FileInfo) -> Result<bool, Failure> {
         let caller = context.caller();
         if matches!(caller.kind, Kind::Portal | Kind::Connector) {
             return Ok(known.readers.contains(&self.uploader(context, "")?)
-                || self.is_own_result(caller, known.file.id)?);
+                || self.cases_give_file(caller, known.file.id, "")? == Some(true));
         }
         let scope = self.scope(context)?;
         let covered = |reader: &Reader| matches!(reader, Reader::Office(office) if scope.covers(office));

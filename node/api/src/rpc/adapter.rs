@@ -15,6 +15,8 @@ use crate::{
 };
 use bytes::Bytes;
 use futures::{FutureExt, Stream, StreamExt, future::BoxFuture, stream::BoxStream};
+use okno_domain::entity::RefusalClass;
+use okno_infra::identity::Kind;
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming, body::Body, server::Grpc};
 use tonic_prost::ProstCodec;
@@ -64,7 +66,7 @@ impl Call {
     ///
     /// A method marked `personal` fails here unless its handler completed the [`Audit`], so a handler that omits the
     /// access check or the audit record cannot disclose data.
-    fn finish<R>(&self, result: Result<R, Failure>) -> Result<R, Status> {
+    fn finish<R>(&self, result: Result<R, Failure>, request: Option<&[u8]>) -> Result<R, Status> {
         let method = self.rule.method;
         let recorded = self.audit.finish(result.as_ref().err());
         let failure = match recorded.and(result) {
@@ -80,7 +82,11 @@ impl Call {
         };
         let (class, reason) = (failure.class(), failure.reason());
         tracing::debug!(target: "okno::request", method, class, reason, "no result");
-        Err(failure.status(self.language))
+        let is_invalid = matches!(&failure, Failure::Refused(own) if own.class == RefusalClass::InvalidArgument && !own.details.is_empty());
+        let request = request
+            .filter(|_| is_invalid)
+            .and_then(|bytes| super::violations::decode(self.rule.spec.path, bytes));
+        Err(failure.status_for(request.as_ref(), self.language))
     }
 }
 
@@ -144,9 +150,13 @@ impl Adapter {
         request: Request<Bytes>,
     ) -> Result<Response<Box<dyn AnyMessage>>, Status> {
         let (call, context, bytes) = self.begin(request)?;
+        // A page shows the message to a clerk or visitor, and marks its own field.
+        let is_page = context.session.is_some()
+            || context.connection.caller.as_ref().is_ok_and(|own| own.kind == Kind::Web);
+        let request = (!is_page).then(|| bytes.clone());
         // tonic's own codec reports a malformed message in this way, and the middleware recognizes it.
         let outcome = handler(context, bytes).map_err(|error| Status::internal(error.to_string()))?;
-        call.finish(outcome.await)
+        call.finish(outcome.await, request.as_deref())
     }
 
     async fn unframed(
@@ -212,7 +222,7 @@ impl Adapter {
         let started = self.begin(request).map(|(call, context, message)| (call, handler(context, message)));
         async move {
             let (call, opened) = started?;
-            let stream = call.finish(opened.await)?;
+            let stream = call.finish(opened.await, None)?;
             let (mut shown, language) = (ShownCases::new(call.audit.clone()), call.language);
             let recorded = stream.map(move |item| {
                 let item = item?;

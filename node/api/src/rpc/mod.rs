@@ -11,6 +11,7 @@
 mod adapter;
 mod codec;
 pub mod methods;
+pub(crate) mod violations;
 
 pub(crate) use adapter::Unframed;
 

@@ -70,6 +70,9 @@ section! {
         /// Lets a client replace a second factor with the password alone, as version 0.1 did. Whoever has a session and
         /// its password can then take the account over. The pages still ask for a code.
         replace_factor_by_password: bool = false;
+        /// Accepts a reception that is posted without `acknowledged` despite serious warnings, as version 0.2.0 did. A browser
+        /// still asks for the warnings that its page shows, but a warning that arises after that goes unseen.
+        accept_unacknowledged: bool = false;
         site: super::site::SiteSection = super::site::SiteSection::default();
         esia: super::esia::EsiaSection = super::esia::EsiaSection::default();
     }

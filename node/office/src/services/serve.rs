@@ -134,6 +134,7 @@ impl Services {
             leases: Leases::new(clients.workstation_lease, WORKSTATIONS_MAX),
             form_renderer: forms,
             boards: Default::default(),
+            earlier: clients.earlier.clone(),
             openers: Default::default(),
             files: Arc::new(blobs),
             page_renderer: Default::default(),

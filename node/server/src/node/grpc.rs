@@ -87,6 +87,7 @@ impl Node {
         let reflection = || {
             let mut builder = tonic_reflection::server::Builder::configure()
                 .register_encoded_file_descriptor_set(okno_proto::FILE_DESCRIPTOR_SET)
+                .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
                 .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
             // This is the client port, so reflection omits the peer services.
             for name in rpc::service_names().chain(["grpc.health.v1.Health"]) {

@@ -194,13 +194,11 @@ pub fn error_text(error: &CallError) -> String {
     if !problem.message.is_empty() {
         text.push_str(&format!(": {}", problem.message));
     }
-    for (field, expected) in &problem.violations {
-        text.push_str(&format!("\n  {field}: {expected}"));
-    }
-    for (name, value) in &problem.details {
-        if !problem.violations.iter().any(|(field, _)| field == name) {
-            text.push_str(&format!("\n  {name}: {value}"));
-        }
+    // Violations are the same details in the caller's language, except the list of known values.
+    let details =
+        problem.details.iter().filter(|(name, _)| problem.violations.is_empty() || *name == "known");
+    for (name, value) in problem.violations.iter().map(|(field, text)| (field, text)).chain(details) {
+        text.push_str(&format!("\n  {name}: {value}"));
     }
     match error.class() {
         // Offer no retry advice: only the data can show whether an expired request took effect, as the error

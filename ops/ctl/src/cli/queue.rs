@@ -386,7 +386,11 @@ async fn board(session: &Session, office: String, count: Option<u64>) -> Result<
         seen += 1;
         output::print_line(session.format, &frame, |frame| {
             let line = |entry: &BoardEntry| {
-                let number = entry.ticket.as_ref().map_or("", |ticket| &ticket.number);
+                let number = entry
+                    .ticket
+                    .as_ref()
+                    .filter(|_| entry.outside_number.is_empty())
+                    .map_or(&entry.outside_number, |ticket| &ticket.number);
                 let state = enum_name(entry.state().as_str_name(), "BOARD_STATE_");
                 format!("{} {number} {state} {}", timestamp(entry.at.as_ref()), entry.window)
             };

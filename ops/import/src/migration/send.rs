@@ -154,8 +154,10 @@ fn refusal(error: &CallError, table: Table) -> Message {
         _ => Some((table.column(key)?, format!(" ({value})"))),
     });
     let (column, expected) = named.unwrap_or_default();
-    let unprefixed =
-        problem.details.keys().find_map(|path| problem.message.strip_prefix(&format!("{path}: ")));
+    let unprefixed = problem.violations.iter().find_map(|(path, text)| {
+        let appended = problem.message.ends_with(&format!("({path}: {text})")).then_some(text.as_str());
+        problem.message.strip_prefix(&format!("{path}: ")).or(appended)
+    });
     match unprefixed {
         Some(text) => Message::plain(text),
         None => Message::new(&problem.message, format!("{}{expected}", problem.message)),

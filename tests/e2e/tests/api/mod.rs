@@ -4,5 +4,6 @@ mod accounts;
 mod bad_input;
 mod certificates;
 mod multiplex;
+mod outside;
 mod portal;
 mod third_party;

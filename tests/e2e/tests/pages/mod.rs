@@ -47,7 +47,7 @@ async fn numbered(cluster: &Cluster, id: &str) -> v1::Case {
     office::receipt(&cluster.officer(), id, Duration::ZERO).await.expect("the case").case
 }
 
-fn fill_all(tab: &Tab, fields: &[(&str, &str)]) {
+pub fn fill_all(tab: &Tab, fields: &[(&str, &str)]) {
     for (name, text) in fields {
         tab.fill(name, text);
     }

@@ -1,6 +1,7 @@
 //! Compatibility between releases: recorded data directories and rolling upgrades.
 
 mod deadlines;
+mod earlier;
 mod erasure;
 mod frozen;
 mod released;

@@ -50,6 +50,23 @@ pub fn refuse(reason: Reason) -> Refusal {
 }
 
 impl Refusal {
+    /// Places the invalid fields below `parent`. Other refusals stay as they are.
+    #[must_use]
+    pub fn within(mut self, parent: &str) -> Self {
+        if ![FIELD_INVALID.code, FIELD_TOO_LONG.code].contains(&self.reason.as_str()) {
+            return self;
+        }
+        for (field, expected) in std::mem::take(&mut self.details) {
+            for text in [&mut self.text_ru, &mut self.text_en] {
+                if text.starts_with(&format!("{field}: ")) {
+                    text.insert_str(0, &format!("{parent}."));
+                }
+            }
+            self.details.insert(format!("{parent}.{field}"), expected);
+        }
+        self
+    }
+
     /// Adds a detail. A long value is truncated, because it may be the caller's own text and refusals are
     /// stored as remembered replies.
     #[must_use]

@@ -411,6 +411,12 @@ reasons! {
     SLOT_TOO_FAR FailedPrecondition
         "На этот день запись ещё не открыта"
         "The slot is beyond the booking horizon; details give the horizon in days";
+    OUTSIDE_EVENT_AHEAD InvalidArgument
+        "Время события больше чем на 5 минут впереди часов кластера: проверьте часы и часовой пояс"
+        "The event is over 5 minutes ahead of the cluster's clock: check the clock and the time zone";
+    OUTSIDE_EVENT_OLD InvalidArgument
+        "Событие произошло больше трёх дней назад и уже не учитывается"
+        "The event happened over three days ago, and no longer counts";
     OUTSIDE_LIMIT FailedPrecondition
         "Достигнут предел сообщений внешней очереди за день"
         "The daily limit of events from external queues is reached; details give the limit";

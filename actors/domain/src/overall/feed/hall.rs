@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     case::Stamp,
-    queue::{self, Consultation, Move, Moved, TicketRef, TicketState},
+    queue::{self, Consultation, Move, Moved, Source, TicketRef, TicketState},
     registry::AnyEvent,
 };
 use std::collections::BTreeMap;
@@ -151,8 +151,12 @@ impl Trail {
         time_ms: i64,
     ) -> Vec<Fact> {
         let ticket = &moved.ticket;
-        // Use the ticket's own times, since an external queue system reports when things happened there.
+        if matches!(ticket.source(), Source::Assumed | Source::Amended) || moved.what == Move::DayOver {
+            // The time at which such a reception ended is unknown.
+            return Vec::new();
+        }
         let at_ms = match (moved.what, &ticket.state) {
+            _ if let Source::Reported(at_ms) = ticket.source() => at_ms,
             (Move::Taken, _) => ticket.taken_ms,
             (Move::Called, TicketState::Called { called_ms, .. }) => *called_ms,
             (Move::Begun, TicketState::InService { begun_ms, .. }) => *begun_ms,
@@ -186,9 +190,6 @@ impl Trail {
                 at_window("reception-started").with("channel", "in-person"),
             ],
             Move::DidNotCome => vec![at_window("attendance").with("came", false)],
-            // A ticket closed at the end of the day produces no fact, because the time at which its reception
-            // ended is unknown.
-            Move::DayOver => Vec::new(),
             _ if ends && !self.has_ended() => {
                 vec![at_window("reception-ended").with("how", moved.what.name())]
             }
@@ -212,6 +213,13 @@ pub(super) fn of_queue<J: Journal>(
             AnyEvent::Queue(queue::Event::Consulted { consultation, .. }) => {
                 (consultation.ticket.as_ref(), None, Some(consultation))
             }
+            AnyEvent::Queue(queue::Event::Swept { tickets }) => {
+                for ticket in tickets {
+                    let left = Trail::of(gathering, &changes, office, ticket)?;
+                    changes.extend(Trail::default().changes_since(&left));
+                }
+                continue;
+            }
             _ => continue,
         };
         let before = match ticket {
@@ -227,7 +235,9 @@ pub(super) fn of_queue<J: Journal>(
             trail.report(gathering, fact, (index, position));
             position += 1;
         }
-        if moved.map_or(before.last.is_none(), |moved| moved.ticket.state.is_final()) {
+        if moved.map_or(before.last.is_none(), |moved| {
+            moved.ticket.state.is_final() && !moved.ticket.awaits_report()
+        }) {
             trail.last = None;
         }
         changes.extend(trail.changes_since(&before));

@@ -243,6 +243,13 @@ pub struct Service {
 }
 
 impl Service {
+    /// Returns true if an import has activated the service under a placeholder, which visitors must not see.
+    pub fn is_unnamed(&self) -> bool {
+        use okno_application::naming::{IMPORTED_UNNAMED, is_file_name, lacks_russian};
+        self.documents_source.against == IMPORTED_UNNAMED
+            && (lacks_russian(&self.name.ru) || is_file_name(&self.name.ru))
+    }
+
     pub const fn terms(&self) -> ServiceTerms {
         ServiceTerms { execution: self.execution, delivery: self.delivery }
     }

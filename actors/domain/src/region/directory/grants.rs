@@ -37,8 +37,8 @@ impl Directory {
 
     pub(super) fn put_grant(&self, grant: &Grant, context: &Context<'_>) -> Result<Vec<Event>, Refusal> {
         grant.check()?;
-        if grant.has_explicit_action() && !level::allows(context.level, level::RULES) {
-            return Err(level::too_low(context.level, level::RULES));
+        if let Some(needed) = grant.explicit_level().filter(|needed| !level::allows(context.level, *needed)) {
+            return Err(level::too_low(context.level, needed));
         }
         let by = &context.origin.principal;
         if by.kind == grant.kind.name() && by.id == grant.id {

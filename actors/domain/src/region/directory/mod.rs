@@ -487,7 +487,7 @@ impl Entity for Directory {
             Event::QueueSettingsPut(settings) if settings.booking.capacity != Capacity::default() => {
                 level::VISITORS
             }
-            Event::GrantPut(grant) if grant.has_explicit_action() => level::RULES,
+            Event::GrantPut(grant) if let Some(needed) = grant.explicit_level() => needed,
             Event::GrantPut(_) | Event::ModeSet { .. } | Event::StartedStrict => level::ACCESS,
             Event::WindowPut(window) if window.scanner.is_some() => level::INTAKE,
             Event::AbsencesPut(_) => level::SERVICES,

@@ -89,12 +89,14 @@ actions! {
         "Сообщать об оплате, которую затем проверит специалист" "Report payments, which an officer then checks";
     ExceedSize "exceed-size" [Connector Portal]
         "Добавлять в дело больше предельного размера, как в версии 0.1" "Add to a case beyond its size limit, as in version 0.1";
+    ReadScans "read-scans" [Connector Portal]
+        "Скачивать сканы документов, которые добавили другие" "Download the scans of documents that others have added";
 }
 
 impl Action {
     /// Returns true if only a stored grant can allow the action, so that an upgrade gives it to nobody.
     pub const fn is_explicit(self) -> bool {
-        matches!(self, Self::ReadResults | Self::ReportPayments | Self::ExceedSize)
+        matches!(self, Self::ReadResults | Self::ReportPayments | Self::ExceedSize | Self::ReadScans)
     }
 
     pub fn parse(name: &str) -> Option<Self> {

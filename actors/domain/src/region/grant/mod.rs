@@ -18,6 +18,7 @@ pub use actions::Action;
 
 use crate::{
     entity::Refusal,
+    level,
     limits::DOCUMENTS_MAX,
     refusal::{FIELD_INVALID, refuse},
     validators::expect_len,
@@ -138,9 +139,10 @@ impl Grant {
         self.actions.contains(&action)
     }
 
-    /// Returns true if the grant needs feature level 10, which introduced all [explicit](Action::is_explicit) actions.
-    pub(crate) fn has_explicit_action(&self) -> bool {
-        self.actions.iter().any(|action| action.is_explicit())
+    /// Returns the feature level that the grant's [explicit](Action::is_explicit) actions need, if it has any.
+    pub(crate) fn explicit_level(&self) -> Option<u32> {
+        let level = if self.allows(Action::ReadScans) { level::LEDGERS } else { level::RULES };
+        self.actions.iter().any(|action| action.is_explicit()).then_some(level)
     }
 
     pub fn covers_office(&self, office: &str) -> bool {

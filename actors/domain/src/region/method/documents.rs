@@ -9,15 +9,15 @@ methods! {
             callers[operator portal connector admin office] roles[Authority] outside[AddDocuments ServeChannels] admin[Configure];
         // Official blanks are files too. The handlers refuse other files without `ReadCases`.
         GetFile "Просмотр свойств файла" "Viewing a file's properties" Reads Nothing PendingFile []
-            callers[operator portal connector auditor admin] roles[Director Authority] outside[AddDocuments ServeChannels ReadResults] admin[ReadCases Configure];
+            callers[operator portal connector auditor admin] roles[Director Authority] outside[AddDocuments ServeChannels ReadResults ReadScans] admin[ReadCases Configure];
         GetFileContent "Скачивание файла" "Downloading a file" Exported Person PendingFile [Stream]
-            callers[operator portal connector auditor admin] roles[Director Authority] outside[AddDocuments ServeChannels ReadResults] admin[ReadCases Configure];
+            callers[operator portal connector auditor admin] roles[Director Authority] outside[AddDocuments ServeChannels ReadResults ReadScans] admin[ReadCases Configure];
         GetFilesStatus "Просмотр состояния файлов" "Viewing the state of files" Reads Nothing Online [Always]
             callers[auditor admin] roles[] outside[] admin[RunCluster];
     }
     "okno.v1.PictureService" {
         GetPicture "Просмотр скана" "Viewing a scan" Reads Person PendingFile []
-            callers[operator portal connector auditor admin] roles[Director] outside[AddDocuments ServeChannels] admin[ReadCases];
+            callers[operator portal connector auditor admin] roles[Director] outside[AddDocuments ServeChannels ReadResults ReadScans] admin[ReadCases];
     }
     "okno.v1.ScanService" {
         AddScan "Добавление документа" "Adding a document" Changed Nothing Offline [NeedsFiles]

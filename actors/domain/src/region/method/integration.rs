@@ -82,7 +82,7 @@ methods! {
         NoteMessages "Отметка о доставке" "Reporting on a delivery" Never Nothing Online []
             callers[connector] roles[] outside[ServeChannels] admin[];
         FindCaseByNumber "Поиск или список дел" "Searching or listing cases" Reads Person Online []
-            callers[connector] roles[] outside[ServeChannels] admin[];
+            callers[connector] roles[] outside[ServeChannels ReadCases] admin[];
         FetchParkedLetters "Чтение сообщения или ответа" "Reading a message or an answer" Reads Caseless Online []
             callers[connector] roles[] outside[ServeChannels] admin[];
     }

@@ -48,7 +48,7 @@ methods! {
         CancelBooking "Отмена записи" "Cancelling a booking" Never Nothing Offline []
             callers[operator workstation kiosk connector portal] roles[CallOperator] outside[Book] admin[];
         CheckIn "Отметка о приходе по записи" "Checking in" Never Nothing Offline []
-            callers[operator workstation kiosk] roles[] outside[] admin[];
+            callers[operator workstation kiosk connector portal] roles[] outside[Book] admin[];
         // A booking's reference is free text, which may contain personal data.
         ListBookings "Просмотр записи или консультаций" "Viewing bookings or consultations" Reads Caseless Offline []
             callers[operator connector portal auditor admin] roles[] outside[Book ReadQueues] admin[ReadCases];

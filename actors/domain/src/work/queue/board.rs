@@ -5,9 +5,11 @@
 //! node after a disconnect. A reader that was away for longer starts again from the current board.
 
 use super::{
-    Queue,
+    Queue, Source,
+    external::SKEW_MS,
     types::{Moved, Ticket, TicketRef, TicketState},
 };
+use crate::since::Since;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -45,6 +47,12 @@ pub struct BoardEntry {
     /// The number of times the ticket was called to this window.
     pub calls: u8,
     pub at_ms: i64,
+    /// See [`Ticket::outside_number`].
+    #[serde(default, with = "Since::<11>", skip_serializing_if = "Since::<11>::is_absent")]
+    pub outside_number: String,
+    /// True if the move was reported too late to be announced.
+    #[serde(default, with = "Since::<11>", skip_serializing_if = "Since::<11>::is_absent")]
+    pub late: bool,
 }
 
 impl BoardEntry {
@@ -58,13 +66,25 @@ impl BoardEntry {
             | TicketState::PutOff { .. }
             | TicketState::Closed { .. } => BoardState::Gone,
         };
+        let late_ms = match moved.ticket.source() {
+            Source::Reported(happened_ms) if happened_ms < at_ms - SKEW_MS => Some(happened_ms),
+            _ => None,
+        };
         (moved.board > 0).then(|| Self {
             sequence: moved.board,
             ticket: moved.ticket.ticket.clone(),
             window: moved.window.clone(),
             state,
             calls: moved.ticket.calls,
-            at_ms,
+            at_ms: late_ms.unwrap_or(at_ms),
+            // Only tickets of feature level 11 have a timeline.
+            outside_number: moved
+                .ticket
+                .timeline
+                .as_ref()
+                .map_or("", |_| moved.ticket.outside_number())
+                .to_owned(),
+            late: late_ms.is_some(),
         })
     }
 
@@ -86,6 +106,8 @@ impl BoardEntry {
             state,
             calls: ticket.calls,
             at_ms,
+            outside_number: ticket.outside_number().to_owned(),
+            late: false,
         })
     }
 
@@ -96,7 +118,8 @@ impl BoardEntry {
 
     /// Returns the announcement for this entry. Only calls are announced.
     pub fn spoken(&self) -> Option<String> {
-        (self.state == BoardState::Called).then(|| super::spoken::call(&self.ticket.number, &self.window))
+        let number = if self.outside_number.is_empty() { &self.ticket.number } else { &self.outside_number };
+        (self.state == BoardState::Called && !self.late).then(|| super::spoken::call(number, &self.window))
     }
 }
 

@@ -477,7 +477,6 @@ impl Queue {
             // An early visitor's wait is counted from the start of the slot.
             wait_from_ms: if late { at.now_ms } else { booking.slot_ms.max(at.now_ms) },
             booking: Some(name.clone()),
-            outside: None,
         };
         let mut draft = self.draft(at);
         let ticket = self.register(&visitor, &mut draft)?;

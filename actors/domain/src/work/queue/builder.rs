@@ -1,13 +1,14 @@
 //! The context and the builder of a queue's decision.
 
 use super::{
-    Event, Move, Moved, Queue, Reply, Ticket, TicketState, day, restored,
+    Event, Move, Moved, Queue, Reply, Source, Ticket, TicketState, day, restored,
     statistics::{Counted, Ending},
     types::Closing,
 };
 use crate::{
     directory::{Office, QueueSettings, Timetable, Window},
     entity::{Context, Decision, Refusal, Send, TimerChange},
+    level,
     refusal::{OFFICE_UNKNOWN, WINDOW_UNKNOWN, refuse},
     time::{HOUR_MS, MINUTE_MS, local_date, local_hour_ms},
 };
@@ -15,6 +16,7 @@ use jiff::civil::Date;
 use std::sync::Arc;
 
 /// The context of a queue's decision, with the office's settings, hours and local date.
+#[derive(Clone)]
 pub(super) struct QueueContext<'a> {
     pub context: &'a Context<'a>,
     pub settings: &'a QueueSettings,
@@ -93,7 +95,25 @@ impl Builder<'_> {
     /// Records a move, given the ticket's new state. `window` is the window that has or just had the visitor,
     /// in which case the move appears on the board. It is empty if the visitor is only waiting.
     pub fn moved(&mut self, mut ticket: Ticket, what: Move, window: &str) -> Arc<Ticket> {
+        if let Some(timeline) = &mut ticket.timeline {
+            timeline.add_own(self.at.now_ms, what);
+        }
+        self.moved_by(ticket, what, window, Source::Own)
+    }
+
+    pub fn moved_by(&mut self, mut ticket: Ticket, what: Move, window: &str, source: Source) -> Arc<Ticket> {
         ticket.revision += 1;
+        ticket.measure();
+        // A case may be linked after the visit has ended and was already counted.
+        let counted =
+            self.counted(&ticket, window).filter(|_| what != Move::CaseLinked && !ticket.counted_before);
+        ticket.timeline.take_if(|_| !level::allows(self.at.context.level, level::LEDGERS));
+        if let Some(timeline) = &mut ticket.timeline {
+            timeline.source = source;
+            if what != Move::CaseLinked {
+                timeline.counted.clone_from(&counted);
+            }
+        }
         let ticket = Arc::new(ticket);
         let board = if !window.is_empty() {
             self.board = restored::next_sequence(self.board, self.at.context);
@@ -105,15 +125,23 @@ impl Builder<'_> {
             what,
             window: window.to_owned(),
             board,
-            // A case may be linked after the visit has ended and was already counted.
-            counted: (what != Move::CaseLinked && !ticket.counted_before)
-                .then(|| self.counted(&ticket, window))
-                .flatten()
-                .map(Box::new),
+            counted: counted.map(Box::new),
             ticket: Arc::clone(&ticket),
         };
         self.events.push(Event::Moved(Box::new(moved)));
         ticket
+    }
+
+    /// Closes an open ticket because its day has ended.
+    pub fn end_day(&mut self, ticket: &Ticket) -> Arc<Ticket> {
+        let is_served = matches!(ticket.state, TicketState::InService { .. });
+        let why = if is_served { Closing::DayOverInService } else { Closing::DayOver };
+        let state = TicketState::Closed { closed_ms: self.at.now_ms, why };
+        self.moved(
+            Ticket { state, ..ticket.clone() },
+            Move::DayOver,
+            ticket.state.occupies().unwrap_or_default(),
+        )
     }
 
     /// Returns the statistics record of a ticket, if it has reached its final state.
@@ -146,7 +174,7 @@ impl Builder<'_> {
             officer: self.queue.counted_as(day, "officer", &ticket.officer),
             ending,
             wait_ms,
-            service_ms,
+            service_ms: service_ms.filter(|_| !ticket.is_unmeasured()),
             in_norm: wait_ms.is_some_and(|wait_ms| wait_ms <= norm_ms),
         })
     }

@@ -10,7 +10,6 @@ use super::{
     builder::{Builder, QueueContext},
     external,
     statistics::{RETENTION_DAYS, RETENTION_MONTHS},
-    types::Closing,
 };
 use crate::{
     directory::OpeningHours,
@@ -55,6 +54,11 @@ impl DayEnd {
 /// Returns the time of the next night's sweep.
 pub(super) fn next_sweep_ms(at: &QueueContext<'_>) -> i64 {
     local_hour_ms(plus_days(at.day, 1), SWEEP_HOUR, at.offset_minutes)
+}
+
+/// Returns the number of past days whose tickets stay, because an external system may still report on them.
+fn days_kept(at: &QueueContext<'_>) -> i32 {
+    if at.settings.outside.is_empty() { 0 } else { external::LATE_DAYS }
 }
 
 impl Queue {
@@ -126,7 +130,8 @@ impl Queue {
         let mut draft = self.draft(at);
         self.close_some(&mut draft, |ticket| ticket.day < at.day);
         if draft.events.is_empty() {
-            let past = self.tickets.keys().take_while(|ticket| ticket.day < at.day);
+            let past =
+                self.tickets.keys().take_while(|ticket| ticket.day < plus_days(at.day, -days_kept(at)));
             let tickets: Vec<_> = past.take(SWEEP_TICKETS_MAX).cloned().collect();
             if !tickets.is_empty() {
                 draft.events.push(Event::Swept { tickets });
@@ -168,12 +173,12 @@ impl Queue {
         draft.done(Reply::None)
     }
 
-    /// Returns the parts to remove: bookings, codes, texts and day ends of past days, and external events from before
-    /// yesterday. Yesterday's events may still be resent.
+    /// Returns the parts to remove: bookings, codes, texts and day ends of past days, and external events that can
+    /// no longer be resent.
     fn parts_of_the_past(&self, at: &QueueContext<'_>) -> Vec<String> {
         let bookings = self.bookings.keys().take_while(|booking| booking.day < at.day);
-        let yesterday = external::seen_prefix(plus_days(at.day, -1));
-        let seen = self.seen.keys().take_while(|name| **name < yesterday);
+        let oldest = external::seen_prefix(plus_days(at.day, -days_kept(at).max(1)));
+        let seen = self.seen.keys().take_while(|name| **name < oldest);
         let ends = self.ends.values().take_while(|end| end.day < at.day);
         let codes = self.codes.values().filter(|code| code.day < at.day);
         let texts = self.texts.values().take_while(|text| text.day < at.day);
@@ -206,18 +211,7 @@ impl Queue {
         let mut left = self.open.iter().filter(|ticket| over(ticket));
         for name in left.by_ref().take(CLOSE_TICKETS_MAX) {
             let Some(ticket) = self.ticket(name) else { continue };
-            let mut ticket = ticket.clone();
-            let why = match ticket.state {
-                TicketState::InService { .. } => Closing::DayOverInService,
-                TicketState::Waiting
-                | TicketState::Called { .. }
-                | TicketState::PutOff { .. }
-                | TicketState::Finished { .. }
-                | TicketState::Closed { .. } => Closing::DayOver,
-            };
-            let window = ticket.state.occupies().unwrap_or_default().to_owned();
-            ticket.state = TicketState::Closed { closed_ms: draft.at.now_ms, why };
-            draft.moved(ticket, Move::DayOver, &window);
+            draft.end_day(ticket);
         }
         left.next().is_some()
     }

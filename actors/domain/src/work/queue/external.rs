@@ -7,23 +7,28 @@
 //! [`ExternalEvent::of`] converts one of our events to the same form.
 
 use super::{
-    Command, Destination, Event, Move, Moved, Purpose, Queue, Reply, Ticket, TicketRef, VisitOutcome,
-    builder::QueueContext, tickets::Visitor,
+    Destination, Event, Move, Moved, Purpose, Queue, Reply, Source, TicketRef, builder::QueueContext,
+    reported::Report,
 };
 use crate::{
     entity::{Decision, Refusal},
+    level,
     limits::SYSTEM_MAX,
-    refusal::{FIELD_INVALID, OUTSIDE_LIMIT, TICKET_STATE, TICKET_UNKNOWN, refuse},
-    time::plus_days,
-    validators::{expect_code, expect_len},
+    refusal::{FIELD_INVALID, OUTSIDE_EVENT_AHEAD, OUTSIDE_EVENT_OLD, OUTSIDE_LIMIT, refuse},
+    time::{MINUTE_MS, local_date, plus_days},
+    validators::{expect_code, expect_line},
 };
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// The maximum number of external events per office and day: 1,000 visitors with a dozen each. It bounds
-/// memory, which holds up to three days' events until the nightly sweep removes the oldest.
+/// memory, which holds up to five days' events until the nightly sweep removes the oldest.
 pub const EXTERNAL_EVENTS_PER_DAY_MAX: usize = 20_000;
+/// The number of past days whose events are accepted. It covers an outage from Friday to Monday.
+pub(super) const LATE_DAYS: i32 = 3;
+/// How far an external system's clock may differ from the cluster's.
+pub(super) const SKEW_MS: i64 = 5 * MINUTE_MS;
 /// The maximum lengths of event ids and external ticket names.
 const ID_MAX: usize = 64;
 const NAME_MAX: usize = 32;
@@ -54,6 +59,22 @@ pub enum ExternalEventKind {
 }
 
 impl ExternalEventKind {
+    pub(super) const fn as_move(&self) -> Move {
+        match self {
+            Self::Registered { .. } => Move::Taken,
+            Self::Called { .. } => Move::Called,
+            Self::CalledAgain { .. } => Move::CalledAgain,
+            Self::Begun { .. } => Move::Begun,
+            Self::PutOff { .. } => Move::PutOff,
+            Self::CameBack => Move::CameBack,
+            Self::Redirected { .. } => Move::Redirected,
+            Self::Returned { .. } => Move::Returned,
+            Self::Finished { .. } => Move::Finished,
+            Self::DidNotCome { .. } => Move::DidNotCome,
+            Self::Left => Move::Left,
+        }
+    }
+
     /// Returns the window at which the event happened, if any.
     pub fn window_mut(&mut self) -> Option<&mut String> {
         match self {
@@ -79,7 +100,7 @@ pub struct ExternalEvent {
     pub id: String,
     /// The ticket's name in that system.
     pub ticket: String,
-    /// When the event happened in that system. It is only recorded: decisions use our own time.
+    /// When the event happened in that system.
     pub at_ms: i64,
     pub happened: ExternalEventKind,
 }
@@ -112,12 +133,33 @@ pub(super) fn seen_prefix(day: Date) -> String {
 }
 
 impl ExternalEvent {
+    /// Returns the context with the event's own day and time. Below feature level 11, an event counts at its arrival.
+    fn context<'a>(&self, at: &QueueContext<'a>) -> Result<QueueContext<'a>, Refusal> {
+        if !level::allows(at.context.level, level::LEDGERS) {
+            return Ok(at.clone());
+        }
+        if self.at_ms > at.now_ms + SKEW_MS {
+            return Err(refuse(OUTSIDE_EVENT_AHEAD).with("event.at", "not in the future"));
+        }
+        let [day, today] = [self.at_ms, at.now_ms].map(|ms| local_date(ms, at.offset_minutes));
+        let first = plus_days(at.day, -LATE_DAYS);
+        if day < first {
+            return Err(refuse(OUTSIDE_EVENT_OLD).with("event.at", format!("not before {first}")));
+        }
+        Ok(QueueContext { day: if day < today { day } else { at.day }, now_ms: self.at_ms, ..at.clone() })
+    }
+
     /// Converts one of our events for external systems, or returns `None` if it does not concern them. The id
     /// is deterministic: office, ticket and ticket revision.
     pub fn of(office: &str, event: &Event, at_ms: i64) -> Option<Self> {
         let Event::Moved(moved) = event else { return None };
         let Moved { ticket, what, window, .. } = &**moved;
         let window = window.clone();
+        let at_ms = match ticket.source() {
+            Source::Own => at_ms,
+            Source::Reported(at_ms) => at_ms,
+            Source::Assumed | Source::Amended => ticket.state.since_ms().unwrap_or(at_ms),
+        };
         let happened = match what {
             Move::Taken => ExternalEventKind::Registered {
                 purpose: ticket.purpose,
@@ -129,7 +171,7 @@ impl ExternalEvent {
             Move::Begun => ExternalEventKind::Begun { window },
             Move::PutOff => {
                 let super::TicketState::PutOff { until_ms } = ticket.state else { return None };
-                let minutes = (until_ms - at_ms).max(0) / crate::time::MINUTE_MS;
+                let minutes = (until_ms - at_ms).max(0) / MINUTE_MS;
                 ExternalEventKind::PutOff { window, minutes: u16::try_from(minutes).unwrap_or(u16::MAX) }
             }
             Move::CameBack => ExternalEventKind::CameBack,
@@ -160,11 +202,6 @@ impl ExternalEvent {
 }
 
 impl Queue {
-    /// Returns our ticket for an external system's ticket.
-    pub fn ticket_of_external(&self, day: Date, name: &ExternalName) -> Option<&Ticket> {
-        self.outside.get(&(day, name.clone())).and_then(|ticket| self.ticket(ticket))
-    }
-
     pub(super) fn take_external(
         &self,
         event: &ExternalEvent,
@@ -175,11 +212,12 @@ impl Queue {
         if event.ticket.trim().is_empty() {
             return Err(refuse(FIELD_INVALID).with("event.ticket", "not empty"));
         }
-        expect_len("event.ticket", &event.ticket, NAME_MAX)?;
-        // Also look for a duplicate on the previous day, since the original may have arrived just before
-        // midnight.
-        let mut days = [at.day, plus_days(at.day, -1)].into_iter();
-        let seen = days.find_map(|day| self.seen.get(&seen_part(day, &event.system, &event.id)));
+        expect_line("event.ticket", &event.ticket, NAME_MAX)?;
+        // A system may use an id again after two days, for an event of another time.
+        let seen = (0..=LATE_DAYS).find_map(|age| {
+            let seen = self.seen.get(&seen_part(plus_days(at.day, -age), &event.system, &event.id));
+            seen.filter(|seen| age <= 1 || seen.happened_ms == event.at_ms)
+        });
         if let Some(seen) = seen {
             let ticket = seen.ticket.as_ref().and_then(|name| self.tickets.get(name)).cloned();
             return Ok(self.draft(at).done(Reply::Outside(ticket)));
@@ -190,69 +228,23 @@ impl Queue {
                 refuse(OUTSIDE_LIMIT).with("events", format!("at most {EXTERNAL_EVENTS_PER_DAY_MAX}"))
             );
         }
-        let name = ExternalName { system: event.system.clone(), number: event.ticket.clone() };
-        let known = self.ticket_of_external(at.day, &name);
-        let mut decision = match (&event.happened, known) {
-            (ExternalEventKind::Registered { .. }, Some(ticket)) => {
-                return Err(refuse(TICKET_STATE)
-                    .with("state", ticket.state.name())
-                    .with("expected", "a ticket that is new here"));
-            }
-            (ExternalEventKind::Registered { purpose, service, category }, None) => {
-                let visitor = Visitor {
-                    purpose: *purpose,
-                    service,
-                    category,
-                    weight: 0,
-                    wait_from_ms: at.now_ms,
-                    booking: None,
-                    outside: Some(name),
-                };
-                let mut draft = self.draft(at);
-                let ticket = self.register(&visitor, &mut draft)?;
-                self.given(ticket, draft)
-            }
-            (_, None) => return Err(refuse(TICKET_UNKNOWN).with("ticket", event.ticket.clone())),
-            (happened, Some(ticket)) => match command(happened, &ticket.ticket) {
-                Some(command) => self.command(&command, at)?,
-                // A deferred ticket returns by our own timer, so there is nothing to do.
-                None => self.draft(at).done(Reply::Shown(Arc::new(ticket.clone()))),
-            },
-        };
-        let ticket = decision.reply.ticket();
-        decision.events.push(Event::OutsideTaken(Arc::new(SeenEvent {
+        let then = event.context(at)?;
+        let mut report = Report { queue: self, event, draft: self.draft(&then), today: at.day };
+        let ticket = report.apply()?;
+        let mut draft = report.draft;
+        draft.at = at;
+        if ticket.state.is_final() {
+            self.ensure_sweep(&mut draft);
+        } else if !self.open.contains(&ticket.ticket) {
+            self.ensure_timers(&ticket, &mut draft);
+        }
+        draft.events.push(Event::OutsideTaken(Arc::new(SeenEvent {
             day: at.day,
             system: event.system.clone(),
             id: event.id.clone(),
-            ticket: ticket.as_ref().map(|ticket| ticket.ticket.clone()),
+            ticket: Some(ticket.ticket.clone()),
             happened_ms: event.at_ms,
         })));
-        decision.reply = Reply::Outside(ticket);
-        Ok(decision)
+        Ok(draft.done(Reply::Outside(Some(ticket))))
     }
-}
-
-/// Returns the command that reproduces an external event in our queue, if one is needed.
-fn command(happened: &ExternalEventKind, ticket: &TicketRef) -> Option<Command> {
-    let ticket = ticket.clone();
-    Some(match happened {
-        ExternalEventKind::Called { window } => Command::CallNumber { ticket, window: window.clone() },
-        ExternalEventKind::CalledAgain { window } => Command::CallAgain { ticket, window: window.clone() },
-        ExternalEventKind::Begun { window } => Command::Begin { ticket, window: window.clone() },
-        ExternalEventKind::PutOff { window, minutes } => {
-            Command::PutOff { ticket, window: window.clone(), minutes: *minutes }
-        }
-        ExternalEventKind::Redirected { window, to } => {
-            Command::Redirect { ticket, window: window.clone(), to: to.clone() }
-        }
-        ExternalEventKind::Returned { window } => Command::ReturnToQueue { ticket, window: window.clone() },
-        ExternalEventKind::Finished { window } => {
-            Command::Finish { ticket, window: window.clone(), outcome: VisitOutcome::Served }
-        }
-        ExternalEventKind::DidNotCome { window } => {
-            Command::Finish { ticket, window: window.clone(), outcome: VisitOutcome::NoShow }
-        }
-        ExternalEventKind::Left => Command::Leave { ticket },
-        ExternalEventKind::Registered { .. } | ExternalEventKind::CameBack => return None,
-    })
 }

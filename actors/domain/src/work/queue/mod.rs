@@ -8,8 +8,8 @@
 //! - [`bookings`], [`hindrances`]: appointments. [`board`], [`spoken`]: the hall display and announcements.
 //! - `capacity`: the windows' room for bookings. [`guests`], [`texts`]: booking on the public pages, and its text
 //!   messages. `forecast`: expected waits.
-//! - [`statistics`], [`consultations`]: counts. [`external`]: external queue systems. [`officers`]: assigning
-//!   cases.
+//! - [`statistics`], [`consultations`]: counts. [`officers`]: assigning cases.
+//! - [`external`], `reported`, `timeline`: the events of external queue systems, and their effects.
 //! - `day`: timers, the end of the day and cleanup. `restored`: avoiding reuse of numbers after a restore.
 //! - [`numbers`]: the office's case numbers. [`Subset`]: partial loading for readers.
 //! - `offline`: behaviour while the office is offline. `replay`: replay of its offline actions.
@@ -19,7 +19,7 @@
 //!
 //! - A ticket's number is unique within its office and day. Its sequence is unique within the queue forever.
 //! - Every ticket reaches one final state: at a window, by leaving, or at the end of the day. Only a replayed
-//!   offline action can change it afterwards.
+//!   offline action or an external system's report can change it afterwards.
 //! - `waiting` holds exactly the waiting tickets, by lane and then in calling order.
 //! - A window never calls a visitor ahead of one it could call who arrived more than the fairness bound
 //!   earlier. The exception is an already called visitor who returned to the head of the queue (ADR 0013).
@@ -47,12 +47,14 @@ mod order;
 mod quotas;
 pub(crate) mod redact;
 mod replay;
+mod reported;
 mod restored;
 pub mod spoken;
 pub mod statistics;
 mod subset;
 pub mod texts;
 mod tickets;
+mod timeline;
 pub mod types;
 pub mod v1;
 mod windows;
@@ -71,6 +73,7 @@ pub use officers::{CaseAssignment, WORK_MAX};
 pub use statistics::{Consulted, Counted, Ending, Histogram, Statistics, Tally};
 pub use subset::Subset;
 pub use texts::{Recipient, TEXTS_TIMER, Text, TextState, Texted};
+pub use timeline::{Source, Timeline};
 pub use types::{
     CALLS_MAX, CASES_PER_TICKET_MAX, Closing, Command, Destination, Event, Move, Moved, Part, Purpose,
     REDIRECTS_MAX, Reply, Root, SWEEP_TICKETS_MAX, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef, TicketState,
@@ -141,8 +144,6 @@ pub struct Queue {
     /// The booked slots, keyed by time and service. A slot has two bookings if the portal and an offline
     /// office both booked it.
     slots: BTreeMap<(i64, String), BTreeSet<BookingRef>>,
-    /// The tickets from external systems, keyed by day, system and external name.
-    outside: BTreeMap<(Date, ExternalName), TicketRef>,
     /// The number of cases assigned to each officer.
     loads: BTreeMap<String, u32>,
 }
@@ -215,9 +216,6 @@ impl Queue {
         if !ticket.state.is_final() {
             self.open.insert(name.clone());
         }
-        if let Some(outside) = &ticket.outside {
-            self.outside.insert((name.day, outside.clone()), name.clone());
-        }
         self.tickets.insert(name.clone(), ticket);
     }
 
@@ -242,9 +240,6 @@ impl Queue {
             TicketState::Finished { .. } | TicketState::Closed { .. } => {}
         }
         self.open.remove(name);
-        if let Some(outside) = &ticket.outside {
-            self.outside.remove(&(name.day, outside.clone()));
-        }
     }
 
     /// Advances the day's counters for a newly issued ticket.
@@ -342,7 +337,6 @@ impl Entity for Queue {
             open: BTreeSet::new(),
             dues: BTreeSet::new(),
             slots: BTreeMap::new(),
-            outside: BTreeMap::new(),
             loads: BTreeMap::new(),
         }
     }
@@ -378,9 +372,13 @@ impl Entity for Queue {
             return self.command_offline(command, &at);
         }
         let decision = self.command(command, &at)?;
-        // Skip automatic calls, so that a visitor who was just returned is not called again at once.
-        let returned = matches!(command, Command::ReturnToQueue { .. });
-        Ok(if returned { decision } else { self.with_calls_by_load(decision, &at) })
+        // Skip automatic calls, so that a visitor who was just returned is not called again at once. Nor is one
+        // of a late report, who may have been served since.
+        let skips = match command {
+            Command::Outside(event) => event.at_ms < at.now_ms - external::SKEW_MS,
+            _ => matches!(command, Command::ReturnToQueue { .. }),
+        };
+        Ok(if skips { decision } else { self.with_calls_by_load(decision, &at) })
     }
 
     fn receive(
@@ -608,6 +606,17 @@ impl Entity for Queue {
                     Err(refuse(OUTSIDE_FOREIGN).with("system", event.system.clone()))
                 }
             }
+            // The office's own queue system stands in for its kiosk.
+            ("connector", Command::CheckIn { .. })
+                if context
+                    .directory
+                    .queue_settings(office)
+                    .outside
+                    .iter()
+                    .any(|own| own.connectors.contains(&context.origin.principal.id)) =>
+            {
+                Ok(())
+            }
             ("connector" | "portal", _) => self.own_booking(command, context),
             ("node", _) => Ok(()),
             _ => Err(access::denied(context)),
@@ -616,10 +625,14 @@ impl Entity for Queue {
 }
 
 impl Queue {
-    /// Checks that a kiosk, portal or connector cancels only its own bookings; office staff may cancel any.
+    /// Checks that a kiosk, portal or connector cancels only its own bookings, and that the last two check in no others.
     /// An unknown booking is left for the decision to refuse.
     fn own_booking(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
-        let Command::CancelBooking { booking } = command else { return Ok(()) };
+        let booking = match command {
+            Command::CancelBooking { booking } => booking,
+            Command::CheckIn { booking } if context.origin.principal.kind != "kiosk" => booking,
+            _ => return Ok(()),
+        };
         match self.booking(booking) {
             Some(known) if known.booked_by != context.origin.principal => {
                 Err(access::denied(context).with("expected", "whoever booked it"))

@@ -81,7 +81,9 @@ pub fn label(text: &str) -> String {
             digits.push(letter);
         } else {
             number(&mut digits, &mut words);
-            words.extend(letter.to_uppercase().next().map(String::from));
+            words.extend(
+                letter.to_uppercase().next().filter(|letter| letter.is_alphabetic()).map(String::from),
+            );
         }
     }
     number(&mut digits, &mut words);

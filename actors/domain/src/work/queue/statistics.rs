@@ -84,6 +84,16 @@ impl Histogram {
         *self.buckets.entry(bucket(duration_ms)).or_default() += 1;
     }
 
+    /// Removes a duration. Returns false if there is none, or its bucket is empty.
+    fn remove(&mut self, duration_ms: Option<i64>) -> bool {
+        let Some(duration_ms) = duration_ms else { return false };
+        let Some(count) = self.buckets.get_mut(&bucket(duration_ms)) else { return false };
+        (*count, self.count) = (*count - 1, self.count - 1);
+        self.buckets.retain(|_, count| *count > 0);
+        self.sum_ms = self.sum_ms.saturating_sub(duration_ms.unsigned_abs());
+        true
+    }
+
     fn merge(&mut self, other: &Self) {
         self.count += other.count;
         self.sum_ms += other.sum_ms;
@@ -168,14 +178,18 @@ pub struct Tally {
 }
 
 impl Tally {
+    const fn ended(&mut self, ending: Ending) -> &mut u32 {
+        match ending {
+            Ending::Served => &mut self.served,
+            Ending::DidNotCome => &mut self.did_not_come,
+            Ending::Unserved => &mut self.unserved,
+            Ending::Left => &mut self.left,
+        }
+    }
+
     pub fn count(&mut self, counted: &Counted) {
         self.visits += 1;
-        match counted.ending {
-            Ending::Served => self.served += 1,
-            Ending::DidNotCome => self.did_not_come += 1,
-            Ending::Unserved => self.unserved += 1,
-            Ending::Left => self.left += 1,
-        }
+        *self.ended(counted.ending) += 1;
         if let Some(wait_ms) = counted.wait_ms {
             self.wait.add(wait_ms);
             self.in_norm += u32::from(counted.in_norm);
@@ -356,22 +370,22 @@ impl Queue {
         self.tallies.range(range).take(FOLD_PARTS_MAX).map(|(name, _)| name.clone()).collect()
     }
 
-    /// Takes back the count of an unserved visit.
+    /// Takes back the count of a visit.
     pub(super) fn uncount(&mut self, counted: &Counted) {
         for part in counted.parts() {
-            let Some(tally) =
-                self.tallies.get_mut(&part).filter(|tally| tally.unserved > 0).map(Arc::make_mut)
-            else {
+            let Some(tally) = self.tallies.get_mut(&part).map(Arc::make_mut) else { continue };
+            let ended = tally.ended(counted.ending);
+            if *ended == 0 {
                 continue;
-            };
-            (tally.visits, tally.unserved) = (tally.visits - 1, tally.unserved - 1);
-            if let Some(wait_ms) = counted.wait_ms
-                && let Some(count) = tally.wait.buckets.get_mut(&bucket(wait_ms))
-            {
-                (*count, tally.wait.count) = (*count - 1, tally.wait.count - 1);
-                tally.wait.buckets.retain(|_, count| *count > 0);
-                tally.wait.sum_ms = tally.wait.sum_ms.saturating_sub(wait_ms.unsigned_abs());
+            }
+            *ended -= 1;
+            tally.visits -= 1;
+            if tally.wait.remove(counted.wait_ms) {
                 tally.in_norm = tally.in_norm.saturating_sub(counted.in_norm.into());
+            }
+            tally.service.remove(counted.service_ms);
+            if tally.visits == 0 {
+                self.tallies.remove(&part);
             }
         }
     }

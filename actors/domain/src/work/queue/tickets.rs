@@ -6,9 +6,7 @@ use super::{
     bookings::BookingRef,
     builder::{Builder, QueueContext},
     consultations::NewConsultation,
-    day,
-    external::ExternalName,
-    order, restored,
+    day, order, restored,
     types::{Closing, NOTE_MAX},
 };
 use crate::{
@@ -36,7 +34,6 @@ pub(super) struct Visitor<'a> {
     pub wait_from_ms: i64,
     /// The visitor's booking. A booked visitor is never turned away, whatever has changed since.
     pub booking: Option<BookingRef>,
-    pub outside: Option<ExternalName>,
 }
 
 impl Queue {
@@ -54,7 +51,6 @@ impl Queue {
                     weight: 0,
                     wait_from_ms: at.now_ms,
                     booking: None,
-                    outside: None,
                 };
                 self.expect_no_repeat(&visitor, at)?;
                 let mut draft = self.draft(at);
@@ -151,7 +147,6 @@ impl Queue {
             rank_ms,
             taken_by: caller(at.context),
             booking: visitor.booking.clone(),
-            outside: visitor.outside.clone(),
             ..Ticket::new(name, visitor.purpose, sequence, at.now_ms)
         };
         let ticket = draft.moved(ticket, Move::Taken, "");
@@ -160,7 +155,7 @@ impl Queue {
     }
 
     /// Sets the timers that a new ticket needs.
-    fn ensure_timers(&self, ticket: &Ticket, draft: &mut Builder<'_>) {
+    pub(super) fn ensure_timers(&self, ticket: &Ticket, draft: &mut Builder<'_>) {
         let at = draft.at;
         if self.is_bare() {
             draft.set_timer(day::SWEEP_TIMER, day::next_sweep_ms(at));

@@ -318,6 +318,9 @@ pub struct Ticket {
     /// True if the ticket's end is not counted in statistics: offline sync reopened it or found a duplicate.
     #[serde(with = "Since::<8>")]
     pub counted_before: bool,
+    /// It is set once an external system has reported on the visit.
+    #[serde(default, with = "Since::<11>", skip_serializing_if = "Since::<11>::is_absent")]
+    pub timeline: Option<Box<super::Timeline>>,
 }
 
 /// The state of a ticket. Later states retain the times of earlier ones.
@@ -430,6 +433,7 @@ impl Ticket {
             cases: Vec::new(),
             note: String::new(),
             counted_before: false,
+            timeline: None,
             ticket,
         }
     }
@@ -560,7 +564,7 @@ pub enum Event {
     NotesErased(Box<super::NotesErased>),
     CodeChanged(PhoneCode),
     Texted(Texted),
-    /// A visit that the end of the day counted as unserved had continued in an offline office.
+    /// A visit's count was taken back, because an offline office or an external system knew more about it.
     Uncounted {
         ticket: TicketRef,
         counted: Box<super::statistics::Counted>,

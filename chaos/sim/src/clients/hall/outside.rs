@@ -1,6 +1,7 @@
 //! The simulated external queue system of a hall (R-Q13). It registers its own visitors and reports their
-//! events, mostly in order. It also repeats events (sometimes with different content), reports them too
-//! early, and reports to offices that do not allow it. Unauthorised connectors pose as it.
+//! events, mostly in order. It also repeats events (sometimes with different content), skips some, reports
+//! others late or from the future, reuses numbers, and reports to offices that do not allow it. Unauthorised
+//! connectors pose as it.
 
 use super::Hall;
 use crate::{
@@ -13,6 +14,7 @@ use okno_domain::{
         Command, Destination, ExternalEvent, ExternalEventKind, Purpose, TicketState, external::ExternalName,
     },
     registry::AnyCommand,
+    time::{DAY_MS, HOUR_MS},
 };
 
 /// The maximum number of external visitors in a run.
@@ -62,6 +64,12 @@ impl Hall {
     fn new_event(&mut self, at: usize, at_ms: i64) -> ExternalEvent {
         self.outside.events += 1;
         let random = &mut self.actors[at].caller.random;
+        let at_ms = match random.below(20) {
+            0 => at_ms + HOUR_MS,
+            1 => at_ms - DAY_MS,
+            2..=5 => at_ms - random.below(HOUR_MS.unsigned_abs()).cast_signed(),
+            _ => at_ms,
+        };
         let more = self.outside.visitors < VISITORS_MAX && random.percent(30);
         let (ticket, happened) = if self.outside.visitors == 0 || more {
             self.outside.visitors += 1;
@@ -72,7 +80,12 @@ impl Hall {
                 service,
                 category: category.to_owned(),
             };
-            (format!("v{}", self.outside.visitors), happened)
+            let visitor = if random.percent(15) {
+                random.within(1, self.outside.visitors)
+            } else {
+                self.outside.visitors
+            };
+            (format!("v{visitor}"), happened)
         } else {
             let visitor = random.within(1, self.outside.visitors);
             let ticket = format!("v{visitor}");

@@ -33,7 +33,14 @@ fn shop() -> Principal {
 
 fn submission(opening: Opening, fee: Option<FeeRecord>) -> Submission {
     let documents = vec![document("passport", "")];
-    Submission { opening: Arc::new(opening), documents, fee, case_bytes_max: u64::MAX, is_final: false }
+    Submission {
+        opening: Arc::new(opening),
+        documents,
+        fee,
+        case_bytes_max: u64::MAX,
+        is_final: false,
+        key: String::new(),
+    }
 }
 
 /// Makes a payment at the bank, or names one that was made earlier.

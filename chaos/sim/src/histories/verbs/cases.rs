@@ -170,6 +170,7 @@ fn submit(w: &mut World) -> Option<()> {
         documents,
         fee: None,
         is_final: false,
+        key: String::new(),
         case_bytes_max: u64::MAX,
     })))
 }

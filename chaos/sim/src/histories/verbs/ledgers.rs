@@ -177,6 +177,7 @@ fn move_case(w: &mut World) -> Option<()> {
         fee: None,
         case_bytes_max: u64::MAX,
         is_final: false,
+        key: String::new(),
     };
     let (own, by) = (std::mem::replace(&mut w.slot, free), w.head_of(&case.head().office));
     let opened = start(w, &by, case::Command::Submit(Box::new(submission)));

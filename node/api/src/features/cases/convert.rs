@@ -212,6 +212,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         fee: case.fee(catalogue).map(|own| fee::fee(own, case.paid_kopecks())),
         obligations: super::obligations::with_papers(case, catalogue),
         ledger: Some(super::obligations::ledger(case, catalogue)),
+        key: String::new(),
         set_at_authority: case.set_holder() == Holder::Authority,
         batch: root.details.batch.clone(),
         object: case.object().to_owned(),
@@ -259,6 +260,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
     v1::CaseSummary {
         obligations: None,
         refused: case.complex_status() == okno_domain::case::complex::Status::Refused,
+        key: String::new(),
         set_at_authority: case.set_holder() == Holder::Authority,
         batch: root.details.batch.clone(),
         object: case.object().to_owned(),

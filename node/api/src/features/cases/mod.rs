@@ -82,7 +82,7 @@ impl Backend {
     ) -> Result<(Command, Vec<String>), Failure> {
         let (mut applicants, ids) = (people::applicants_from(message.applicants)?, message.party_ids);
         let mut warnings = case
-            .filter(|_| !message.complete)
+            .filter(|_| !message.complete && !self.earlier.complete_corrections)
             .map(|case| case.complete_correction(&mut applicants, &ids))
             .unwrap_or_default();
         warnings.extend(people::doubts(&applicants));
@@ -294,6 +294,7 @@ async fn get_case(
         convert::hide_requests(&mut whole, &case.value, &reader);
         whole.documents.retain(|one| !one.superseded);
         whole.ledger = None;
+        whole.key = case.value.key_for(context.caller().kind.name(), &context.caller().id).to_owned();
     }
     Ok(v1::GetCaseResponse {
         meta: backend.read_meta_at(case.applied_index),

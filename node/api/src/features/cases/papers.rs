@@ -137,7 +137,10 @@ pub(super) async fn move_papers(
         to: HOLDERS
             .into_iter()
             .find(|(wire, _)| *wire == message.to())
-            .map_or(Holder::Unknown, |(_, holder)| holder),
+            .map(|(_, holder)| holder)
+            .ok_or_else(|| {
+                Failure::field("to", "укажите, у кого документы", "expected the holder of the papers")
+            })?,
         note: typed::line(&message.note),
         seen: message.seen_moves,
     };

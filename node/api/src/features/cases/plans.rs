@@ -178,6 +178,8 @@ pub(super) async fn move_case(
 ) -> Result<v1::MoveCaseResponse, Failure> {
     let mut cases = Vec::new();
     backend.read_barrier(&context, None).await?;
+    case_ref(&message.draft_id)
+        .map_err(|_| Failure::field("draft_id", "ожидается UUID черновика", "expected the draft's UUID"))?;
     for id in [&message.case_id, &message.draft_id] {
         let case = backend.unchecked_case(&context, &case_ref(id)?.id)?.value;
         backend.check_case(&context, &case)?;

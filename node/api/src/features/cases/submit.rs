@@ -2,6 +2,7 @@
 
 use super::{convert, fee, people};
 use crate::{
+    access::grants::is_outside,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     lookup::case_ref,
@@ -63,11 +64,15 @@ impl Backend {
             ));
         }
         let mut all = Vec::new();
-        for v1::SubmittedDocument { entry, files } in documents {
+        for (n, v1::SubmittedDocument { entry, files }) in documents.into_iter().enumerate() {
             let v1::AddDocumentRequest { kind, form, handling, sheets, reference, note, .. } =
                 entry.unwrap_or_default();
-            let (form, handling) = convert::form_from(form, handling)?;
-            let files = self.resolve_files(context, &files).await?;
+            let (form, handling) = convert::form_from(form, handling)
+                .map_err(|failure| failure.within(&format!("documents[{n}].entry")))?;
+            let files = self
+                .resolve_files(context, &files)
+                .await
+                .map_err(|failure| failure.within(&format!("documents[{n}]")))?;
             all.push(SubmittedDocument {
                 kind: typed::line(&kind),
                 form,
@@ -145,12 +150,16 @@ pub(super) async fn submit(
 
     let applicants = opening.applicants.clone();
     let case_bytes_max = backend.files.settings.case_bytes_max.as_u64();
+    let is_keyed = message.case_id.is_empty()
+        && is_outside(context.caller())
+        && backend.platform.level() >= level::LEDGERS;
     let submission = |answers| Submission {
         opening: Arc::new(Opening { answers, ..opening }),
         documents,
         fee: record,
         case_bytes_max,
         is_final: message.keep_existing,
+        key: if is_keyed { message.key.trim().to_owned() } else { String::new() },
     };
     let outcome = if backend.platform.level() < level::RULES {
         backend

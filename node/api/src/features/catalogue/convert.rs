@@ -145,6 +145,7 @@ pub(super) fn summary(latest: &Service, catalogue: &Catalogue, today: Date) -> v
     let in_force = catalogue.service_on(&latest.code, today);
     let service = in_force.unwrap_or(latest);
     v1::ServiceSummary {
+        unnamed: service.is_unnamed(),
         code: service.code.clone(),
         name: text(&service.name),
         short_name: short_name(service),

@@ -127,7 +127,7 @@ pub(super) async fn load_catalogue(
     message: v1::LoadCatalogueRequest,
 ) -> Result<v1::LoadCatalogueResponse, Failure> {
     let (load, review) = review(&backend, &context, message.files).await?;
-    if !message.confirm {
+    if !message.confirm && !backend.earlier.unconfirmed_calendars {
         review.expect_no_risk().map_err(Failure::Refused)?;
     }
     let Loaded { meta, version, changed, unchanged } =

@@ -10,6 +10,7 @@ pub(crate) mod streams;
 
 use self::dispatch::Dispatched;
 use crate::{
+    access::grants::outside_rights,
     backend::{WriteRequest, unexpected_reply},
     failure::Failure,
     features::channels,
@@ -21,6 +22,7 @@ use okno_domain::{
     case::Reach,
     channel::{Command, Exchanged, MessageState, Outgoing, Reply, Take, Token, Verdict, VerdictKind},
     exchange::BodyRef,
+    grant::Action,
     level,
     number::CaseNumber,
     refusal::{DELIVERY_LOST, refuse},
@@ -278,9 +280,18 @@ async fn find_case_by_number(
     message: v1::FindCaseByNumberRequest,
 ) -> Result<v1::FindCaseByNumberResponse, Failure> {
     let (connector, _permit) = backend.connector_call(&context)?;
-    channels::convert::channel_ref(&message.channel)?;
     backend.read_barrier(&context, None).await?;
-    backend.connector_channel(&message.channel, &connector)?;
+    let directory = backend.query.world().directory.clone();
+    let allows =
+        |action| outside_rights(context.caller(), &directory).is_none_or(|grant| grant.allows(action));
+    let least = if allows(Action::ReadCases) && (message.channel.is_empty() || !allows(Action::ServeChannels))
+    {
+        Reach::Exchange
+    } else {
+        channels::convert::channel_ref(&message.channel)?;
+        backend.connector_channel(&message.channel, &connector)?;
+        Reach::Progress
+    };
     context.audit.access_granted();
     let mut case_id = String::new();
     if let Ok(number) = message.number.parse::<CaseNumber>() {
@@ -290,7 +301,7 @@ async fn find_case_by_number(
         let reached = found
             .cases
             .first()
-            .filter(|case| backend.reach(context.caller(), &case.value) != Some(Reach::None));
+            .filter(|case| backend.reach(context.caller(), &case.value).is_none_or(|reach| reach >= least));
         case_id.extend(reached.map(|case| case.value.id().to_string()));
     } else {
         context.audit.nothing_disclosed()?;

@@ -40,7 +40,7 @@ async fn known(
         None if !case.is_empty() && authority::is_staff(backend, context) => {
             backend.authority_file(context, id, case)
         }
-        None => backend.file_readable(context, id).await,
+        None => backend.file_downloadable(context, id, case).await,
     }
 }
 

@@ -165,7 +165,11 @@ impl Watch {
     }
 
     fn is_of_own_cases(&self) -> bool {
-        self.caller.kind == identity::Kind::Portal && self.case.is_none()
+        let directory = &self.backend.query.world().directory;
+        self.caller.kind == identity::Kind::Portal
+            && self.case.is_none()
+            && crate::access::grants::outside_rights(&self.caller, directory)
+                .is_none_or(|grant| !grant.all_cases)
     }
 
     /// Like [`Self::read_batch`], but passes over the recent commits of cases that a portal did not open.

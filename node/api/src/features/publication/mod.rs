@@ -145,9 +145,9 @@ async fn get_publication(
     match message.part() {
         PublicationPart::Services => {
             let catalogue = backend.query.world().catalogue.clone();
-            let active = catalogue
-                .services_on(backend.catalogue_day())
-                .filter(|service| catalogue.takes_cases(service, backend.catalogue_day()));
+            let active = catalogue.services_on(backend.catalogue_day()).filter(|service| {
+                catalogue.takes_cases(service, backend.catalogue_day()) && !service.is_unnamed()
+            });
             response.services =
                 active.map(|service| catalogue::convert::service(service, &catalogue)).collect();
             response.guides = super::guides::published(&backend)?;

@@ -508,6 +508,7 @@ fn shown(entry: &BoardEntry) -> v1::BoardEntry {
         state: state.into(),
         calls: u32::from(entry.calls),
         at: timestamp(entry.at_ms),
+        outside_number: entry.outside_number.clone(),
         spoken: entry.spoken().unwrap_or_default(),
     }
 }

@@ -22,6 +22,7 @@ use crate::{
 use okno_domain::{
     entity::{Entity, EntityRef, Kind},
     queue::{Command, Purpose, Queue, Reply, Subset, Ticket},
+    refusal::{SERVICE_UNKNOWN, refuse},
     time::local_date,
 };
 use okno_proto::v1;
@@ -514,6 +515,9 @@ async fn list_slots(
     backend.read_barrier(&context, message.read.as_ref()).await?;
     backend.check_device(&context, &message.office)?;
     backend.expect_booking_here(&message.office)?;
+    if !message.service.is_empty() && backend.query.world().catalogue.service(&message.service).is_none() {
+        return Err(Failure::Refused(refuse(SERVICE_UNKNOWN).with("service", message.service)));
+    }
     let meta = backend.read_meta();
     let queue = backend.queue_of(&context, &message.office, Subset::Slots).await?;
     let queue = queue.map_or_else(|| Queue::empty(&message.office), |read| read.value);

@@ -12,6 +12,7 @@ use super::{
     convert, external,
 };
 use crate::{
+    access::grants::is_outside,
     backend::Backend,
     failure::Failure,
     journal_stream::{self, Subscriber, Wakeup},
@@ -161,10 +162,13 @@ impl QueueStreamer {
         if commit.events.iter().any(|event| matches!(event, AnyEvent::Queue(Event::DayClosed(_)))) {
             self.checked_versions = None;
         }
-        if self.context.caller().kind != identity::Kind::Portal {
-            for (through, response) in responses(&self.queue.id, &commit) {
-                self.send(through, response).await?;
-            }
+        let caller = self.context.caller();
+        let follows = |event: &Event| match event {
+            Event::BookingChanged(booking) => is_outside(caller) && is_own(&self.context, booking),
+            _ => caller.kind != identity::Kind::Portal,
+        };
+        for (through, response) in responses(&self.queue.id, &commit, follows) {
+            self.send(through, response).await?;
         }
         self.after = commit.index;
         Ok(())
@@ -219,22 +223,31 @@ impl QueueStreamer {
 
 /// Returns the messages for a commit, each with the log index up to which the reader has then received
 /// everything.
-fn responses(office: &str, commit: &HistoryEntry) -> Vec<(u64, v1::WatchQueueResponse)> {
+fn responses(
+    office: &str,
+    commit: &HistoryEntry,
+    follows: impl Fn(&Event) -> bool,
+) -> Vec<(u64, v1::WatchQueueResponse)> {
     let told = commit.events.iter().enumerate().filter_map(|(number, event)| {
         let AnyEvent::Queue(event) = event else { return None };
-        let told = ExternalEvent::of(office, event, commit.time_ms)?;
-        let (ticket, window) = match event {
-            Event::Moved(moved) => (Some(convert::ticket(office, &moved.ticket)), moved.window.clone()),
-            _ => (None, String::new()),
+        let change = match Some(event).filter(|event| follows(event))? {
+            Event::BookingChanged(booking) => v1::WatchQueueResponse {
+                booking: Some(convert::booking(office, booking, None)),
+                ..Default::default()
+            },
+            Event::Moved(moved) => v1::WatchQueueResponse {
+                event: Some(external::event(&ExternalEvent::of(office, event, commit.time_ms)?)),
+                ticket: Some(convert::ticket(office, &moved.ticket)),
+                window: moved.window.clone(),
+                ..Default::default()
+            },
+            _ => return None,
         };
         let response = v1::WatchQueueResponse {
-            event: Some(external::event(&told)),
-            ticket,
-            window,
             index: commit.index,
             number: u32::try_from(number).unwrap_or(u32::MAX),
             actor: wire::actor(&commit.origin.principal, &commit.origin.workstation, ""),
-            ..v1::WatchQueueResponse::default()
+            ..change
         };
         // Resuming before a commit's last message repeats the whole commit, because duplicates are better
         // than losses.
@@ -297,10 +310,10 @@ mod tests {
             },
             events: vec![moved("П001", Move::Taken), moved("П002", Move::Taken), window.clone()],
         };
-        let told = responses("tikhaya", &commit);
+        let told = responses("tikhaya", &commit, |_| true);
         let shown: Vec<_> = told.iter().map(|(through, told)| (*through, told.number)).collect();
         assert_eq!(shown, [(39, 0), (40, 1)]);
         commit.events = vec![window];
-        assert!(responses("tikhaya", &commit).is_empty());
+        assert!(responses("tikhaya", &commit, |_| true).is_empty());
     }
 }

@@ -7,6 +7,7 @@ pub mod pictures;
 
 use self::convert::turn_from;
 use crate::{
+    access::grants::is_outside,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::signatures::signer::{Expected, SignedContent},
@@ -60,8 +61,9 @@ impl Backend {
     ) -> Result<Vec<FileRef>, Failure> {
         at_most("files", files.len(), FILES_MAX)?;
         let mut named = Vec::with_capacity(files.len());
-        for file in files {
-            named.push(self.resolve_file(context, &file.id, &file.name).await?);
+        for (n, file) in files.iter().enumerate() {
+            let found = self.resolve_file(context, &file.id, &file.name).await;
+            named.push(found.map_err(|failure| failure.within(&format!("files[{n}]")))?);
         }
         Ok(named)
     }
@@ -286,8 +288,17 @@ async fn list_scans(
     let target = case_ref(&message.case_id)?;
     backend.read_barrier(&context, message.read.as_ref()).await?;
     let case = backend.readable_case(&context, &target.id)?;
-    Ok(v1::ListScansResponse {
-        meta: backend.read_meta_at(case.applied_index),
-        scans: case.value.scans().map(|scan| convert::scan(&case.value, scan, context.language)).collect(),
-    })
+    let mut scans = Vec::new();
+    for scan in case.value.scans() {
+        let mut withheld = Vec::new();
+        for file in scan.referenced().filter(|_| is_outside(context.caller())) {
+            if !backend.gives_file(context.caller(), &case.value, file.id)? {
+                withheld.push(file.id.to_string());
+            }
+        }
+        if withheld.is_empty() || withheld.len() < scan.referenced().count() {
+            scans.push(convert::without(convert::scan(&case.value, scan, context.language), &withheld));
+        }
+    }
+    Ok(v1::ListScansResponse { meta: backend.read_meta_at(case.applied_index), scans })
 }

@@ -219,7 +219,7 @@ async fn get_picture(
     }
     backend.read_barrier(&context, message.read.as_ref()).await?;
     // This is the access check, so it is needed for cached images too.
-    let file = backend.file_readable(&context, id).await?.file;
+    let file = backend.file_downloadable(&context, id, "").await?.file;
     if !(1..=file.pages).contains(&message.page) {
         let refusal = okno_scans::Refusal::NoSuchPage { pages: file.pages };
         return Err(Failure::field("page", &refusal.russian(), &refusal.to_string()));

@@ -32,30 +32,9 @@ pub fn split_list(text: &str) -> Vec<String> {
 /// Translates the cluster's English description of a valid field value into the page's language. Unrecognised
 /// text is returned unchanged.
 pub fn expected(l: Language, text: &str) -> String {
-    if l == Language::English {
-        return text.to_owned();
-    }
-    let number = |word: &str| word.bytes().all(|byte| byte.is_ascii_digit());
-    let split_list: Vec<&str> = text.split(' ').collect();
-    match split_list[..] {
-        [from, "to", to] if number(from) && number(to) => format!("Допустимо от {from} до {to}"),
-        ["at", "most", most, "characters"] => format!("Не длиннее {most} знаков"),
-        ["at", "most", most, "entries"] => format!("Не больше {most}"),
-        ["not", "empty"] | ["required"] => "Заполните это поле".to_owned(),
-        ["another", "letter", "than", ..] => {
-            "Возьмите другую букву: У, С, Р и П — у талонов без услуги".to_owned()
-        }
-        ["opens", "before", ..] => "Открытие должно быть раньше закрытия, в пределах суток".to_owned(),
-        ["an", "address", "such", "as", host, "or", url] => format!("Нужен адрес вида {host} или {url}"),
-        ["64", "hexadecimal", "digits"] => "Нужны 64 шестнадцатеричные цифры".to_owned(),
-        ["only", "with", scheme] => format!("Только для адреса с {scheme}"),
-        ["each", "once"] => "Это значение повторяется".to_owned(),
-        [.., "letters", "and", "digits"] => "Только буквы и цифры, без пробелов".to_owned(),
-        [_, "to", most, "of", "A-Z", ..] => {
-            format!("Латинские буквы, цифры, точка и дефис; не больше {most}")
-        }
-        _ => text.to_owned(),
-    }
+    okno_text::expectation_in_russian(text)
+        .filter(|_| l == Language::Russian)
+        .unwrap_or_else(|| text.to_owned())
 }
 
 /// Transliterates a Russian name into lowercase Latin letters, as used in sign-in names and device names.

@@ -177,7 +177,7 @@ fn waiting(l: Language, waits: &v1::GetWaitsResponse, called: &[&BoardEntry]) ->
         }
         @if !tickets.is_empty() {
             ol { @for ticket in tickets.iter().take(WAITING_MAX) {
-                li { strong { (ticket.number) } @if let Some(own) = ticket.expected_minutes { " " small { (minutes(own)) } } }
+                li { strong { (if ticket.outside_number.is_empty() { &ticket.number } else { &ticket.outside_number }) } @if let Some(own) = ticket.expected_minutes { " " small { (minutes(own)) } } }
             } }
         }
     }
@@ -204,7 +204,7 @@ fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Markup {
         ol.calls data-columns=(columns) {
             @for entry in first.into_iter().chain(then) {
                 li.called[called(entry)].fresh[fresh(entry)] {
-                    span.ticket { (entry.ticket.as_ref().map_or("", |ticket| ticket.number.as_str())) }
+                    span.ticket { (entry.ticket.as_ref().filter(|_| entry.outside_number.is_empty()).map_or(&entry.outside_number, |ticket| &ticket.number)) }
                     span.window { small { (l.t("окно", "window")) } " " (entry.window) }
                 }
             }

@@ -197,7 +197,7 @@ fn row(l: Language, ticket: &v1::Ticket, params: &ListParams, services: &names::
     html! {
         tr id=(ticket.number) {
             th scope="row" {
-                a href=(url_with("/desk/ticket", &[("of", &name(ticket))])) { (ticket.number) }
+                a href=(url_with("/desk/ticket", &[("of", &name(ticket))])) { (okno_client::tickets::printed(ticket)) }
                 @if !ticket.category.is_empty() { " " span.tag { (l.t("льгота", "priority")) } }
                 @if ticket.booking.is_some() { " " span.tag { (l.t("по записи", "booked")) } }
                 @if !ticket.bound_window.is_empty() { " " span.tag { (l.t("к окну", "to window")) " " (ticket.bound_window) } }

@@ -111,7 +111,7 @@ fn ticket_field(ticket: &v1::Ticket) -> Markup {
 fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Markup) -> Markup {
     html! {
         p.ticket data-state=(state) {
-            strong { (ticket.number) }
+            strong { (okno_client::tickets::printed(ticket)) }
             span { (labels::purpose(l, ticket.purpose())) br; small { (running) } }
         }
         @if !ticket.note.is_empty() { p.remark { (ticket.note) } }

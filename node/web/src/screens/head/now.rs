@@ -114,7 +114,7 @@ impl Now<'_> {
                     dd.more.bad[late > 0] { (l.t("дольше нормы: ", "beyond the norm: ")) (late) } }
                 div { dt { (l.t("Самое долгое ожидание", "Longest wait")) }
                     @match self.waiting.first() {
-                        Some(ticket) => { dd { (time::running(ticket.waits_from.as_ref())) } dd.more { (l.t("талон ", "ticket ")) (ticket.number) } }
+                        Some(ticket) => { dd { (time::running(ticket.waits_from.as_ref())) } dd.more { (l.t("талон ", "ticket ")) (okno_client::tickets::printed(ticket)) } }
                         None => dd { "—" },
                     } }
                 div { dt { (l.t("У окон, человек", "People at windows")) } dd { (visitors) } }
@@ -133,7 +133,7 @@ impl Now<'_> {
             table {
                 thead { tr { th { (l.t("Талон", "Ticket")) } th { (l.t("Цель визита", "Purpose")) } th { (l.t("Взят в", "Taken at")) } th { (l.t("Ждёт, мин:с", "Waits, min:s")) } } }
                 tbody { @for ticket in late {
-                    tr { th scope="row" { (ticket.number) } td { (labels::purpose(l, ticket.purpose())) }
+                    tr { th scope="row" { (okno_client::tickets::printed(ticket)) } td { (labels::purpose(l, ticket.purpose())) }
                         td { (self.clock(ticket.taken_at.as_ref())) } td { (time::running(ticket.waits_from.as_ref())) } }
                 } }
             }
@@ -205,5 +205,5 @@ impl Now<'_> {
 
 fn visitor(l: Language, ticket: &v1::Ticket) -> Markup {
     let since = if ticket.state() == TicketState::Called { &ticket.called_at } else { &ticket.begun_at };
-    html! { strong { (ticket.number) } " " (labels::ticket(l, ticket.state()).to_lowercase()) " " (time::running(since.as_ref())) }
+    html! { strong { (okno_client::tickets::printed(ticket)) } " " (labels::ticket(l, ticket.state()).to_lowercase()) " " (time::running(since.as_ref())) }
 }

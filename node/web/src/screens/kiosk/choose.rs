@@ -64,8 +64,9 @@ struct Offer<'a> {
 
 impl<'a> Offer<'a> {
     fn new(list: &'a ServiceList, office: &str, tickets: &Counts) -> Self {
-        let mut services: Vec<usize> =
-            (0..list.all.len()).filter(|at| names::is_offered(&list.all[*at], office)).collect();
+        let mut services: Vec<usize> = (0..list.all.len())
+            .filter(|at| names::is_offered(&list.all[*at], office) && !list.all[*at].unnamed)
+            .collect();
         services.sort_by_cached_key(|&at| {
             let service = &list.all[at];
             let asked = tickets.get(&service.code).copied().filter(|count| *count >= FREQUENT_TICKETS_MIN);
@@ -126,7 +127,8 @@ fn apply_purpose_field() -> Markup {
 /// A visitor gets a ticket even if this cannot be found out.
 pub async fn to_variants(device: &Device, code: &str) -> Option<Redirect> {
     let (office, list) = (super::office(device).ok()?, names::last_service_list(device));
-    let has_variants = list.all.iter().any(|one| one.parent == code && names::is_offered(one, &office.code));
+    let has_variants =
+        list.all.iter().any(|one| one.parent == code && !one.unnamed && names::is_offered(one, &office.code));
     if code.is_empty() || !has_variants {
         return None;
     }
@@ -213,7 +215,8 @@ async fn matches(device: &Device, typed: &str) -> PageResult<Markup> {
         return Ok(html! { p { (refusal) } });
     }
     let (office, list) = (super::office(device)?, names::device_service_list(device).await?);
-    let hits = list.hits(&office.code, typed);
+    let mut hits = list.hits(&office.code, typed);
+    hits.retain(|hit| !list.all[hit.position].unnamed);
     Ok(html! {
         @if let Some(words) = inexact(l, &hits) { p { (words) } }
         @for hit in hits.iter().take(FOUND_MAX) { (choice(l, &list, hit.position)) }

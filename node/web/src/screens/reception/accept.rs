@@ -121,7 +121,9 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
     let first = stored[0].case_id.clone();
     if !is_refusal && stored[0].state() == CaseState::Draft {
         // The submission may have found a new warning.
-        if !Warnings::of(&reception, &contents).await?.is_acknowledged(&sent.fields) {
+        if !reception.signed.visit.app.settings.accept_unacknowledged
+            && !Warnings::of(&reception, &contents).await?.is_acknowledged(&sent.fields)
+        {
             return Ok(reception.redirect("check"));
         }
         if let Exchange::Awaited { kind, .. } = &exchange {

@@ -38,6 +38,9 @@ pub struct ImportArgs {
     /// Ticket letter of new services that have none in the source [default: the authority's letter, or И]
     #[arg(long, value_name = "LETTER", value_parser = group)]
     group: Option<String>,
+    /// Let staff and programs use new services that have no Russian name; they stay off the kiosk and the site
+    #[arg(long)]
+    activate_unnamed: bool,
     /// List every place under a remark, not only the first three
     #[arg(long)]
     all_remarks: bool,
@@ -68,8 +71,13 @@ fn plan(args: &ImportArgs, mapping: &Mapping) -> Result<Plan, Halt> {
 
 pub async fn import(session: &Session, args: ImportArgs) -> Result<(), Failure> {
     let plan = args.mapping.plan(session.yes, true, |mapping| plan(&args, mapping), |plan| &plan.reading)?;
-    let mut options =
-        Options { term: args.term, authority: args.authority, group: args.group, mode: args.mapping.mode() };
+    let mut options = Options {
+        term: args.term,
+        authority: args.authority,
+        group: args.group,
+        mode: args.mapping.mode(),
+        activate_unnamed: args.activate_unnamed,
+    };
     if options.mode != Mode::Undo && !session.yes && io::stdin().is_terminal() && io::stderr().is_terminal() {
         ask_missing(&mut options, plan.lacks(), &mut io::stdin().lock());
     }

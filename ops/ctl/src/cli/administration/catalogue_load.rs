@@ -57,12 +57,27 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
     let request = ListServicesRequest { read: session.read(), page_size: 0, page_token: String::new() };
     let services = every_page!(session, request, services).services;
     let mismatches = letters::mismatches(session, &services, &letters::after(&services, &files)).await?;
+    let mut is_checked = true;
     let checked = match session
         .call(CheckCatalogueRequest { read: session.read(), files: files.clone() })
         .await
     {
         // A node of an earlier release checks only the load itself.
         Err(Failure::Call(error)) if error.problem().code == tonic::Code::Unimplemented && !args.dry_run => {
+            CheckCatalogueResponse::default()
+        }
+        Err(Failure::Call(error))
+            if args.dry_run
+                && matches!(
+                    error.problem().code,
+                    tonic::Code::PermissionDenied | tonic::Code::Unimplemented
+                ) =>
+        {
+            eprintln!(
+                "oknoctl: warning: the checks were skipped ({}), so a load may still be refused",
+                error.reason()
+            );
+            is_checked = false;
             CheckCatalogueResponse::default()
         }
         checked => checked?,
@@ -77,7 +92,7 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
         match session.format {
             Format::Json => {
                 let (changes, letters) = (as_json(&changes), letters::as_json(&mismatches));
-                let output_text = json!({"dry_run": true, "changes": changes, "letters": letters, "deadlines_moved": checked.deadlines_moved, "risks": checked.risks});
+                let output_text = json!({"dry_run": true, "checked": is_checked, "changes": changes, "letters": letters, "deadlines_moved": checked.deadlines_moved, "risks": checked.risks});
                 output::line(&format!("{output_text:#}"));
             }
             Format::Table if changes.is_empty() => output::line("nothing would change"),
@@ -86,7 +101,9 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
         if session.format == Format::Table && !mismatches.is_empty() {
             output::line(&letters::to_text(&mismatches));
         }
-        if session.format == Format::Table && changes.iter().any(|change| change.name.starts_with("calendar"))
+        if session.format == Format::Table
+            && is_checked
+            && changes.iter().any(|change| change.name.starts_with("calendar"))
         {
             output::line(&moved);
         }

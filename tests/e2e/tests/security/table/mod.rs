@@ -4,6 +4,7 @@
 //! Whatever the table says, no caller may receive foreign data beyond its reach or change a foreign office.
 
 mod disclosure;
+mod fields;
 pub mod fixture;
 mod requests;
 
@@ -210,6 +211,17 @@ impl Table {
     }
 }
 
+/// Returns the methods in an order in which they leave each other's objects intact.
+fn methods() -> Vec<MethodDescriptor> {
+    let pool = DescriptorPool::decode(okno_proto::FILE_DESCRIPTOR_SET).expect("the contract");
+    let services = pool.services().filter(|service| service.package_name() == "okno.v1");
+    let mut methods: Vec<_> = services.flat_map(|service| service.methods().collect::<Vec<_>>()).collect();
+    methods.sort_by_key(|method| {
+        (is_write(method), LAST.iter().position(|name| *name == method.name()), method.full_name().to_owned())
+    });
+    methods
+}
+
 fn line<'a>(name: &str, cells: impl Iterator<Item = &'a str>) -> String {
     let line = cells.fold(format!("{name:<42}"), |line, cell| format!("{line} {cell:<4}"));
     line.trim_end().to_owned()
@@ -230,13 +242,7 @@ async fn every_method_answers_every_caller_as_the_reviewed_table_says() {
         rows: BTreeMap::new(),
         faults: Vec::new(),
     };
-    let pool = DescriptorPool::decode(okno_proto::FILE_DESCRIPTOR_SET).expect("the contract");
-    let services = pool.services().filter(|service| service.package_name() == "okno.v1");
-    let mut methods: Vec<_> = services.flat_map(|service| service.methods().collect::<Vec<_>>()).collect();
-    methods.sort_by_key(|method| {
-        (is_write(method), LAST.iter().position(|name| *name == method.name()), method.full_name().to_owned())
-    });
-    for method in &methods {
+    for method in &methods() {
         table.add_row(method).await;
     }
 

@@ -108,7 +108,9 @@ impl Values {
             "ListErasures.sheets": true,
             "RegisterPrivacyRequest.kind": "access", "RegisterPrivacyRequest.reference": "1",
         });
+        let document = json!({"entry": {"kind": "other", "form": 1, "sheets": 1}});
         let ledgers = json!({
+            "SubmittedDocument": [document, document, document],
             "TakeStep.advance": {"case_id": id, "resume": {}},
             "CorrectBatch.correction": {"case_id": id, "applicants": [person], "reason": "Проверка"},
             "MoveCase.draft_id": id, "MovePapers.papers": 999, "MovePapers.to": 1,
@@ -138,7 +140,7 @@ impl Values {
             (None, Kind::Enum(_)) if !field.is_list() => json!(1),
             (None, _) => Value::Null,
         };
-        (!value.is_null()).then(|| if field.is_list() { json!([value]) } else { value })
+        (!value.is_null()).then(|| if field.is_list() && !value.is_array() { json!([value]) } else { value })
     }
 
     /// Returns a request without `meta`.

@@ -30,6 +30,13 @@ pub struct Submission {
     pub case_bytes_max: u64,
     /// True if an existing case is only compared.
     pub is_final: bool,
+    /// The outside system's own name for the application, if the case's id derives from it.
+    #[serde(
+        default,
+        with = "crate::since::Since::<11>",
+        skip_serializing_if = "crate::since::Since::<11>::is_absent"
+    )]
+    pub key: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,7 +78,7 @@ impl Case {
             return Err(refuse(CASE_LIMIT).with("documents", format!("at most {BATCH_MAX}")));
         }
         // Staff may have worked on the case since, and a repeated order must not undo that.
-        if let Some((digest, numbers)) = &self.ledger().order
+        if let Some((digest, numbers, _)) = &self.ledger().order
             && *digest == submission.digest()
             && (submission.is_final || self.state() != State::Draft)
         {
@@ -182,7 +189,15 @@ impl Case {
                 case.admit_command(command, context, &|_| false)?;
                 case.authorise_command(command, context)?;
             }
-            let next = case.decide_command(command, context)?;
+            let next = case.decide_command(command, context).map_err(|refusal| {
+                let (number, part) = match command {
+                    Command::AddDocument { .. } => (case.root.documents_last + 1, ".entry"),
+                    Command::Scan(change) => (change.document, ""),
+                    _ => return refusal,
+                };
+                let place = documents.iter().position(|own| *own == number).unwrap_or_default();
+                refusal.within(&format!("documents[{place}]{part}"))
+            })?;
             next.events.iter().for_each(|event| case.evolve(event, &meta));
             decision.events.extend(next.events);
             decision.sends.extend(next.sends);
@@ -190,7 +205,8 @@ impl Case {
             all.extend(next.reply.into_warnings());
         }
         if context.origin.principal.kind != "operator" && level::allows(context.level, level::LEDGERS) {
-            let order = (submission.digest(), documents.clone());
+            let known = self.ledger().order.as_ref().map(|order| &order.2).filter(|key| !key.is_empty());
+            let order = (submission.digest(), documents.clone(), known.unwrap_or(&submission.key).clone());
             decision.events.extend(
                 (self.ledger().order.as_ref() != Some(&order))
                     .then(|| ledger::Entry::Submitted(order).into()),

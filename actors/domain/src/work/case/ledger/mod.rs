@@ -84,10 +84,14 @@ pub enum List {
     /// The cases whose papers an authority must send back.
     Recalled,
     Batch,
+    /// All cases of a service.
+    Service,
+    /// The cases that have a request for a channel.
+    Channel,
 }
 
 impl List {
-    /// Returns the index key for an office, an authority or a batch.
+    /// Returns the index key for an office, an authority, a batch, a service or a channel.
     pub fn key(self, owner: &str) -> ApplicantKey {
         // A key ignores punctuation and case, which tell codes apart.
         let owner = String::from_iter(owner.bytes().map(|byte| format!("{byte:03}")));
@@ -103,8 +107,8 @@ pub struct Lists {
     pub owes_papers: bool,
 }
 
-/// The digest of an outside system's last submission, and the numbers that its documents got.
-pub type Order = ([u8; 16], Vec<u32>);
+/// The digest of an outside system's last submission, the numbers that its documents got, and its key.
+pub type Order = ([u8; 16], Vec<u32>, String);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Entry {
@@ -233,6 +237,7 @@ impl Case {
         let references =
             self.root.fee.iter().flat_map(|fee| fee.reference.split(',').take(money::PAYMENTS_MAX).skip(1));
         let keys = lists.into_iter().filter(|(_, _, is_on)| *is_on).map(|(list, owner, _)| list.key(owner));
+        let keys = keys.chain(self.exchanges().map(|exchange| List::Channel.key(&exchange.channel)));
         let lists = Lists { keys: keys.chain(references.filter_map(payment_key)).collect(), owes_papers };
         (lists != self.ledger().lists).then(|| Entry::Listed(lists).into())
     }

@@ -6,6 +6,7 @@
 //! written.
 
 use crate::{
+    case::ledger::List,
     case::{Assignment, Case, Event, officer::is_done, part_name},
     entity::{Context, Decision, PartName, Row},
     level,
@@ -69,6 +70,7 @@ impl Case {
                 .lists
                 .keys
                 .iter()
+                .chain(&self.ledger().indexed.then(|| List::Service.key(&self.root.service)))
                 .map(|key| rows::case_by_further_applicant(key, opened_ms, 0))
                 .collect();
         }

@@ -9,6 +9,7 @@ use crate::{
     catalogue::Catalogue,
     entity::{Context, Entity, Refusal, Serves},
     exchange::InboundMessage,
+    file::FileId,
     grant::{Action, Grant, Grantee, OUTSIDE_DOCUMENTS_MAX},
     refusal::{CASE_UNKNOWN, QUOTA_EXCEEDED, refuse},
 };
@@ -57,6 +58,24 @@ impl Case {
             && self.root.public_number().is_some()
             && catalogue.kinds_modules().any(|module| serves(&module.channel));
         if answers_enquiries { Reach::Progress } else { Reach::None }
+    }
+
+    /// Returns the key of the case's submission, if this portal or connector chose it.
+    pub fn key_for(&self, kind: &str, id: &str) -> &str {
+        self.ledger().order.as_ref().filter(|_| self.is_opened_by(kind, id)).map_or("", |order| &order.2)
+    }
+
+    /// Returns true if the grant lets its holder download a file that somebody else has added. A portal acts for the
+    /// applicant, so it gets a result only once that may be handed out.
+    pub fn grants_file(&self, id: FileId, grant: &Grant, reach: Reach, catalogue: &Catalogue) -> bool {
+        let documents = self.documents().filter(|one| {
+            !self.is_superseded(one) && (grant.kind == Grantee::Connector || one.effective_kind() != RESULT)
+        });
+        let mut files = documents.filter_map(|one| self.scan(one.number)).flat_map(|scan| scan.referenced());
+        grant.allows(Action::ReadScans) && reach >= Reach::Exchange && files.any(|file| file.id == id)
+            || grant.allows(Action::ReadResults)
+                && reach == Reach::Whole
+                && self.releases_result(id, catalogue)
     }
 
     /// Applies the caller's grant to a command. A case beyond its reach is refused like one that does not exist.

@@ -1,0 +1,124 @@
+//! An external queue system's day gives the same statistics, whenever and in whichever order its events arrive.
+
+use crate::entities::world::{OFFSET_MINUTES, World, origin};
+use okno_domain::{
+    directory::{self, DayHours, ExternalSystem, QueueSettings},
+    queue::{Command, Destination, ExternalEvent, ExternalEventKind as Kind, Purpose, Statistics},
+    time::{DAY_MS, HOUR_MS, MINUTE_MS, local_date},
+};
+use proptest::prelude::*;
+
+const OFFICE: &str = "tikhaya";
+
+/// Returns an office at 10:00 that closes at noon, so that its day ends during many visits.
+fn world() -> World {
+    let mut world = World::with_office();
+    world.level = okno_domain::level::LEDGERS;
+    world.origin = origin("admin", "root", "");
+    let settings = QueueSettings {
+        office: OFFICE.into(),
+        hours: (1..=7).map(|weekday| DayHours { weekday, opens_minute: 480, closes_minute: 720 }).collect(),
+        outside: vec![ExternalSystem { system: "eq".into(), connectors: vec!["eq".into()] }],
+        ..QueueSettings::default()
+    };
+    world.directory(&directory::Command::PutQueueSettings(Box::new(settings))).unwrap();
+    world.origin = origin("connector", "eq", "");
+    world
+}
+
+/// Returns the events of visits that follow each other at two windows, and the sums of their waits and services.
+fn day(start_ms: i64, visits: &[(u8, i64)]) -> (Vec<ExternalEvent>, [u64; 2]) {
+    let (mut events, mut now_ms, mut sums) = (Vec::new(), start_ms + 10 * MINUTE_MS, [0, 0]);
+    for (n, &(story, minutes)) in (0..).zip(visits) {
+        let (at, other) = (|| (1 + n % 3 / 2).to_string(), || (2 - n % 3 / 2).to_string());
+        let service = |window: &dyn Fn() -> String| {
+            vec![
+                Kind::Called { window: window() },
+                Kind::Begun { window: window() },
+                Kind::Finished { window: window() },
+            ]
+        };
+        let (called, to) = (Kind::Called { window: at() }, Destination::Window(other()));
+        let (steps, served) = match story {
+            0 => (vec![called, Kind::CalledAgain { window: at() }, Kind::DidNotCome { window: at() }], 0),
+            1 => ([vec![called, Kind::PutOff { window: at(), minutes: 5 }], service(&other)].concat(), 1),
+            2 => (
+                [
+                    vec![called, Kind::Begun { window: at() }, Kind::Redirected { window: at(), to }],
+                    service(&other),
+                ]
+                .concat(),
+                2,
+            ),
+            3 => ([vec![called, Kind::DidNotCome { window: at() }], service(&at)].concat(), 1),
+            _ => (service(&at), 1),
+        };
+        let (taken_ms, step_ms) = (start_ms + n * MINUTE_MS, minutes * MINUTE_MS);
+        sums = [sums[0] + now_ms + step_ms - taken_ms, sums[1] + served * step_ms];
+        let registered =
+            Kind::Registered { purpose: Purpose::Apply, service: "paper".into(), category: String::new() };
+        let steps = steps.into_iter().map(|step| {
+            now_ms += step_ms;
+            (now_ms, step)
+        });
+        for (at_ms, happened) in [(taken_ms, registered)].into_iter().chain(steps) {
+            events.push(ExternalEvent {
+                system: "eq".into(),
+                id: events.len().to_string(),
+                ticket: format!("B{n}"),
+                at_ms,
+                happened,
+            });
+        }
+    }
+    events.sort_by_key(|event| event.at_ms);
+    (events, sums.map(i64::unsigned_abs))
+}
+
+/// Sends each event at its given time, and returns the statistics after the last sweep.
+fn statistics<'a>(arrivals: impl Iterator<Item = (i64, &'a ExternalEvent)>) -> Statistics {
+    let (mut world, mut arrivals) = (world(), Vec::from_iter(arrivals));
+    let today = local_date(world.now_ms, OFFSET_MINUTES);
+    arrivals.sort_by_key(|(at_ms, _)| *at_ms);
+    for (at_ms, event) in arrivals {
+        world.advance_to(at_ms.max(world.now_ms));
+        world
+            .queue(OFFICE, &Command::Outside(event.clone()))
+            .unwrap_or_else(|refusal| panic!("{event:?}: {refusal:?}"));
+    }
+    world.advance_to(world.now_ms + 6 * DAY_MS);
+    let queue = &world.queues[OFFICE].state;
+    assert_eq!(queue.all_tickets().count(), 0);
+    queue.statistics(today, today).unwrap()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 40, ..ProptestConfig::default() })]
+
+    #[test]
+    fn late_repeated_and_missing_events_jam_nothing(
+        visits in proptest::collection::vec((0_u8..6, 1_i64..12), 2..8),
+        delays in proptest::collection::vec(0..90 * MINUTE_MS, 64),
+        (outage_ms, lost) in (0..3 * HOUR_MS, any::<prop::sample::Index>()),
+    ) {
+        let start_ms = world().now_ms;
+        let (events, sums) = day(start_ms, &visits);
+        let live = || events.iter().map(|event| (event.at_ms, event));
+        let expected = statistics(live());
+        prop_assert_eq!([expected.all.wait.sum_ms, expected.all.service.sum_ms], sums);
+        prop_assert_eq!((expected.all.visits as usize, expected.all.unserved), (visits.len(), 0));
+        for length_ms in [HOUR_MS, 3 * DAY_MS] {
+            let outage = start_ms + outage_ms..start_ms + outage_ms + length_ms;
+            let held = live().map(|(at_ms, event)| (if outage.contains(&at_ms) { outage.end } else { at_ms }, event));
+            prop_assert_eq!(&statistics(held), &expected, "an outage of {} ms", length_ms);
+        }
+        let renamed = Vec::from_iter(events.iter().map(|own| ExternalEvent { id: format!("again-{}", own.id), ..own.clone() }));
+        let delayed = || renamed.iter().zip(&delays).map(|(event, delay_ms)| (event.at_ms + delay_ms, event));
+        prop_assert_eq!(&statistics(delayed()), &expected, "another order");
+        prop_assert_eq!(&statistics(live().chain(delayed())), &expected, "repeats under new ids");
+        let found = statistics(live().filter(|(_, event)| *event != lost.get(&events))).all;
+        prop_assert_eq!(found.visits, expected.all.visits);
+        prop_assert!(found.wait.count + 1 >= expected.all.wait.count && found.service.count + 1 >= expected.all.service.count);
+        prop_assert!(!found.wait.buckets.contains_key(&0) && !found.service.buckets.contains_key(&0), "an unknown time counts as none");
+    }
+}
