@@ -92,6 +92,50 @@ fn statistics<'a>(arrivals: impl Iterator<Item = (i64, &'a ExternalEvent)>) -> S
     queue.statistics(today, today).unwrap()
 }
 
+/// Each story lists its events as they are sent: the ticket, the first letter of the kind, and the minute.
+#[test]
+fn mishaps_count_the_same_today_and_in_a_backlog() {
+    // The figures are the visits, the served ones, the no-shows, and the minutes of waiting and of service.
+    let stories = [
+        ("GR0 HR1 GC10 GB11 HC30 HB31 HF41", [2, 2, 0, 39, 10]),
+        ("GR0 HR1 GC10 HC30 HB31 HF41", [2, 1, 1, 39, 10]),
+        ("GR0 GC35 GB36 GF46 GC5 GB6 GF16 GR30", [2, 2, 0, 10, 20]),
+        ("GR0 GC35 GB36 GR30 GF46 GC5 GB6 GF16", [2, 2, 0, 10, 20]),
+        ("GC1 GB2 GR3 GF12", [1, 1, 0, 0, 10]),
+    ];
+    let start_ms = world().now_ms;
+    for (story, expected) in stories {
+        let events = Vec::from_iter(story.split(' ').map(|word| {
+            let window = "1".to_owned();
+            let happened = match &word[1..2] {
+                "R" => Kind::Registered {
+                    purpose: Purpose::Other,
+                    service: String::new(),
+                    category: String::new(),
+                },
+                "C" => Kind::Called { window },
+                "B" => Kind::Begun { window },
+                _ => Kind::Finished { window },
+            };
+            // The system's counter has started again, so the ids of two tickets collide.
+            let id = if story.contains('H') { &word[1..2] } else { word };
+            let at_ms = start_ms + word[2..].parse::<i64>().unwrap() * MINUTE_MS;
+            ExternalEvent { system: "eq".into(), id: id.into(), ticket: word[..1].into(), at_ms, happened }
+        }));
+        for delay_ms in [HOUR_MS, 2 * DAY_MS] {
+            let all = statistics(events.iter().map(|event| (start_ms + delay_ms, event))).all;
+            let found = [
+                all.visits.into(),
+                all.served.into(),
+                all.did_not_come.into(),
+                all.wait.sum_ms / 60_000,
+                all.service.sum_ms / 60_000,
+            ];
+            assert_eq!(found, expected, "{story}, {delay_ms} ms later");
+        }
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 40, ..ProptestConfig::default() })]
 

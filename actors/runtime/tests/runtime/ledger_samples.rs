@@ -84,8 +84,12 @@ pub fn records() -> Vec<Record> {
     );
     let name = queue::TicketRef { day: jiff::civil::date(2026, 3, 2), number: "А001".into() };
     let visits = [Source::Own, Source::Reported(9), Source::Assumed, Source::Amended].map(|source| {
-        let timeline =
-            Some(Box::new(queue::Timeline { steps: vec![(7, queue::Move::Taken)], source, counted: None }));
+        let timeline = Some(Box::new(queue::Timeline {
+            steps: vec![(7, queue::Move::Taken)],
+            source,
+            counted: None,
+            late_window: "1".into(),
+        }));
         queue::Part::Visit(
             queue::Ticket { timeline, ..queue::Ticket::new(name.clone(), queue::Purpose::Apply, 1, 7) }
                 .into(),

@@ -60,6 +60,7 @@ fn closest(message: &DynamicMessage, names: &[&str], wrappers: u32) -> Option<(u
         let is_similar = own.ends_with(&format!("_{name}"))
             || own.starts_with(&format!("{name}_"))
             || name.strip_suffix("_ms") == Some(own)
+            || own.strip_suffix('s') == Some(name)
             || RENAMED.contains(&(name, own));
         if own == name || is_similar {
             // A well-formed id is not the malformed one, and a message yields to its field of the same name.

@@ -15,7 +15,7 @@ use crate::{
     level,
     limits::SYSTEM_MAX,
     refusal::{FIELD_INVALID, OUTSIDE_EVENT_AHEAD, OUTSIDE_EVENT_OLD, OUTSIDE_LIMIT, refuse},
-    time::{MINUTE_MS, local_date, plus_days},
+    time::{HOUR_MS, MINUTE_MS, local_date, plus_days},
     validators::{expect_code, expect_line},
 };
 use jiff::civil::Date;
@@ -213,10 +213,18 @@ impl Queue {
             return Err(refuse(FIELD_INVALID).with("event.ticket", "not empty"));
         }
         expect_line("event.ticket", &event.ticket, NAME_MAX)?;
-        // A system may use an id again after two days, for an event of another time.
+        // A system's counter may start again, so an id with another ticket or at another hour is another event.
+        let is_other = |seen: &SeenEvent| {
+            let ticket = seen.ticket.as_ref().and_then(|name| self.ticket(name));
+            let is_other_ticket = ticket.is_some_and(|own| {
+                ![own.outside_number(), &own.ticket.number].contains(&event.ticket.as_str())
+            });
+            level::allows(at.context.level, level::LEDGERS)
+                && (is_other_ticket || seen.happened_ms.abs_diff(event.at_ms) > HOUR_MS.unsigned_abs())
+        };
         let seen = (0..=LATE_DAYS).find_map(|age| {
             let seen = self.seen.get(&seen_part(plus_days(at.day, -age), &event.system, &event.id));
-            seen.filter(|seen| age <= 1 || seen.happened_ms == event.at_ms)
+            seen.filter(|seen| (age <= 1 || seen.happened_ms == event.at_ms) && !is_other(seen))
         });
         if let Some(seen) = seen {
             let ticket = seen.ticket.as_ref().and_then(|name| self.tickets.get(name)).cloned();

@@ -84,8 +84,14 @@ impl<'a> Report<'a> {
 
     fn register(&mut self) -> Result<Arc<Ticket>, Refusal> {
         let (at_ms, named) = (self.draft.at.now_ms, self.namesakes());
-        let next = named.iter().find(|one| one.taken_ms >= at_ms);
-        if let Some(next) = next.filter(|one| !Timeline::of(one).is_registered()) {
+        // The clock of a kiosk may be ahead of a window's.
+        let lacks_it = |one: &Ticket| {
+            let (timeline, (last_ms, last)) = (Timeline::of(one), Timeline::of(one).last());
+            !timeline.is_registered() && one.taken_ms + SKEW_MS >= at_ms && (last_ms > at_ms || !is_end(last))
+        };
+        if let Some(next) =
+            named.iter().find(|one| one.taken_ms >= at_ms || lacks_it(one)).filter(|one| lacks_it(one))
+        {
             let mut ticket = Ticket::clone(next);
             self.describe(&mut ticket)?;
             return Ok(self.amend(ticket));
@@ -96,11 +102,48 @@ impl<'a> Report<'a> {
             if at_ms - earlier.taken_ms < REPEAT_MS && (is_waiting || last_ms > at_ms) {
                 return Ok(Arc::new(Ticket::clone(earlier)));
             }
-            if !earlier.state.is_final() {
-                self.assume_end(earlier);
+            if last_ms > at_ms {
+                return self.split(earlier);
+            }
+            if let Some(open) = earlier.before_day_end() {
+                self.uncount(&open);
+                self.assume_end(&open);
             }
         }
         self.issue()
+    }
+
+    /// Registers a visit whose events came first, and were taken for those of its number's earlier holder.
+    fn split(&mut self, earlier: &Ticket) -> Result<Arc<Ticket>, Refusal> {
+        let (mut timeline, mut ticket) = (Timeline::of(earlier), Arc::unwrap_or_clone(self.issue()?));
+        let later =
+            timeline.steps.split_off(timeline.steps.partition_point(|step| step.0 <= ticket.taken_ms));
+        let counted_at = self.uncount(earlier);
+        let window = earlier.state.window().unwrap_or(&counted_at);
+        let mut first = earlier.clone();
+        if earlier.state.occupies().is_some() {
+            let off_board = Ticket { state: TicketState::Waiting, ..first };
+            first =
+                Arc::unwrap_or_clone(self.draft.moved_by(off_board, Move::Returned, window, Source::Amended));
+        }
+        let state =
+            timeline.state(if timeline.late_window.is_empty() { window } else { &timeline.late_window });
+        self.assume_end(&Ticket {
+            state,
+            called_first_ms: None,
+            timeline: Some(Box::new(timeline)),
+            ..first
+        });
+        let what = match earlier.state {
+            TicketState::Called { .. } => Move::Called,
+            TicketState::InService { .. } => Move::Begun,
+            TicketState::PutOff { .. } => Move::PutOff,
+            _ => earlier.ending().unwrap_or(Move::Noted),
+        };
+        ticket.timeline.get_or_insert_default().steps.extend(later);
+        (ticket.state, ticket.calls, ticket.officer) =
+            (earlier.state.clone(), earlier.calls, earlier.officer.clone());
+        Ok(self.draft.moved_by(ticket, what, window, Source::Amended))
     }
 
     /// Fills in what a registration says, if the event is one.
@@ -109,7 +152,8 @@ impl<'a> Report<'a> {
         let ExternalEventKind::Registered { purpose, service, category } = &self.event.happened else {
             return Ok(());
         };
-        timeline.add((at.now_ms, Move::Taken), true);
+        let at_ms = at.now_ms.min(ticket.taken_ms);
+        timeline.add((at_ms, Move::Taken), true);
         let (group, weight) =
             (self.queue.group(*purpose, service, at.day, at)?, self.queue.weight(category, at)?);
         // A redirection that arrived earlier has the newer service.
@@ -117,8 +161,8 @@ impl<'a> Report<'a> {
             (ticket.group, ticket.service) = (group, service.clone());
         }
         (ticket.purpose, ticket.category, ticket.priority) = (*purpose, category.clone(), weight > 0);
-        (ticket.taken_ms, ticket.wait_from_ms) = (at.now_ms, at.now_ms);
-        ticket.rank_ms = at.now_ms - at.settings.head_start_ms(weight);
+        (ticket.taken_ms, ticket.wait_from_ms) = (at_ms, at_ms);
+        ticket.rank_ms = at_ms - at.settings.head_start_ms(weight);
         Ok(())
     }
 
@@ -151,8 +195,9 @@ impl<'a> Report<'a> {
         let is_call = matches!(what, Move::Called | Move::CalledAgain);
         let late = at_ms < last_ms || at_ms == last_ms && (is_end(last) || last == Move::Begun && is_call);
         let window = self.window(&ticket, late)?;
-        let repeats =
-            last == what && (is_end(what) || what == Move::Begun && ticket.state.occupies() == Some(&window));
+        let repeats = last == what
+            && (0..SKEW_MS).contains(&(at_ms - last_ms))
+            && (is_end(what) || what == Move::Begun && ticket.state.occupies() == Some(&window));
         if repeats || (late || last == what && !is_call) && timeline.steps.contains(&(at_ms, what)) {
             return Ok(Arc::new(ticket));
         }
@@ -181,17 +226,30 @@ impl<'a> Report<'a> {
         if late || !(is_call && last == Move::CalledAgain) {
             timeline.add((at_ms, what), late);
         }
+        if late && (is_end(what) || timeline.late_window.is_empty()) {
+            timeline.late_window.clone_from(&window);
+        }
         ticket.timeline = Some(Box::new(timeline));
         if late {
             return Ok(self.amend(ticket));
         }
         self.uncount(&ticket);
         self.enter(&mut ticket, &window, at_ms);
-        let held = ticket.state.occupies().and_then(|window| self.queue.held_by(window, ticket.ticket.day));
-        match held.filter(|held| held.ticket != ticket.ticket) {
+        let others = self
+            .queue
+            .all_tickets()
+            .filter(|one| one.ticket.day == ticket.ticket.day && one.ticket != ticket.ticket);
+        let mut open =
+            others.filter(|_| ticket.state.occupies().is_some()).filter_map(Ticket::before_day_end);
+        let holder = ticket.state.occupies().and_then(|window| self.queue.held_by(window, ticket.ticket.day));
+        let holder = holder.filter(|one| one.ticket != ticket.ticket).cloned();
+        match holder.or_else(|| open.find(|one| one.state.occupies() == Some(&window))) {
             // The window has gone on to another visitor since.
             Some(held) if held.state.since_ms() > Some(at_ms) => return Ok(self.assume_end(&ticket)),
-            Some(held) => drop(self.assume_end(held)),
+            Some(held) => {
+                self.uncount(&held);
+                self.assume_end(&held);
+            }
             // A call opens its window, unless staff have closed it.
             None if is_call && at.day == self.today => drop(self.queue.ready(&window, &mut self.draft)),
             None => {}
@@ -256,7 +314,7 @@ impl<'a> Report<'a> {
 
     /// Ends a visit whose window or number has gone to somebody else.
     fn assume_end(&mut self, ticket: &Ticket) -> Arc<Ticket> {
-        let (finished_ms, at) = (self.draft.at.now_ms, ticket.state.occupies().unwrap_or_default());
+        let (finished_ms, at) = (self.draft.at.now_ms, ticket.state.window().unwrap_or_default());
         let window = at.to_owned();
         let state = match ticket.state {
             // A visitor whom Okno's own staff called keeps the place in the queue.
@@ -270,6 +328,7 @@ impl<'a> Report<'a> {
             TicketState::InService { called_ms, begun_ms, .. } => {
                 TicketState::Finished { window, called_ms, begun_ms: Some(begun_ms), finished_ms }
             }
+            _ if ticket.state.is_final() => ticket.state.clone(),
             _ => TicketState::Closed { closed_ms: finished_ms, why: Closing::Left },
         };
         let ended = Ticket { state, timeline: Some(Box::new(Timeline::of(ticket))), ..ticket.clone() };

@@ -29,6 +29,8 @@ pub struct Timeline {
     pub source: Source,
     /// How the visit was counted, so that a late report can take that back.
     pub counted: Option<Counted>,
+    /// The window of the events that came out of order. They may prove to be another visit with the same number.
+    pub late_window: String,
 }
 
 impl Timeline {
@@ -53,6 +55,24 @@ impl Timeline {
 
     pub(super) fn last(&self) -> (i64, Move) {
         self.steps.last().copied().unwrap_or((i64::MIN, Move::Taken))
+    }
+
+    /// Returns the state after the last step, if that happened at this window.
+    pub(super) fn state(&self, window: &str) -> TicketState {
+        let ((ms, what), window) = (self.last(), window.to_owned());
+        match what {
+            Move::Left => TicketState::Closed { closed_ms: ms, why: Closing::Left },
+            _ if window.is_empty() => TicketState::Waiting,
+            Move::Called | Move::CalledAgain => TicketState::Called { window, called_ms: ms },
+            Move::Begun => TicketState::InService { window, called_ms: ms, begun_ms: ms },
+            Move::Finished | Move::DidNotCome => TicketState::Finished {
+                window,
+                called_ms: ms,
+                begun_ms: (what == Move::Finished).then_some(ms),
+                finished_ms: ms,
+            },
+            _ => TicketState::Waiting,
+        }
     }
 
     pub(super) fn is_registered(&self) -> bool {
@@ -102,6 +122,16 @@ impl Ticket {
     /// Returns true if the visit has ended, but an external system has yet to report how.
     pub fn awaits_report(&self) -> bool {
         self.state.is_final() && self.timeline.as_ref().is_some_and(|own| !is_end(own.last().1))
+    }
+
+    /// Returns an open ticket, or a reported one as it was before the end of its day closed it.
+    pub(super) fn before_day_end(&self) -> Option<Self> {
+        let state = match (self.ending(), &self.timeline) {
+            (None, _) => self.state.clone(),
+            (Some(Move::DayOver), Some(timeline)) => timeline.state(&timeline.counted.as_ref()?.window),
+            _ => return None,
+        };
+        Some(Self { state, ..self.clone() })
     }
 
     /// Returns the move that led to the ticket's final state.
