@@ -199,6 +199,25 @@ fn a_file_that_was_just_uploaded_again_outlives_an_erasure() {
 }
 
 #[test]
+fn the_upload_of_a_repeated_submission_delays_an_erasure_by_minutes_only() {
+    for erased_after_ms in [1_000, 300_000] {
+        let mut world = world(level::LIFE_CYCLE);
+        let (case, file) = (draft(&mut world), store(&mut world, 1));
+        let id = file.id.to_string();
+        attach(&mut world, &case, 1, file);
+        let facts = world.held::<File>(&id).state.head().kept.clone().unwrap();
+        let again = file::Command::Stored { facts, reader: Reader::System("portal".into(), "one".into()) };
+        world.by(NODE, |world| world.give::<File>(&id, &again)).unwrap();
+        let uploaded_ms = world.held::<File>(&id).state.head().changed_ms;
+        world.advance_to(uploaded_ms + erased_after_ms);
+        erase(&mut world, &case);
+        assert_eq!(world.held::<File>(&id).state.head().kept.is_some(), erased_after_ms == 1_000);
+        world.advance_to(uploaded_ms + 310_000);
+        assert_eq!(world.held::<File>(&id).state.head().kept, None);
+    }
+}
+
+#[test]
 fn the_ticket_and_the_transfer_forget_their_notes() {
     let mut world = world(level::LIFE_CYCLE);
     let take = queue::Command::TakeTicket {

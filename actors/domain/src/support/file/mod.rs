@@ -27,7 +27,7 @@ use crate::{
     rows as tables,
     secret::KeyBytes,
     since::Since,
-    time::DAY_MS,
+    time::{DAY_MS, MINUTE_MS},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -38,6 +38,9 @@ pub const RETENTION_DAYS: i64 = 7;
 /// How long an unreferenced file is retained once offices can work offline. An office that uses a file the
 /// day after its upload may sync ten days later.
 pub const RETENTION_DAYS_WITH_OFFICES: i64 = 14;
+/// How long a program's new upload of a held file delays the file's erasure. A program attaches an upload at once,
+/// or never if it only repeats a request.
+const PROGRAM_ATTACHES_MS: i64 = 5 * MINUTE_MS;
 const TIMER: &str = "unheld";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -175,6 +178,15 @@ impl File {
         self.root.kept.is_some() && self.root.references == 0
     }
 
+    /// Returns the time until which a hold for the last upload may arrive.
+    fn awaited_until_ms(&self) -> i64 {
+        let wait_ms = match self.root.brought_by {
+            Some(Reader::System(..)) => PROGRAM_ATTACHES_MS,
+            _ => RETENTION_DAYS_WITH_OFFICES * DAY_MS,
+        };
+        self.root.changed_ms + wait_ms
+    }
+
     pub fn readers(&self) -> impl Iterator<Item = &Reader> {
         self.readers.iter()
     }
@@ -276,12 +288,9 @@ impl Entity for File {
             Message::FileHeld { office } => {
                 Ok(decision(Event::Held { reader: Reader::Office(office.clone()) }, None, noted))
             }
-            // Another case may be about to hold the same bytes, so the file waits like any unheld upload.
-            Message::FileErased
-                if self.root.awaited
-                    && context.now_ms < self.root.changed_ms + RETENTION_DAYS_WITH_OFFICES * DAY_MS =>
-            {
-                let until_ms = until(self.root.references.saturating_sub(1), context);
+            // Another case may be about to hold the same bytes, so the file waits for that.
+            Message::FileErased if self.root.awaited && context.now_ms < self.awaited_until_ms() => {
+                let until_ms = (self.root.references <= 1).then(|| self.awaited_until_ms());
                 Ok(decision(Event::Released { until_ms }, until_ms, Vec::new()))
             }
             Message::FileErased => {
