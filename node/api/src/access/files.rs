@@ -25,7 +25,7 @@ impl Backend {
         let world = self.query.world();
         let grant = outside_rights(caller, &world.directory);
         if self.visibility_of(caller, case, true) != Visibility::Shown
-            || grant.is_some_and(|grant| !grant.may_call(&Method::GetFileContent))
+            || grant.is_some_and(|grant| !grant.may_call(Method::GetFileContent))
         {
             return Ok(false);
         }

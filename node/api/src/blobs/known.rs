@@ -40,13 +40,11 @@ pub(crate) fn is_of_blanks(reader: &Reader) -> bool {
     matches!(reader, Reader::Office(office) if office == BLANK_READERS)
 }
 
+pub(crate) const ID_EXPECTED: &str = "expected 64 hexadecimal digits";
+
 pub fn id_of(text: &str) -> Result<Id, Failure> {
     FileId::parse(text).map(|id| id.0).ok_or_else(|| {
-        Failure::field(
-            "id",
-            "ожидается SHA-256 файла: 64 шестнадцатеричные цифры",
-            "expected 64 hexadecimal digits",
-        )
+        Failure::field("id", "ожидается SHA-256 файла: 64 шестнадцатеричные цифры", ID_EXPECTED)
     })
 }
 

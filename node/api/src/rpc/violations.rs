@@ -3,7 +3,7 @@
 //! The domain names a field as its own types do, and those names stay in `ErrorInfo.metadata`, on which released
 //! programs rely. They lack some of the contract's wrappers, so the path is sought in the request itself.
 
-use crate::failure::Language;
+use crate::{blobs::known::ID_EXPECTED, failure::Language};
 use okno_domain::entity::Refusal;
 use prost_reflect::{DescriptorPool, DynamicMessage, ReflectMessage, Value};
 use std::sync::LazyLock;
@@ -30,6 +30,11 @@ pub(crate) fn decode(path: &str, bytes: &[u8]) -> Option<DynamicMessage> {
 pub(crate) fn path(refusal: &Refusal, request: &DynamicMessage, detail: &str) -> Option<String> {
     if OWN_PATHS.contains(&refusal.reason.as_str()) && detail != "answers_json" {
         return None;
+    }
+    // A request may have other ids beside that of a file.
+    let is_file = detail == "id" && refusal.details.get(detail).is_some_and(|text| text == ID_EXPECTED);
+    if is_file && request.descriptor().get_field_by_name("file_id").is_some() {
+        return Some("file_id".into());
     }
     let names = Vec::from_iter(detail.split('.'));
     // The domain may also have a wrapper that the contract lacks.

@@ -528,7 +528,16 @@ mod tests {
 
     fn entry(sequence: u64, number: u64, state: BoardState) -> Arc<BoardEntry> {
         let ticket = TicketRef { day: jiff::civil::date(2026, 3, 2), number: format!("А{number:03}") };
-        Arc::new(BoardEntry { sequence, ticket, window: "1".into(), state, calls: 1, at_ms: 0 })
+        Arc::new(BoardEntry {
+            sequence,
+            ticket,
+            window: "1".into(),
+            state,
+            calls: 1,
+            at_ms: 0,
+            outside_number: String::new(),
+            late: false,
+        })
     }
 
     fn picture(entries: Vec<Arc<BoardEntry>>) -> HallState {

@@ -40,7 +40,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageRes
         return Err(PageError::new(l, l.t("Такого талона сегодня нет", "There is no such ticket today")));
     };
     let waits = matches!(ticket.state(), TicketState::Waiting | TicketState::PutOff);
-    let title = format!("{} {}", l.t("Талон", "Ticket"), okno_client::tickets::printed(&ticket));
+    let title = format!("{} {}", l.t("Талон", "Ticket"), okno_client::tickets::printed(ticket));
     let content = html! {
         @if let Some(ahead) = query.ahead { (note(l, true, &issued_message(l, ticket, ahead))) }
         div.columns {
