@@ -1,8 +1,11 @@
 """An authority's system that decides every case that reaches it, and may be restarted: authority.py CONTEXT"""
 
 import sys
+import time
 
 from okno import Client, Refused, v1
+
+RELIST_SECONDS = 300
 
 client = Client.from_context(sys.argv[1])
 
@@ -13,6 +16,9 @@ def decide(case_id: str) -> None:
         return
     scans = client.call(v1.ListScansRequest(case_id=case_id)).scans
     contents = [client.download(file.id, case_id) for scan in scans for file in scan.files]
+    if not contents:
+        print("skipped", case_id, "it has no scans, or the grant lacks read-scans", flush=True)
+        return
 
     # An interrupted run may have added the result's document, or also its file.
     reference = f"Р-{case.number}"
@@ -34,13 +40,17 @@ def try_to_decide(case_id: str) -> None:
         print("skipped", case_id, refusal, flush=True)
 
 
-# List what waits, and then follow the changes from the moment of the first page.
+# List what waits, and follow the changes from the moment of the first page. A wider grant sends no event, so list again at times.
 waiting = v1.CaseFilter(office=v1.CaseFilter.OfficeFilter(state=v1.CASE_STATE_AT_AUTHORITY))
-token = ""
-for page in client.pages(v1.ListCasesRequest(filter=waiting)):
-    token = token or page.meta.resume_token
-    for summary in page.cases:
-        try_to_decide(summary.case_id)
-for update in client.watch_cases(token):
-    if update.changed.state == v1.CASE_STATE_AT_AUTHORITY:
-        try_to_decide(update.changed.case_id)
+while True:
+    token, until = "", time.monotonic() + RELIST_SECONDS
+    for page in client.pages(v1.ListCasesRequest(filter=waiting)):
+        token = token or page.meta.resume_token
+        for summary in page.cases:
+            try_to_decide(summary.case_id)
+    with client.watch_cases(token) as updates:
+        for update in updates:
+            if update.changed.state == v1.CASE_STATE_AT_AUTHORITY:
+                try_to_decide(update.changed.case_id)
+            if time.monotonic() > until:
+                break
