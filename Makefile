@@ -59,6 +59,9 @@ FUZZ_VERSION := 0.13.2
 FUZZ := $(TOOLS)/fuzz-$(FUZZ_VERSION)/bin/cargo-fuzz
 FUZZ_SECONDS ?= 600
 PYTHON_TOOLS := $(TOOLS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
+MKDOCS := $(TOOLS)/mkdocs-$(firstword $(shell cksum scripts/manual/requirements.txt))
+MANUAL := $(CARGO_TARGET_DIR)/manual
+PACKAGE := python3 -B scripts/package.py --manual $(MANUAL)
 
 # The commit that `--version` reports. Only each program's main.rs reads it, so a new commit recompiles no library.
 ifndef SOURCE_COMMIT
@@ -112,7 +115,7 @@ install-tool = micromamba create --yes --quiet --prefix $(1) --override-channels
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-setup check-install
 
 help: ## list the targets
-	@awk -v groups='Run: run build env;Test: check e2e test test-extended;Before a commit: fmt lint docs' -f scripts/help.awk Makefile
+	@awk -v groups='Run: run build manual env;Test: check e2e test test-extended;Before a commit: fmt lint docs' -f scripts/help.awk Makefile
 
 env: ## print shell exports: the PATH for the built programs, and the variables for running cargo directly
 	@echo 'export PATH="$(BIN):$$PATH"'
@@ -197,7 +200,7 @@ test-simulator: build ## a stage of `test`: 1,000 simulator seeds from SEED on
 test-drills: setup-test build ## a stage of `test`: three drills, for an idle host
 	$(BIN)/okno-chaos drill --seed $(SEED) $(DRILLS_CI)
 
-test-extended: chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-stock-tools bench-clients check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
+test-extended: check-manual chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-stock-tools bench-clients check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -383,6 +386,22 @@ contracts: $(BUF)
 docs: $(BUF) ## regenerate the API reference from the comments in proto/okno/v1
 	$(BUF) build proto -o '-#format=json' | python3 scripts/api-reference.py
 
+.PHONY: manual check-manual
+manual: $(MKDOCS)/installed ## build the manual as a site with a search, in <target>/manual
+	rm -rf $(MANUAL)
+	PYTHONDONTWRITEBYTECODE=1 python3 scripts/manual_site.py build $(MKDOCS)/bin/mkdocs $(MANUAL)
+	@echo "manual: open file://$(abspath $(MANUAL))/index.html"
+
+check-manual: manual ## ask the manual's search twenty questions in Chromium
+	@sh scripts/setup.sh test
+	python3 -B scripts/check_manual.py $(MANUAL)
+
+$(MKDOCS)/installed:
+	@sh scripts/setup.sh python
+	python3 -m venv --clear $(MKDOCS)
+	$(MKDOCS)/bin/pip install --quiet --disable-pip-version-check --only-binary :all: -r scripts/manual/requirements.txt
+	touch $@
+
 .PHONY: pictures
 pictures: setup-test build ## regenerate the manuals' pictures from the demo
 	python3 -B scripts/pictures.py $(BIN)
@@ -391,6 +410,7 @@ links: ## find dead links and anchors in the manuals, in the checkout and as pac
 	@sh scripts/setup.sh python
 	python3 -B -m unittest discover -q -s scripts -p test_manuals.py
 	python3 scripts/manuals.py check
+	python3 -B scripts/manual_site.py check
 
 packaging: setup ## test the packaging scripts and the description of the packages
 	@sh scripts/setup.sh python
@@ -426,9 +446,9 @@ portable: ## build the shipped programs against glibc 2.28, optimised (needs mic
 
 packages: deb rpm ## build the packages of the node and the office server in both formats
 
-deb rpm: portable ## build the packages in one format, in <target>/debian or <target>/rpm
+deb rpm: manual portable ## build the packages in one format, in <target>/debian or <target>/rpm
 	@sh scripts/setup.sh packages
-	python3 -B scripts/package.py --format $@ $(PORTABLE)/programs $(CARGO_TARGET_DIR)
+	$(PACKAGE) --format $@ $(PORTABLE)/programs $(CARGO_TARGET_DIR)
 
 check-packages: check-deb check-rpm check-systemd check-glibc check-image ## run all checks of the packages (as root; needs a Debian mirror)
 
@@ -454,14 +474,14 @@ check-image: deb ## build the container image, and run the demo in it
 	@sh scripts/setup.sh roots
 	sh scripts/packages/check-image.sh $(NODE_DEB)
 
-check-deploy: setup-test setup-source ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>, EARLIER=<a released .deb>
+check-deploy: setup-test setup-source manual ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>, EARLIER=<a released .deb>
 	@sh scripts/setup.sh packages
 	@sh scripts/setup.sh roots
 	@sh scripts/checkout.sh "$(STANDALONE)"
 	$(FROM_SOURCE) cargo build $(WORKSPACE) --bins --target-dir $(STANDALONE)
 	rm -rf $(CACHE)/deploy/old $(CACHE)/deploy/new
-	python3 -B scripts/package.py --fast --this-system $(or $(OLD),$(STANDALONE)/debug) $(CACHE)/deploy/old
-	python3 -B scripts/package.py --fast --this-system --release 2 $(STANDALONE)/debug $(CACHE)/deploy/new
+	$(PACKAGE) --fast --this-system $(or $(OLD),$(STANDALONE)/debug) $(CACHE)/deploy/old
+	$(PACKAGE) --fast --this-system --release 2 $(STANDALONE)/debug $(CACHE)/deploy/new
 	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root $(CACHE)/deploy/old $(CACHE)/deploy/new
 	$(if $(EARLIER),install -D -m 0644 "$(EARLIER)" $(CACHE)/deploy/released/okno_released.deb)
 	$(if $(EARLIER),python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root --released $(CACHE)/deploy/released $(CACHE)/deploy/new)

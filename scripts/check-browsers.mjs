@@ -201,11 +201,11 @@ const FAULTY_STYLES = `p:has(a) { color: red; }
   @starting-style { p { color: red; } }`;
 
 const listed = (...patterns) => execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', ...patterns], { encoding: 'utf8' }).split('\n').filter(Boolean);
-const scripts = listed('node/*.js');
+const scripts = listed('node/*.js', 'scripts/manual/*.js');
 const [planted, ...found] = checkScripts(new Map([['faulty.js', FAULTY_SCRIPT], ...scripts.map((path) => [path, read(path)])]));
 const results = [
   ...scripts.map((path, place) => [path, found[place]]),
-  ...listed('node/*.css', 'libs/templates/*.css').map((path) => [path, checkStyles(read(path))]),
+  ...listed('node/*.css', 'scripts/manual/*.css', 'libs/templates/*.css').map((path) => [path, checkStyles(read(path))]),
   ...listed('libs/templates/*.html').map((path) => [path, checkTemplate(read(path))]),
 ];
 const faults = results.flatMap(([path, all]) => [...new Set(all)].map((fault) => `${path}:${fault}`));

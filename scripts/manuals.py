@@ -66,7 +66,7 @@ MOVED = {
 FENCE = r"^[ \t]*(?P<fence>```+|~~~+).*?^[ \t]*(?P=fence)"
 # Code and comments are matched first, so that text inside them is never taken for a link.
 LINK = re.compile(
-    FENCE + r"|<!--.*?-->|`[^`\n]*`"
+    FENCE + r"|<!--.*?-->|`[^`\n]*`|<img src=\"(?P<image>[^\"]+)\"[^>]*>"
     r"|!?\[(?P<text>(?:`[^`\n]*`|[^\[\]`])*)\]\((?P<target>[^)\s]+)(?: \"[^\"]*\")?\)",
     re.MULTILINE | re.DOTALL,
 )
@@ -76,8 +76,13 @@ INSTALLED_PAGE = re.compile(r"/usr/share/doc/(okno(?:-office)?)/([\w/-]+\.md)")
 
 
 def local_target(match: re.Match[str]) -> str | None:
-    target = match["target"]
+    target = match["target"] or match["image"]
     return None if not target or re.match(r"[a-z][a-z0-9+.-]*:", target) else target
+
+
+def retarget(match: re.Match[str], target: str) -> str:
+    start, end = match.span("target" if match["target"] else "image")
+    return match.string[match.start() : start] + target + match.string[end : match.end()]
 
 
 @cache
@@ -141,14 +146,14 @@ def relink(text: str, source: str, place: str) -> str:
         path, mark, anchor = target.partition("#")
         shipped = shipped_path(posixpath.normpath(posixpath.join(posixpath.dirname(source), path)))
         if shipped is None:
-            return match["text"]
+            return match["text"] or ""
         relative = posixpath.relpath(f"/{shipped}", posixpath.dirname(f"/{place}"))
-        return match[0].replace(f"]({target}", f"]({relative}{mark}{anchor}")
+        return retarget(match, relative + mark + anchor)
 
     return LINK.sub(replace, text)
 
 
-def stage(root: Path, package: str, destination: Path) -> None:
+def stage_pages(root: Path, destination: Path) -> None:
     destination.mkdir(parents=True)
     for source in sources(root):
         place = shipped_path(source)
@@ -160,6 +165,10 @@ def stage(root: Path, package: str, destination: Path) -> None:
             file.write_text(relink((root / source).read_text(encoding="utf-8"), source, place), encoding="utf-8")
         else:
             shutil.copyfile(root / source, file)
+
+
+def stage(root: Path, package: str, destination: Path) -> None:
+    stage_pages(root, destination)
     for old, new in MOVED[package].items():
         with (destination / old).open("x", encoding="utf-8") as pointer:
             pointer.write(f"This page has moved · Страница перенесена: [{new}]({new})\n")

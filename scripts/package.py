@@ -56,6 +56,7 @@ class Package:
     release: str
     description: dict[str, Any]
     programs: list[Program]
+    manual: Path
     fast: bool
 
     def libraries(self) -> set[str]:
@@ -142,6 +143,9 @@ def stage(package: Package, kind: str, tree: Path) -> None:
     """Fills the new folder `tree` with the installed files."""
     documents = tree / "usr/share/doc" / package.name
     manuals.stage(ROOT, package.name, documents)
+    # The pages serve the site, so it is not under /usr/share/doc, which a system may exclude.
+    for file in filter(Path.is_file, package.manual.rglob("*")):
+        write(tree / "usr/share" / package.name / "manual" / file.relative_to(package.manual), file.read_bytes())
     write(documents / "copyright", b"Copyright: Okno maintainers\n\n" + (ROOT / "LICENSE").read_bytes())
     moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(int(os.environ.get("SOURCE_DATE_EPOCH", time.time()))))
     bill = sbom.document(ROOT, package.name, package.version, package.description["crates"], moment)
@@ -260,10 +264,12 @@ def build_rpm(package: Package, tree: Path, out: Path) -> Path:
 def build(arguments: argparse.Namespace) -> None:
     descriptions = tomllib.loads((ROOT / "ops/packaging/packages.toml").read_text(encoding="utf-8"))
     version = tomllib.loads((ROOT / "Cargo.toml").read_text(encoding="utf-8"))["workspace"]["package"]["version"]
+    if not (arguments.manual / "index.html").is_file():
+        raise Refused(f"{arguments.manual} is not the manual's site, which `make manual` builds")
     packages = []
     for name in arguments.package or descriptions:
         programs = find_programs(arguments.programs.resolve(), descriptions[name]["programs"], not arguments.this_system)
-        packages.append(Package(name, version, str(arguments.release), descriptions[name], programs, arguments.fast))
+        packages.append(Package(name, version, str(arguments.release), descriptions[name], programs, arguments.manual, arguments.fast))
     builders = {"deb": build_deb, "rpm": build_rpm}
     os.umask(0o022)
     for package in packages:
@@ -278,6 +284,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the programs")
     parser.add_argument("out", type=Path)
+    parser.add_argument("--manual", type=Path, required=True, help="the folder that `make manual` has built")
     parser.add_argument("--format", action="append", choices=list(FOLDERS), help="build only this format")
     parser.add_argument("--package", action="append", choices=list(manuals.MOVED), help="build only this package")
     parser.add_argument("--release", type=int, default=1, help="the number after the version (1)")

@@ -1,10 +1,12 @@
-"""Tests of manuals.py, which `make links` runs."""
+"""Tests of the manuals' scripts, which `make links` runs."""
 
 import tempfile
 import unittest
 from pathlib import Path
 
+import manual_site
 import manuals
+import translations
 
 
 class ManualsTest(unittest.TestCase):
@@ -51,3 +53,45 @@ class ManualsTest(unittest.TestCase):
         self.assertEqual((staged / "README.md").read_text(encoding="utf-8"), "[log](project/CHANGELOG.md#new) code")
         self.assertIn("(clerk/offline.md)", (staged / "clerk-alone.md").read_text(encoding="utf-8"))
         self.assertEqual(list(manuals.check_tree(staged)), [])
+
+    def test_translations_need_every_page_command_and_flag(self) -> None:
+        english = "Prose --dash.\n```sh\nsudo oknoctl -o json backup \\\n  prune --keep 3\n```\n`oknoctl backup` `--undo`"
+        root = self.tree(
+            {
+                "docs/administrator/alone.md": "",
+                "docs/operator/alone.md": "",
+                "docs/operator/behind.md": english,
+                "docs/operator/ru/behind.md": "`oknoctl backup list --keep-all --undo`",
+                "docs/operator/whole.md": english,
+                "docs/operator/ru/whole.md": "`oknoctl backup\nprune --keep=5 --undo`",
+            }
+        )
+        self.assertEqual(
+            list(translations.problems(root)),
+            [
+                "docs/administrator/ru/alone.md: the translation is missing",
+                "docs/operator/ru/behind.md: lacks --keep, oknoctl backup prune",
+            ],
+        )
+
+    def test_the_site_follows_the_indexes_and_links_across_languages(self) -> None:
+        root = self.tree(
+            {
+                "README.md": "# Okno\n## Operator · Инженер\n[a](operator/a.md) [b](operator/b.md) [r](runbooks/README.md)",
+                "operator/a.md": "",
+                "operator/b.md": "",
+                "operator/forgotten.md": "",
+                "operator/ru/a.md": '[b](../b.md#x) <img src="../../pictures/a.png" alt="">',
+                "runbooks/README.md": "# Runbooks\n[disk](disk.md)",
+                "runbooks/disk.md": "",
+            }
+        )
+        english, russian = manual_site.Site(root, "en"), manual_site.Site(root, "ru")
+        runbooks = {"Runbooks": ["runbooks/README.md", "runbooks/disk.md"]}
+        self.assertEqual(english.sections, {"Operator": ["operator/a.md", "operator/b.md", runbooks]})
+        self.assertEqual(english.unlisted, {"operator/forgotten.md"})
+        self.assertEqual(russian.sections, {"Инженер": ["operator/a.md"]})
+        self.assertEqual(
+            russian.markdown("operator/a.md", set()),
+            '[b](../../en/operator/b.html#x) <img src="../../files/pictures/a.png" alt="">',
+        )

@@ -81,7 +81,7 @@ check_node() {
         $doc/prometheus/rules.yml $doc/grafana/overview.json $doc/grafana/channels.json $doc/copyright \
         $doc/examples/signer.toml $doc/examples/smev.toml /usr/share/okno/notices/rules.toml \
         /usr/share/okno/notices/mail-channel.toml /usr/share/okno/notices/sms.toml /usr/share/okno/modules/gmp/module.toml \
-        /usr/share/okno/ansible/install.yml
+        /usr/share/okno/ansible/install.yml /usr/share/okno/manual/en/search.html /usr/share/okno/manual/ru/clerk/index.html
     grep -q '"name": "rocksdb"' "$root/usr/share/okno/sbom.cdx.json" || fail "the SBOM does not list RocksDB"
     [ -L "$root/etc/systemd/system/multi-user.target.wants/okno.service" ] || fail "the unit is not enabled"
     python3 "$scripts/manuals.py" check "$root$doc" || fail "the manuals have dead links"
@@ -115,6 +115,7 @@ check_office() {
     expect_files /usr/share/man/man1/okno-office.1.gz /usr/share/man/man1/okno-office-join.1.gz \
         /usr/share/bash-completion/completions/okno-office "$2/_okno-office" \
         /usr/share/fish/vendor_completions.d/okno-office.fish $doc/office.md $doc/clerk-alone.md $doc/pictures/alone.png \
+        /usr/share/okno-office/manual/ru/clerk/offline.html \
         /usr/share/okno-office/sbom.cdx.json /usr/bin/pdftoppm /usr/bin/qpdf /usr/bin/vips /usr/bin/tiff2rgba /usr/bin/bmptopnm
     python3 "$scripts/manuals.py" check "$root$doc" || fail "the manuals have dead links"
     [ -L "$root/etc/systemd/system/multi-user.target.wants/okno-office.service" ] || fail "the unit is not enabled"
