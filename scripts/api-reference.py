@@ -25,6 +25,10 @@ FILE_MESSAGE, FILE_ENUM, FILE_SERVICE, FILE_PACKAGE, FILE_SYNTAX = 4, 5, 6, 2, 1
 MESSAGE_FIELD, MESSAGE_NESTED, MESSAGE_ENUM, MESSAGE_ONEOF = 2, 3, 4, 8
 ENUM_VALUE = SERVICE_METHOD = 2
 
+# Comments cite requirements for contributors, alone or at one end of a parenthesis. The reference omits them.
+IDS = r"R-[A-Z]\d+(?:(?:,|\s…|\sto)\s+R-[A-Z]\d+)*"
+REQUIREMENTS = re.compile(rf"\s+\({IDS}\)|(?<=\(){IDS};\s+|;\s+{IDS}(?=\))")
+
 Descriptor = dict[str, Any]
 Location = tuple[int, ...]
 
@@ -36,7 +40,7 @@ def children(parent: Descriptor, key: str, at: Location) -> Iterator[tuple[Descr
 
 def to_markdown(comment: str) -> str:
     """Escapes HTML outside code spans, and turns paths of manuals into links."""
-    parts = re.split(r"(`[^`]*`)", comment)
+    parts = re.split(r"(`[^`]*`)", REQUIREMENTS.sub("", comment))
     for index in range(0, len(parts), 2):
         text = parts[index].replace("<", "&lt;").replace("*", r"\*")
         parts[index] = re.sub(r"\bdocs/([\w/-]+\.md)", r"[\1](../../\1)", text)
