@@ -406,11 +406,12 @@ $(MKDOCS)/installed:
 pictures: setup-test build ## regenerate the manuals' pictures from the demo
 	python3 -B scripts/pictures.py $(BIN)
 
-links: ## find dead links and anchors in the manuals, in the checkout and as packaged
+links: ## find dead links, unlisted pages and incomplete translations in the manuals
 	@sh scripts/setup.sh python
 	python3 -B -m unittest discover -q -s scripts -p test_manuals.py
 	python3 scripts/manuals.py check
 	python3 -B scripts/manual_site.py check
+	python3 -B scripts/translations.py
 
 packaging: setup ## test the packaging scripts and the description of the packages
 	@sh scripts/setup.sh python
